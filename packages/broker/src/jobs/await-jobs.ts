@@ -62,9 +62,9 @@ export async function awaitJobs(
   };
   const read = () => shard.ledger.read(groupId, (view) => check(view, jobs, untilRead, absent, isRemoved));
   /**
-   * Adds the state "unknown" to a response's `updates` for each job that a log truncation has lost, and
-   * whose offset another record now has. If `updates` is empty, all awaited jobs are checked, or the
-   * client could wait forever for that other record's job to end.
+   * Reports awaited jobs as "unknown" if a log truncation has lost them and other records now have
+   * their offsets. It checks the jobs in `updates`, and returns the corrected list. If `updates` is
+   * empty, it checks all awaited jobs, or the client could wait forever on an unrelated record.
    */
   const withLostJobs = async (updates: JobUpdate[]): Promise<JobUpdate[]> => {
     const checked = updates.length > 0 ? updates.map(({ index }) => jobs[index]!) : jobs;

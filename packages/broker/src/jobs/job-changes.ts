@@ -32,7 +32,10 @@ export function changeCost({ cause, result, progress, log = "" }: JobChange): nu
   return changeOverheadBytes + 3 * (cause.length + log.length) + (result?.bytes.length ?? 0) + progress.length;
 }
 
-/** Removes and returns as many job changes as fit into one state write: at least one, unless there is none. */
+/**
+ * Removes and returns as many `changes` (jobs' outcomes, results and progress) as fit into one write to
+ * the coordinator, but at least one if there is any.
+ */
 export function takeJobChanges(changes: JobChange[]): JobChange[] {
   const blocks = new Set<number>();
   let bytes = 0;

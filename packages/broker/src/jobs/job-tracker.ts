@@ -152,14 +152,19 @@ export class JobTracker {
     this.#changeOf(offset).entry = entry;
   }
 
-  /** Records that the job at `nextOffset` runs in place of the job at `offset`, for the next state write. */
+  /**
+   * Records that the job at `nextOffset` runs in place of the job at `offset`, as when it replaces that
+   * job. The coordinator is told when the queue's state is next stored, so that lookups can follow the
+   * link.
+   */
   succeededBy(offset: number, nextOffset: number): void {
     this.#changeOf(offset).nextOffset = nextOffset as Offset;
   }
 
   /**
-   * Records the progress, result and log lines of an applied acknowledgement, for the next state write.
-   * @param isUnfinished whether the job is still in the queue.
+   * Records the progress, result and log lines that a worker sent with an acknowledgement. They go to
+   * the coordinator when the queue's state is next stored.
+   * @param isUnfinished whether the job is still in the queue after that acknowledgement.
    */
   report(offset: Offset, { progress, result, log }: JobReport, isUnfinished: boolean): void {
     const { featureLevel } = this.#context.broker.metadata.image;

@@ -62,9 +62,10 @@ export interface LedPartition {
 }
 
 /**
- * Whether `offset` was reused since a client saw it in `leaderEpoch`, because the topic was restored
- * from a backup or failed over to a mirror. For an offset whose record is deleted, true once the log has
- * no record from before the restore or failover.
+ * Whether `offset` holds another record than when a client saw it in `leaderEpoch`, because the topic
+ * has since been restored from a backup or failed over to a mirror. If the record at `offset` is
+ * deleted, its age is unknown. The offset then counts as reused once the log has no record left from
+ * before the restore or failover.
  */
 export function isFromLaterPromotion(
   { partition, leadership }: LedPartition,

@@ -5,7 +5,11 @@ import type { Leadership } from "@varve/partition";
 const searchesMax = 256;
 
 export class SearchProgress {
-  /** The range of offsets that each search has read without a match, by leadership and by what it looks for. */
+  /**
+   * The range of offsets that each search of a log for a job's record has read without a match, so that
+   * a retry can skip it. Keyed by this broker's term as the partition's leader, and then by what is
+   * searched for, such as a job id.
+   */
   readonly #ruledOut = new WeakMap<Leadership, Map<string, { readonly start: number; readonly end: number }>>();
 
   /**

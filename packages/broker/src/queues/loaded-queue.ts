@@ -32,8 +32,8 @@ export interface LoadedQueueOptions {
   readonly stateEpoch: number;
   readonly config: QueueConfig;
   /**
-   * Returns how many blocks of state the queue may store at its coordinator. At that limit it reads no
-   * new records.
+   * Returns the size limit of the queue's stored state, in blocks. A block holds the unfinished jobs
+   * among 256 consecutive offsets. At the limit, the queue reads no new records.
    */
   blocksMax(): number;
   /** Removes the queue from the broker's memory, and fails its pending requests. */
@@ -48,9 +48,8 @@ const readAheadStepsMax = 256;
  */
 const unstoredRecordsMax = 16_384;
 /**
- * How long the leader waits before it stores the locks of jobs that it has already delivered. A short
- * job is acknowledged within this time, so one write serves both its lock and its ack. The wait can also
- * start when the job's record arrives.
+ * The longest that a leader waits before it stores the locks of jobs that it has already delivered. A
+ * short job is acknowledged within this time, so one write stores both its lock and its ack.
  */
 const reservedStoreMs = 25;
 
@@ -79,9 +78,9 @@ export class LoadedQueue {
   readonly handover: ReservationHandover;
   readonly throttle: Throttle = new Throttle();
   /**
-   * By member id, how often the leader has requeued the jobs that the member reported it never received,
-   * as after a reconnect. A pending acquire request compares this count to avoid requeuing the same jobs
-   * again.
+   * By member id, how many times the member has reported which jobs it has received, as it does after a
+   * reconnect. Each report requeues the member's other locked jobs. A pending acquire request that sees
+   * the count rise knows that its jobs are already requeued.
    */
   readonly listings: LatestRequests = new LatestRequests();
   readonly #context: QueueContext;
@@ -160,6 +159,7 @@ export class LoadedQueue {
     const { partition, signal } = this.place;
     signal.throwIfAborted();
     const stopListening = partition.onChange(() => {
+      // The wait for the next write starts as soon as a record arrives, even before its job is delivered.
       if (this.#reservation.isOpen) this.#storeSoon();
       this.wakeNext();
       this.#expiries.schedule();
@@ -186,7 +186,8 @@ export class LoadedQueue {
   deliversUnstored(ranges: readonly LockedRange[], owner: number): boolean {
     const { clock, metadata } = this.#context.broker;
     if (metadata.image.featureLevel < featureLevels.queueReservations || this.place.signal.aborted) return false;
-    if (this.#context.isDraining || !this.#reservation.covers(ranges, owner, clock.monotonicMs())) return false;
+    if (this.#context.isDraining || !this.#reservation.tryRecordDelivery(ranges, owner, clock.monotonicMs()))
+      return false;
     this.#storeSoon();
     this.changed();
     return true;
@@ -285,8 +286,9 @@ export class LoadedQueue {
   }
 
   /**
-   * Whether the log has unread records, and the hard limits on memory and stored state allow more jobs.
-   * Unlike `canScan`, this stays true when many jobs are already blocked behind their keys.
+   * Whether the log has unread records, and the hard limits on memory and stored state allow turning
+   * them into jobs. Unlike `canScan`, this stays true when many jobs already wait for earlier jobs with
+   * the same record key.
    */
   get canReadAhead(): boolean {
     if (!this.source.hasUnread) return false;
@@ -305,7 +307,8 @@ export class LoadedQueue {
   /**
    * Turns the records below the offset `end` into jobs, with a bounded number of reads.
    * @returns whether the read position has reached `end`, or the end of the committed records.
-   * @throws {ClusterError} POLICY_VIOLATION if no more jobs can be tracked, or the error of a read.
+   * @throws {ClusterError} POLICY_VIOLATION if the queue or its coordinator has no capacity for more
+   *   jobs, or the error of a read.
    */
   async readAhead(end: number): Promise<boolean> {
     const isDone = () => this.jobs.head.readOffset >= end || !this.source.hasUnread;

@@ -40,8 +40,8 @@ interface Entry extends LoadConditions {
 }
 
 /**
- * How long a leader limits the jobs that it reads into its queues, after their coordinator has rejected a
- * state write for lack of space.
+ * How long queues may keep only a few unfinished jobs each, after their coordinator has run out of
+ * space for queue state. Further records stay unread in the log meanwhile.
  */
 const throttleMs = 60_000;
 
@@ -71,8 +71,9 @@ export class QueueRegistry {
   readonly #entries = new Map<string, Entry>();
   readonly #byGroup = new Map<string, Set<Entry>>();
   /**
-   * By coordinator shard, the monotonic time until which the shard's queues read only a few jobs from
-   * their logs. It is set when the shard rejects more queue state for lack of space.
+   * The queue coordinators that have run out of space, by their partition of the queue state topic.
+   * Each value is the monotonic time until which that coordinator's queues read only a few jobs from
+   * their logs, so that they have little state to store.
    */
   readonly #throttledUntilMs = new Map<number, number>();
   /** The timer for the periodic check of all loaded queues. It stays set while that check runs. */
@@ -279,7 +280,7 @@ export class QueueRegistry {
       await this.#join(place);
       queue.reset(startsAtEarliest(queue, first, from) ? 0 : "latest");
     }
-    await queue.handover.lockReserved();
+    await queue.handover.lockPossiblyDelivered();
     this.holds.loaded(queue);
     queue.activate();
     // Pins a new group's start before any request can observe it.
@@ -303,8 +304,8 @@ export class QueueRegistry {
 }
 
 /**
- * Throws GROUP_ID_NOT_FOUND unless the queue has this `share.owner`, after a state write has refreshed
- * its settings.
+ * Throws GROUP_ID_NOT_FOUND unless the queue's `share.owner` setting equals `owner`. It first stores
+ * the queue's state, because the coordinator's response brings the settings up to date.
  */
 async function confirmOwner(queue: LoadedQueue, owner: string): Promise<void> {
   await queue.commit();

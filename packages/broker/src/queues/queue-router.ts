@@ -98,8 +98,8 @@ export class QueueRouter {
   }
 
   /**
-   * Calls a shard's coordinator, and retries briefly while it moves or is unreachable. `call` must be
-   * safe to repeat.
+   * Calls the queue coordinator that leads the partition `shard` of the queue state topic. Retries
+   * briefly while the coordinator moves or is unreachable, so `call` must be safe to repeat.
    */
   toShard<T>(shard: number, signal: AbortSignal, call: Call<T>): Promise<T> {
     const isTransient = (failure: Failure) => isCoordinatorMoving(failure) || failure.code === "NETWORK_EXCEPTION";
@@ -107,8 +107,9 @@ export class QueueRouter {
   }
 
   /**
-   * Asks one coordinator shard which of its groups read the partition, and for each group's first
+   * Asks one queue coordinator which of its groups read the partition `id`, and for each group's first
    * unfinished offset.
+   * @param shard the partition of the queue state topic that the coordinator leads.
    */
   readers(
     shard: number,

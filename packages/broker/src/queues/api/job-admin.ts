@@ -15,7 +15,10 @@ import { isFromLaterPromotion } from "../../jobs/reused-offsets.ts";
 import { peekJobsMax } from "../limits.ts";
 import type { LoadedQueue } from "../loaded-queue.ts";
 
-/** The most log reads, or pages of jobs in memory, that one list or purge call goes through before it responds. */
+/**
+ * Bounds the work of one call that lists or purges jobs. A step is one log read or, for a list, one
+ * batch of jobs taken from memory. After this many steps the call responds with what it has.
+ */
 const stepsMax = 256;
 const listStepJobs = 4_096;
 /**
@@ -66,8 +69,9 @@ export async function listJobs(
 /**
  * Cancels the jobs at the given offsets, or makes delayed ones due now, and returns one result per
  * offset. The caller must then store the queue's state.
- * @throws {ClusterError} INVALID_REQUEST for too many offsets, INVALID_RECORD_STATE if a restore or a
- *   mirror's promotion has reused them, or the errors of `LoadedQueue.readAhead`.
+ * @throws {ClusterError} INVALID_REQUEST for too many offsets, or the errors of
+ *   `LoadedQueue.readAhead`. INVALID_RECORD_STATE if the offsets now hold other records, because the
+ *   topic was restored from a backup or failed over to a mirror.
  */
 export async function changeJobs(
   queue: LoadedQueue,

@@ -8,14 +8,15 @@ import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
 import type { QueueContext } from "../queue-context.ts";
 
 /**
- * The least time by which retention is suspended beyond a delayed job's due time. A sender reuses one
- * suspension for some seconds, and a worker needs time to start.
+ * The least time for which a delayed job's record is protected from retention after the job is due. A
+ * worker needs this margin to start. It also protects the jobs that the producer sends in the next few
+ * seconds, for which it does not request protection again.
  */
 const slackMsMin = 60_000;
 
 /**
- * A topic's retention time and the longest delay that its jobs may have. Both are undefined without
- * deletion by age.
+ * Returns a topic's `retention.ms`, and the longest delay that its jobs may have. Both are undefined if
+ * the topic never deletes records because of their age.
  */
 export function delayLimitsOf(config: TopicConfig, featureLevel: number): Pick<JobTopic, "retentionMs" | "delayMsMax"> {
   const { "cleanup.policy": policy, "retention.ms": retentionMs, "retention.strict": isStrict } = config;

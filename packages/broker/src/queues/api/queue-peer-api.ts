@@ -31,8 +31,9 @@ export function queuePeerApi(
   const shardOf = (groupId: string) => host.shard(router.shardOf(groupId));
 
   /**
-   * Waits for current metadata, which closes the shard if this broker has lost it. Requests that write
-   * nothing need this, because a deposed coordinator would respond to them from stale state.
+   * Returns the queue coordinator `shard` once this broker's metadata is current. If another broker has
+   * taken the coordinator over, the new metadata has closed it by then. Read-only requests need this
+   * wait, or a deposed coordinator would respond to them from stale state.
    */
   async function confirmed(shard: QueueShard, signal: AbortSignal): Promise<QueueShard> {
     const failure = await awaitCurrentMetadata(broker, signal);

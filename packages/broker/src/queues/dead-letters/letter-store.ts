@@ -71,8 +71,9 @@ export class LetterStore {
   }
 
   /**
-   * The high watermark of a dead-letter partition. Throws if the partition would reject an append, since
-   * a job that has chosen a partition for its letter cannot move to another.
+   * Returns the high watermark of a partition that is about to be chosen for dead letters. Throws if
+   * the partition would reject an append now. The check comes first because the choice is final: once
+   * it is stored, the dead letters cannot go to another partition.
    */
   #writableEnd(id: PartitionId): Offset {
     const broker = this.#broker;

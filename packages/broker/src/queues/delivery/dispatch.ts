@@ -234,15 +234,15 @@ export class Dispatch {
   }
 
   /**
-   * Stores the request's new locks at the coordinator, and then responds. It responds at once if the
-   * stored state already marks the jobs as possibly delivered (see `Reservation`).
+   * Stores the acquire request's new locks at the coordinator, and then responds. It responds at once
+   * if the next leader would treat these jobs as locked anyway (see `Reservation`).
    *
-   * A response without jobs waits for a write too, since the write proves that this broker is still the
-   * leader. A deposed leader could wrongly report an empty queue. That proof is skipped for a request
-   * without a time limit that its consumer has withdrawn.
+   * A response without jobs waits for a write too. The write proves that this broker is still the
+   * leader, so that a deposed leader cannot wrongly report an empty queue.
    */
   #store(): void {
     const acquires = this.#acquires;
+    // If the consumer has withdrawn a request without a time limit, an empty response needs no write.
     const isUnwanted = this.#isInterrupted && this.#request.maxWaitMs === Number.POSITIVE_INFINITY;
     if (this.#budget.acquired === 0 ? isUnwanted : deliversUnstored(this.#request, acquires, this.#creditSource))
       return this.#respond();
@@ -346,20 +346,22 @@ function hasStaleQueue({ error }: RequestedPartition): boolean {
 }
 
 /**
- * Whether the queue's settings have changed since the jobs were chosen. The response to a state write
- * brings new settings, and jobs chosen under the old ones could violate a new order, pause or limit.
+ * Whether the queue's settings have changed since an acquire request chose its jobs. That can happen
+ * while the locks are being stored, because the coordinator's response carries the current settings.
+ * The chosen jobs could then violate a new order, pause or limit.
  */
 function isOutdated({ queue, settings }: PartitionAcquire): boolean {
   return settings !== undefined && settings !== queue.jobs.settings;
 }
 
 /**
- * Whether all jobs of the response may be sent before their locks are stored (see `Reservation`).
+ * Decides whether an acquire response may be sent before its locks are stored, which saves latency.
+ * Each queue that agrees records its jobs as delivered (see `Reservation`).
  *
- * That saves latency, but after a crash the next leader also locks some undelivered jobs, and later jobs
- * overtake them. So only two kinds of consumer qualify. An SDK worker tolerates the reordering. A member
- * whose locks last as long as its connection (`holderId`) avoids it by telling the next leader which
- * jobs it has.
+ * After a crash, the next leader cannot tell which jobs went out this way. It locks all that may have,
+ * so later jobs overtake those that did not. Only two kinds of consumer therefore qualify. An SDK
+ * worker tolerates the reordering. A member whose locks last as long as its connection (`holderId`)
+ * avoids it by telling the next leader which jobs it has.
  */
 function deliversUnstored(
   request: AcquireRequest,

@@ -11,7 +11,7 @@ import type { LoadedQueue } from "../loaded-queue.ts";
 import { instant } from "../queue-context.ts";
 import { LatestRequests } from "./latest-requests.ts";
 
-/** A connection hold: keeps one member's locks in `queues` from expiring while its subscription lasts. */
+/** A consumer's open subscription that keeps the consumer's job locks in `queues` from expiring. */
 export interface Hold {
   readonly memberId: string;
   /**
@@ -29,9 +29,10 @@ export interface Hold {
 }
 
 /**
- * How many fenced or replaced nodes a broker remembers, so that it does not extend the job locks that
- * their consumers had. Each costs a scan of a queue's locks when the queue loads. The locks of a
- * forgotten node last one more lock duration.
+ * How many fenced or replaced nodes a broker remembers. Loading a queue normally restarts its job
+ * locks, but not the locks of these nodes' consumers, which are gone. The number is bounded because
+ * each node costs a scan of the locks at every load. Forgetting a node only makes its locks last one
+ * more lock duration.
  */
 const goneMembersMax = 32;
 

@@ -53,7 +53,8 @@ export class JobBatches {
    * Puts one partition's acquired records into batches.
    * @param runs the records, in ascending order of offsets.
    * @param leaderEpoch the epoch to stamp on newly encoded batches.
-   * @returns the batches, in which no offset appears twice. The caller holds one reference to each chunk.
+   * @returns buffers with the batches, in which no offset appears twice. The caller must release each
+   *   buffer, so that the buffer pool can reuse it.
    */
   chunksOf(runs: readonly RecordRun[], leaderEpoch: number): Uint8Array[] {
     const chunks: Uint8Array[] = [];

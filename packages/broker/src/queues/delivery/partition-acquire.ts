@@ -39,14 +39,14 @@ const stepsMax = 16;
 /** How long reads from the object store may delay an acquire response, in total over its partitions. */
 const remoteWaitMsMax = 100;
 /**
- * The number of jobs from which an acquire request counts as large. A large request takes many jobs from
- * few partitions instead of an equal share from each, since each partition in a response costs a state
- * write.
+ * The number of jobs from which an acquire request counts as large. A large request takes many jobs
+ * from few partitions instead of an equal share from each, since every partition in a response needs
+ * its own write to store its locks.
  */
 const bulkRecordsMin = 256;
 /**
- * The smallest quota of jobs that a large acquire request gives one partition before it turns to the
- * next. Using few partitions saves state writes.
+ * The fewest jobs that a large acquire request tries to take from one partition before it turns to the
+ * next. Using few partitions is cheaper, since each needs its own write to store its locks.
  */
 const bulkShareMin = 1_024;
 /**
@@ -56,9 +56,9 @@ const bulkShareMin = 1_024;
  */
 const unusedShareMax = 1 / 8;
 /**
- * The size from which an acquire response may end early, at a batch boundary, although more jobs were
- * requested and are ready. It is above 512 KiB, the size from which the SDK still concludes that the
- * queue has a backlog.
+ * The size from which an acquire response may stop at a batch boundary, although more jobs were
+ * requested and are ready. The SDK takes a response of 512 KiB or more as a sign that the queue has a
+ * backlog. This value is higher, so that a shortened response still gives that sign.
  */
 const earlyEndBytesMin = 655_360;
 
@@ -91,9 +91,10 @@ export class PartitionAcquire {
   readonly #isSuperseded: () => boolean;
   readonly #remoteWait: RemoteWait;
   /**
-   * Detects that this request's jobs were already requeued, because the member reported that it never
-   * received them. It is the number of such reports (`LoadedQueue.listings`) at the time when the
-   * request locked its first job.
+   * How many times the member had reported which jobs it has received, when this request locked its
+   * first job. Each report requeues the member's other locked jobs. So if the count
+   * (`LoadedQueue.listings`) has risen since, this request's jobs are already requeued, and must not be
+   * requeued again.
    */
   #listings = 0;
   #isClosed = false;
@@ -241,8 +242,10 @@ export class PartitionAcquire {
   }
 
   /**
-   * Unlocks jobs without counting their delivery. The request's first `kept` jobs, over all partitions,
-   * stay locked.
+   * Requeues jobs that this request has locked in the partition but will not send, without counting a
+   * delivery.
+   * @param kept how many jobs the whole request keeps. They are the first that it locked, in whichever
+   *   partitions.
    */
   returnJobs(kept = 0): void {
     const { queue } = this;
@@ -399,12 +402,13 @@ export function rangeOf({ firstOffset, lastOffset, deliveryCount }: LockedRange)
 }
 
 /**
- * Locks jobs from a request's partitions, highest priority first. Within one priority each partition
- * gets an equal share, beginning with the partition served longest ago. A second pass spends the rest of
- * the budget.
+ * Locks jobs from an acquire request's partitions, highest priority first. Within one priority each
+ * partition gets an equal share, beginning with the partition served longest ago. A second pass spends
+ * the rest of the budget.
  *
- * Each partition in a response costs a state write, and another for its ack. So a large request takes
- * many jobs from few partitions, and later requests start with the partitions that it left out.
+ * Each partition in a response needs one write to store its locks, and another for the acks. So a large
+ * request takes many jobs from few partitions, and later requests start with the partitions that it
+ * left out.
  */
 export function* acquireFairly(acquires: readonly PartitionAcquire[], budget: AcquireBudget): Task<void> {
   const isBulk = budget.records >= bulkRecordsMin;

@@ -46,8 +46,9 @@ export class Subscription implements JobSubscription {
   #ended: SubscriptionEnded | undefined;
   #hold: Hold | undefined;
   /**
-   * Tells this subscription's pending acquire requests that the subscription has ended, and whether they
-   * must leave their undelivered jobs for the member's next subscription to requeue.
+   * The object through which pending acquire requests learn that this subscription has ended, and
+   * report that they have finished. If the ended subscription kept its member's locks from expiring,
+   * the requests leave their unsent jobs locked, and the member's next subscription requeues them.
    */
   readonly #creditSource: CreditSource = {
     signal: this.#lifetime.signal,

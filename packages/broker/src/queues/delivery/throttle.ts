@@ -33,14 +33,15 @@ interface Grant {
  */
 export class Throttle {
   /**
-   * When to ask for rate-limit permits again; undefined if the partition need not wait. Either clock ends
-   * the wait, since the coordinator's window follows the wall clock.
+   * When the rate-limited partition may next ask the coordinator for permission to deliver jobs;
+   * undefined if it need not wait. The wait ends when either the monotonic or the wall clock reaches
+   * this time. The wall clock counts too because the coordinator measures the rate by it.
    */
   #until: Instant | undefined;
   /**
-   * The monotonic time at which the rate limit last may have gained capacity, through returned jobs or
-   * new settings. If the coordinator denies a request for deliveries that was sent before this time, the
-   * partition asks again without waiting.
+   * The monotonic time of the last event that may have freed capacity under the rate limit: jobs were
+   * handed back, or the settings changed. If the partition asked for permission to deliver before this
+   * time, the coordinator's denial may be outdated. The partition then asks again without waiting.
    */
   #waitEndedMs = Number.NEGATIVE_INFINITY;
   /** How many requests for rate-limit permits in a row have been granted none. */

@@ -101,7 +101,7 @@ export function* queueProblems(context: QueueContext, condition: QueueCondition)
       next: "look for stalled handlers, lower their concurrency, or raise share.partition.max.record.locks",
     };
   }
-  const { failures, history } = jobs;
+  const { failures, bookkeeping } = jobs;
   if (
     failures !== undefined &&
     failures.count >= failuresMin &&
@@ -113,10 +113,10 @@ export function* queueProblems(context: QueueContext, condition: QueueCondition)
       next: `${commandAdvice("queue desc", groupId)} shows the last error`,
     };
   }
-  if (history.removedAtMs > 0 && now.wallMs - history.removedAtMs < removalReportedMs) {
+  if (bookkeeping.removedAtMs > 0 && now.wallMs - bookkeeping.removedAtMs < removalReportedMs) {
     yield {
       kind: "jobs-removed",
-      what: `unfinished jobs of queue ${groupId} were removed from ${where} within the last day (${history.removed} so far)`,
+      what: `unfinished jobs of queue ${groupId} were removed from ${where} within the last day (${bookkeeping.removed} so far)`,
       next: "the broker's log names the cause, such as retention.bytes, retention.strict or deleted records",
     };
   }

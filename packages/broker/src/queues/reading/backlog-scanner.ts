@@ -33,7 +33,11 @@ export class BacklogScanner {
   #expiries = { end: 0, firstMs: Number.POSITIVE_INFINITY };
   #reading: Promise<void> | undefined;
 
-  /** @param tag returns the header value that the group's filter selects, if the filter is that simple. */
+  /**
+   * Creates a scanner that searches a queue's unread records for priorities and expiry times.
+   * @param tag returns the header and value that the group's filter selects, or undefined unless the
+   *   filter selects records by just one header value.
+   */
   constructor(context: QueueContext, place: QueuePlace, readOffset: () => number, tag: () => JobTag | undefined) {
     this.#tag = tag;
     this.#context = context;

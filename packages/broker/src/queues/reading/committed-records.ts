@@ -67,7 +67,10 @@ const storedRecordsBytesMax = 4_194_304;
  * the batch's header may be wrong, and must not cause a huge allocation.
  */
 const preallocatedBoundsMax = 1_024;
-/** The memory counted per record beside its bytes. It assumes the worst case of one `RecordRun` per record. */
+/**
+ * The estimated memory of the objects that describe one decoded record, on top of the record's bytes.
+ * Similar records can share these objects (`RecordRun`), but the estimate assumes that none do.
+ */
 export const recordOverheadBytes = 400;
 export const headerOverheadBytes = 200;
 

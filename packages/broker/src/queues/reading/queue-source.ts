@@ -109,7 +109,10 @@ export class QueueSource {
     return delayLimitsOf(this.#place.partition.config, featureLevel).delayMsMax ?? Number.POSITIVE_INFINITY;
   }
 
-  /** The cached run of consecutive records that includes `offset`, or undefined if the record must be read. */
+  /**
+   * Looks up the record at `offset` in the cache, and returns the group of consecutive records that
+   * includes it. Undefined if the record must be read from the log.
+   */
   cachedRun(offset: number): RecordRun | undefined {
     return this.#cache.get(offset);
   }
@@ -187,11 +190,11 @@ export class QueueSource {
   }
 
   /**
-   * Derives one new job from each group of consecutive, similar records, and marks the jobs that the
-   * group's filter excludes.
-   * @param runs each must be a single record if the group has a filter.
-   * @param areTagged whether `TaggedReads` has already selected the records by the filter's header
-   *   value.
+   * Turns records into new jobs, and marks the jobs that the queue's filter excludes.
+   * @param runs sequences of consecutive, similar records. Each yields one `NewJob`, which stands for
+   *   all its records. If the queue has a filter, each sequence must be a single record.
+   * @param areTagged whether the log read has already selected the records by the header value that the
+   *   filter asks for (see `TaggedReads`).
    */
   #toJobs(runs: readonly RecordRun[], areTagged = false): NewJob[] {
     const { clock, metadata } = this.#context.broker;

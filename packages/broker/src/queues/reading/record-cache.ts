@@ -22,14 +22,15 @@ const droppedRunMin = 16;
  */
 const droppedShareMin = 0.25;
 /**
- * The most queue partitions that may share the record cache before large log reads are turned off, since
- * such reads would evict each other's undelivered records. Applies once the cache is a quarter full.
+ * Queues stop using large log reads when the broker's record cache is at least a quarter full and more
+ * than this many queue partitions share it. Their large reads would evict each other's undelivered
+ * records.
  */
 const bulkReadersMax = 8;
 /**
- * The most log reads that the record cache may hold before large reads are turned off. So many reads
- * must be mostly small, which means that no queue has a backlog. Applies once the cache is a quarter
- * full.
+ * Queues stop using large log reads when the broker's record cache is at least a quarter full and holds
+ * the results of more than this many reads. So many results fit only if most are small. Small results
+ * mean that the queues have no backlog, so large reads would not help.
  */
 const bulkPagesMax = 128;
 
@@ -41,7 +42,10 @@ interface Page {
    * was deleted from a `Set` alive until a full garbage collection, and with it the records' buffer.
    */
   runs: readonly RecordRun[];
-  /** The buffers of the log read. The page holds one reference to each until it is evicted. */
+  /**
+   * The buffers that hold the records of one cached log read. They are released to the buffer pool when
+   * the read is evicted from the cache.
+   */
   chunks: readonly Uint8Array[];
   /**
    * The map from offsets to cached records for this page's whole queue partition. Evicting the page (the

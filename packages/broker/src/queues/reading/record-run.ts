@@ -48,11 +48,12 @@ const noBatch: StoredBatch = { bytes: new Uint8Array(0), recordsBytes: undefined
 
 /**
  * Consecutive records of one batch that have the same timestamp and key, so that their jobs can be
- * handled in one step. A record with a queue header (such as a delay) or a defect is a run of its own.
- *
- * This is a class because V8 would allocate such an object literal in the old generation.
+ * handled in one step. A record is never grouped with others if it cannot be delivered, or has a header
+ * that the queue acts on, such as a delay.
  */
 export class RecordRun implements JobSource {
+  // This is a class because V8 would allocate such an object literal in the old generation.
+
   /** The offset of the first of these consecutive records. */
   readonly offset: number;
   /** The number of consecutive records that this object covers. It grows while their batch is being read. */
@@ -64,7 +65,10 @@ export class RecordRun implements JobSource {
   readonly #records: EncodedRecords;
   readonly #index: number;
 
-  /** @param index the position of the run's first record in `records.bounds`. */
+  /**
+   * Starts a group of consecutive records with its first record.
+   * @param index which record of the buffer `records` that is, counting from 0.
+   */
   constructor(records: EncodedRecords, index: number, first: Omit<JobSource, "count">, defect?: RecordDefect) {
     this.offset = first.offset;
     this.timestamp = first.timestamp;
@@ -102,8 +106,8 @@ export class RecordRun implements JobSource {
   }
 
   /**
-   * The part of this run with offsets in [offset, end). The run must include `offset`, and `end` must be
-   * above it.
+   * Returns those of these consecutive records whose offsets are in [offset, end). One of the records
+   * must be at `offset`, and `end` must be above it.
    */
   slice(offset: number, end: number): RecordRun {
     if (offset === this.offset && end >= this.end) return this;

@@ -35,7 +35,11 @@ export class BacklogGuard {
   readonly #broker: BrokerContext;
   readonly #holdersOf: HoldersOf;
   readonly #signal: AbortSignal;
-  /** The oversized logs, each with the id of a group that keeps it from shrinking, if there is one. */
+  /**
+   * The partitions whose logs have grown well beyond their default `retention.bytes`. Each maps to the
+   * id of a group whose unfinished jobs keep retention from shrinking the log, or to undefined if none
+   * is known.
+   */
   readonly #watched = new Map<Partition, string | undefined>();
 
   constructor(broker: BrokerContext, holdersOf: HoldersOf, signal: AbortSignal) {
@@ -45,8 +49,9 @@ export class BacklogGuard {
   }
 
   /**
-   * Checks every second, while the log is oversized, which queue holds it back. Followers do so too,
-   * because a gateway on their node asks them whether the log accepts writes.
+   * Starts watching a partition whose log has grown well beyond its default `retention.bytes`. Until
+   * the log shrinks, checks every second which queue's unfinished jobs block retention. Followers watch
+   * too, because a protocol gateway asks the replica on its own node whether the log accepts writes.
    */
   watch(partition: Partition): void {
     if (!exceeds(partition, watchedLimits) || this.#watched.has(partition)) return;

@@ -38,9 +38,9 @@ export class DelayHolds {
   }
 
   /**
-   * Suspends the topic's retention until at least the Unix time `untilMs`, for as long as no queue reads
-   * it.
-   * @throws {ClusterError} if the catalog cannot be read or written.
+   * Suspends a topic's retention until at least the Unix time `untilMs`, so that its delayed jobs are
+   * not deleted before they are due. The suspension applies only while no queue reads the topic.
+   * @throws {ClusterError} if the internal key-value store that keeps suspensions is unavailable.
    */
   async extend(topicId: TopicId, untilMs: number, signal: AbortSignal): Promise<void> {
     let current = this.mayExist ? await this.#catalog.get(table, topicId, signal) : undefined;
@@ -53,9 +53,9 @@ export class DelayHolds {
   }
 
   /**
-   * Whether a partition that no queue reads must keep its expired records, because its topic has delayed
-   * jobs.
-   * @throws {ClusterError} if the catalog cannot be read.
+   * Whether a partition that no queue reads must keep its expired records, because its topic has
+   * delayed jobs.
+   * @throws {ClusterError} if the internal key-value store that lists such topics cannot be read.
    */
   async holds(partition: Partition, signal: AbortSignal): Promise<boolean> {
     const entry = this.mayExist ? await this.#catalog.get(table, partition.id.topicId, signal) : undefined;

@@ -1,7 +1,5 @@
 // Passes a reservation from one load of a queue partition to the next. The next load locks the jobs
 // that may have been delivered, and the previous one frees those that were not.
-//
-// Despite its name, `jobs.history` holds the live reservation: `reservedEnd` and `reservedOwner`.
 
 import { type Instant, type JobQueue, unknownOwner } from "@varve/coordinators";
 import { failureOf, featureLevels, type Offset } from "@varve/model";
@@ -25,9 +23,9 @@ interface ReservingQueue {
  * queue partition changes its leader or is reloaded. The stored state names a range of offsets that may
  * have been delivered that way.
  *
- * The new leader locks that range (`lockReserved`) before it serves any request. The old leader frees
- * the part that it never delivered (`end` or `release`). If it cannot, those jobs wait until their locks
- * expire.
+ * The new leader locks that range (`lockPossiblyDelivered`) before it serves any request. The old
+ * leader frees the part that it never delivered (`end` or `release`). If it cannot, those jobs wait
+ * until their locks expire.
  */
 export class ReservationHandover {
   readonly #context: QueueContext;
@@ -47,20 +45,19 @@ export class ReservationHandover {
    * second worker gets them and their workers can acknowledge them. Call after a load, before serving any
    * request.
    */
-  async lockReserved(): Promise<void> {
+  async lockPossiblyDelivered(): Promise<void> {
     const end = this.#reservation.inherit();
     const { jobs } = this.#queue;
     const { clock } = this.#context.broker;
-    const owner = jobs.history.reservedOwner;
-    jobs.lockReserved(end, owner, instant(clock));
+    const owner = jobs.bookkeeping.reservedOwner;
+    jobs.lockWhenRead(end, owner, instant(clock));
     jobs.reserve(end > jobs.head.readOffset ? end : 0, owner);
     if (end > jobs.head.readOffset) await this.#queue.readAhead(end).catch(failureOf);
-    // `jobs.lockReserved` only chooses the lock that reserved jobs get when they are read. If the read above
-    // failed or stopped early, this second call chooses a lock without an owner for the remaining jobs.
+    // If the read above failed or stopped early, the remaining jobs get a lock without an owner.
     // By the time they are read, `owner` may have a connection hold: an open subscription that keeps its
     // locks from expiring. The jobs that it never received are requeued when that hold begins, so a job
     // that was locked for it afterwards would stay locked. A lock without an owner expires.
-    jobs.lockReserved(end, unknownOwner, instant(clock));
+    jobs.lockWhenRead(end, unknownOwner, instant(clock));
   }
 
   /**
@@ -75,12 +72,13 @@ export class ReservationHandover {
   }
 
   /**
-   * Stores the queue's state without marking further offsets as possibly delivered. Otherwise the next
-   * leader would lock the jobs at those offsets, and they would wait until the locks expire.
+   * Gives up the range of unread offsets whose jobs this leader may deliver before storing their locks,
+   * and stores that change. Otherwise the next leader would assume that those jobs were delivered and
+   * lock them, and they would wait until the locks expire.
    */
   async end(): Promise<void> {
     this.#reservation.withdraw();
-    if (this.#queue.jobs.history.reservedEnd > 0 || !this.#writer.isKnown) await this.#queue.commit();
+    if (this.#queue.jobs.bookkeeping.reservedEnd > 0 || !this.#writer.isKnown) await this.#queue.commit();
   }
 
   /**

@@ -1,8 +1,5 @@
 // The reservation, which lets a leader deliver new jobs before their locks are stored.
 // docs/internals/queue-message.md lists the checks of each rule.
-//
-// Despite its name, `JobQueue.history` holds the live reservation (`reservedEnd` and `reservedOwner`)
-// beside the queue's counters. It is the copy in memory, which may not be durable yet.
 
 import { isReservable, type JobQueue, type NewJob, reservationLeaseMs, unknownOwner } from "@varve/coordinators";
 import { invariant, type QueueSettings } from "@varve/model";
@@ -66,10 +63,10 @@ export interface ReservingWrite {
    */
   readonly owner: number;
   /**
-   * The `JobQueue.history` object that this write stores: the queue's counters, and the range of offsets
+   * The `JobQueue.bookkeeping` object that this write stores: the queue's counters, and the range of offsets
    * that may be delivered without stored locks.
    */
-  readonly history: JobQueue["history"];
+  readonly bookkeeping: JobQueue["bookkeeping"];
   /**
    * The monotonic time at which the write was sent. The write lets the leader deliver jobs without stored
    * locks for `reservationLeaseMs` from this time.
@@ -90,11 +87,11 @@ export interface ReservingWrite {
  *
  * A reservation goes through these states:
  * 1. *None.* Each delivery waits for a write.
- * 2. *Wanted.* An eligible consumer has locked jobs (`covers` returned false).
+ * 2. *Wanted.* An eligible consumer has locked jobs (`tryRecordDelivery` returned false).
  * 3. *In flight.* A write that found no job waiting carries the reservation (`prepare`).
- * 4. *Usable.* That write is durable (`stored`), and `covers` returns true for new jobs in the range.
- *   Each later write moves the range forward and renews the lease, or removes the reservation if jobs are
- *   waiting.
+ * 4. *Usable.* That write is durable (`stored`), and `tryRecordDelivery` returns true for new jobs
+ *   in the range. Each later write moves the range forward and renews the lease, or removes the
+ *   reservation if jobs are waiting.
  * 5. *Lapsed.* No eligible consumer has come for a lease's duration (`hasLapsed`). A write removes it.
  *
  * A leader that writes nothing cannot notice that it is deposed. So it uses a reservation only for a
@@ -132,21 +129,21 @@ export class Reservation {
    */
   #leaseEndMs = 0;
   /**
-   * The queue's counters (`JobQueue.history`) as of the last durable write, kept to detect jobs that
+   * The queue's counters (`JobQueue.bookkeeping`) as of the last durable write, kept to detect jobs that
    * have finished only in memory. Finishing a job replaces the queue's object, so comparing by identity
    * is enough.
    */
-  #storedHistory: JobQueue["history"] | undefined;
+  #storedBookkeeping: JobQueue["bookkeeping"] | undefined;
   /**
-   * The monotonic time until which state writes keep marking unread offsets as possibly delivered, which
-   * lets new jobs go out before their locks are stored. Each delivery to an eligible consumer extends
-   * the time.
+   * The monotonic time until which the leader keeps reserving offsets whenever it stores the queue's
+   * state. Jobs at reserved offsets can be delivered before their locks are stored. The time is
+   * extended whenever a consumer that can use this shortcut acquires jobs.
    */
   #wantedUntilMs = 0;
   /**
-   * The consumer that the next state write will allow to receive jobs before their locks are stored: the
-   * hash of its member id, or `unknownOwner` for any SDK worker. It is the eligible consumer that
-   * acquired jobs last.
+   * The consumer that may receive jobs before their locks are stored, once the queue's state has next
+   * been written: the hash of its member id, or `unknownOwner` for any SDK worker. It is the last
+   * consumer for which such a delivery was attempted.
    */
   #wantedOwner: number = unknownOwner;
   /**
@@ -170,11 +167,12 @@ export class Reservation {
   }
 
   /**
-   * Whether the queue's state marks offsets as possibly delivered that no consumer has received. After a
-   * crash, the next leader would lock their jobs needlessly.
+   * Whether offsets are reserved for delivery without stored locks, beyond those that consumers may
+   * already have received. If this leader crashed now, the next would lock the jobs at those offsets
+   * needlessly.
    */
   get isOpen(): boolean {
-    return this.#jobs.history.reservedEnd > this.neededEnd;
+    return this.#jobs.bookkeeping.reservedEnd > this.neededEnd;
   }
 
   /**
@@ -209,7 +207,7 @@ export class Reservation {
    */
   inherit(): number {
     // A consumer can have only records from before this epoch, or ones delivered here before a reload.
-    this.#inheritedEnd = Math.min(this.#jobs.history.reservedEnd, Math.max(this.#epochStart, this.neededEnd));
+    this.#inheritedEnd = Math.min(this.#jobs.bookkeeping.reservedEnd, Math.max(this.#epochStart, this.neededEnd));
     return this.#inheritedEnd;
   }
 
@@ -250,8 +248,8 @@ export class Reservation {
    *   locks for as long as it stays connected.
    * @param nowMs monotonic time.
    */
-  covers(ranges: readonly LockedRange[], owner: number, nowMs: number): boolean {
-    const { settings, history } = this.#jobs;
+  tryRecordDelivery(ranges: readonly LockedRange[], owner: number, nowMs: number): boolean {
+    const { settings, bookkeeping } = this.#jobs;
     // Gateways' filtered queues share a topic. Each record for another queue would land in this queue's
     // reserved offsets, and cost a write.
     if (!allowsReservation(settings) || (owner !== unknownOwner && settings["share.filter"] !== "")) return false;
@@ -260,7 +258,8 @@ export class Reservation {
     if (nowMs >= this.#leaseEndMs || owner !== this.#owner) return false;
     // If the previous job of a key has finished only in memory, a crash would run it again after this
     // one.
-    if (settings["share.order"] === "key" && history !== this.#storedHistory && ranges.some(hasKey)) return false;
+    if (settings["share.order"] === "key" && bookkeeping !== this.#storedBookkeeping && ranges.some(hasKey))
+      return false;
     let end = this.#unstored.ends.get(this.#groupId) ?? 0;
     for (let at = 0; at < ranges.length; at += 1) {
       const { firstOffset, lastOffset, deliveryCount } = ranges[at]!;
@@ -268,15 +267,16 @@ export class Reservation {
       if (deliveryCount > 1 || firstOffset < this.#usableFrom || end > this.#usableEnd) return false;
       this.#unstored.first = Math.min(this.#unstored.first, firstOffset);
     }
-    invariant(end <= history.reservedEnd, "a job without a stored lock lies beyond the reservation");
-    invariant(owner === history.reservedOwner, "a job without a stored lock is reserved for another owner");
+    invariant(end <= bookkeeping.reservedEnd, "a job without a stored lock lies beyond the reservation");
+    invariant(owner === bookkeeping.reservedOwner, "a job without a stored lock is reserved for another owner");
     this.#unstored.ends.set(this.#groupId, end);
     return true;
   }
 
   /**
-   * Makes the next state write stop marking unread offsets as possibly delivered, so that the next
-   * leader does not lock their jobs needlessly. A further delivery before that write can undo this call.
+   * Gives up the unread offsets that are reserved for delivery without stored locks, so that the next
+   * leader does not lock their jobs needlessly. It takes effect when the queue's state is next stored,
+   * unless another such delivery is attempted first.
    */
   withdraw(): void {
     this.#wantedUntilMs = 0;
@@ -293,7 +293,7 @@ export class Reservation {
 
   /**
    * Decides which offsets the next state write reserves for delivery without stored locks, and puts that
-   * range into `JobQueue.history`. Call just before the state is encoded.
+   * range into `JobQueue.bookkeeping`. Call just before the state is encoded.
    * @param isDrained whether no job is waiting. A backlog is never reserved, since a crash would leave it
    *   locked.
    * @returns what to pass to `stored` once the write is durable.
@@ -301,7 +301,7 @@ export class Reservation {
   prepare(isDrained: boolean, nowMs: number): ReservingWrite {
     const { readOffset } = this.#jobs.head;
     const isInherited = this.#inheritedEnd > readOffset;
-    const owner = isInherited ? this.#jobs.history.reservedOwner : this.#wantedOwner;
+    const owner = isInherited ? this.#jobs.bookkeeping.reservedOwner : this.#wantedOwner;
     const isWanted = isDrained && nowMs < this.#wantedUntilMs && allowsReservation(this.#jobs.settings);
     const end = isWanted ? readOffset + reservedOffsets : 0;
     this.#jobs.reserve(Math.max(end, isInherited ? this.#inheritedEnd : 0), owner);
@@ -309,17 +309,20 @@ export class Reservation {
     this.#usableEnd =
       this.#usableFrom === Number.POSITIVE_INFINITY || owner !== this.#owner ? 0 : Math.min(this.#usableEnd, end);
     this.#usableFrom = readOffset;
-    return { readOffset, end, owner, history: this.#jobs.history, sentMs: nowMs };
+    return { readOffset, end, owner, bookkeeping: this.#jobs.bookkeeping, sentMs: nowMs };
   }
 
   /**
-   * Lets the leader deliver the jobs in a state write's range of offsets before storing their locks,
-   * until `reservationLeaseMs` after the write was sent. Call once the write is durable. Do not call it
-   * for a write without changes, which even a deposed coordinator can confirm.
+   * Call when a write of the queue's state has become durable. The leader may then deliver the jobs at
+   * the offsets [readOffset, end) before storing their locks, until `reservationLeaseMs` after the
+   * write was sent.
+   *
+   * Do not call it for a write without changes. Even a deposed coordinator can confirm such a write, so
+   * it does not prove that this broker still serves the queue.
    */
-  stored({ readOffset, end, owner, history, sentMs }: ReservingWrite): void {
+  stored({ readOffset, end, owner, bookkeeping, sentMs }: ReservingWrite): void {
     this.#owner = owner;
-    this.#storedHistory = history;
+    this.#storedBookkeeping = bookkeeping;
     this.#usableEnd = end;
     this.#leaseEndMs = sentMs + reservationLeaseMs;
     if (this.#inheritedEnd <= readOffset) this.#inheritedEnd = 0;

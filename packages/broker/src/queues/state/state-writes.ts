@@ -8,7 +8,10 @@ import { changeCost } from "../../jobs/job-changes.ts";
 import { failed } from "../outcomes.ts";
 import { isCoordinatorMoving, type QueueRouter } from "../queue-router.ts";
 
-/** The most bytes of state blocks in one write, counted by `blockCost`. Larger changes take several writes. */
+/**
+ * The most bytes of queue state that a leader sends to its coordinator in one write, including overhead
+ * (see `blockCost`). Larger changes take several writes.
+ */
 const writeBytesMax = 1_048_576;
 const callBytesMax = 3 * writeBytesMax;
 const callWritesMax = 1_000;
@@ -19,7 +22,11 @@ interface OpenCall {
   bytes: number;
 }
 
-/** Removes and returns as many leading blocks as fit into one state write: at least one, unless there is none. */
+/**
+ * Takes the content of the next write to the coordinator from the front of `blocks`, the changed pieces
+ * of a queue's state. Removes and returns as many pieces as fit into `writeBytesMax`, but at least one
+ * if there is any.
+ */
 export function takeWrite(blocks: QueueStateBlock[]): QueueStateBlock[] {
   let count = 0;
   for (let bytes = 0; count < blocks.length; count += 1) {

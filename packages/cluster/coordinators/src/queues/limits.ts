@@ -9,8 +9,8 @@ export const queuePartitionsPerShardMax = 50_000;
  */
 export const queueShardBytesMax = 67_108_864;
 /**
- * How many state blocks a partition may have even when its coordinator is full, so that its queue keeps
- * moving.
+ * How many blocks of state a queue partition may store even when its coordinator is full, so that the
+ * queue keeps moving. A block holds the unfinished jobs among 256 consecutive offsets.
  */
 export const guaranteedBlocks = 64;
 export const queuesPerPageMax = 1_000;
@@ -22,17 +22,18 @@ export const queueHeartbeatIntervalMs = 3_000;
 export const queueSessionTimeoutMs = 15_000;
 
 /**
- * How long after sending a state write to the coordinator a leader may deliver new jobs without first
- * storing their locks. It bounds how long a deposed leader can go on delivering.
+ * How long a leader may deliver new jobs without first storing their locks, counted from when it sent
+ * its last successful write to the coordinator. Only a write reveals that another leader has taken
+ * over, so this bounds how long a deposed leader can go on delivering.
  */
 export const reservationLeaseMs = 2_000;
 
 /** The most unfinished jobs that a leader keeps per group and partition. At the limit it reads no more records. */
 export const trackedJobsMax = 2_000_000;
 /**
- * The number of blocked jobs at which a queue that is ordered by key stops reading, provided that
- * `hotKeysMax` keys have waiting jobs. There is then work for many workers, and reading on would only
- * cost memory.
+ * A queue that is ordered by key stops reading its log when this many jobs wait for earlier jobs, and
+ * they belong to at least `hotKeysMax` different record keys. That many keys can keep many workers
+ * busy, so reading on would only cost memory.
  */
 export const blockedJobsMax = 100_000;
 export const hotKeysMax = 16;

@@ -1,7 +1,7 @@
 // The bytes of version 1 of a partition's stored state. Version 0 is in job-queue.test.ts.
 
 import { expect, test } from "vitest";
-import { decodeHead, decodeJobs, encodeHead, noHistory } from "../../src/queues/partition/block-codec.ts";
+import { decodeHead, decodeJobs, emptyBookkeeping, encodeHead } from "../../src/queues/partition/block-codec.ts";
 import { StoredQueue } from "./stored-queue.ts";
 
 const hex = (bytes) => Buffer.from(bytes).toString("hex");
@@ -9,7 +9,7 @@ const hex = (bytes) => Buffer.from(bytes).toString("hex");
 test("a head of version 1 has a stable form", () => {
   const head = { floor: 1, readOffset: 4, readEpoch: 7 };
   const counters = { accepted: 2, cancelled: 3, purged: 4, expired: 5, deduplicated: 6, filtered: 7 };
-  const history = { ...noHistory, ...counters, failedDeliveries: 8, deadLettered: 1, lapsed: [3] };
+  const bookkeeping = { ...emptyBookkeeping, ...counters, failedDeliveries: 8, deadLettered: 1, lapsed: [3] };
   const floats = (...starts) => starts.map((start) => start.padEnd(16, "0")).join("");
   const bytes = [
     `01${floats("3ff0", "4010")}00000007`,
@@ -17,8 +17,8 @@ test("a head of version 1 has a stable form", () => {
     floats("4000", "4008", "4010", "4014", "4018", "401c", "4020"),
     floats("4008"),
   ].join("");
-  expect(hex(encodeHead(head, history, 1).bytes)).toBe(bytes);
-  expect(decodeHead({ index: 0, bytes: Buffer.from(bytes, "hex") })).toEqual({ head, history });
+  expect(hex(encodeHead(head, bookkeeping, 1).bytes)).toBe(bytes);
+  expect(decodeHead({ index: 0, bytes: Buffer.from(bytes, "hex") })).toEqual({ head, bookkeeping });
 });
 
 test("a block of version 1 has a stable form", () => {

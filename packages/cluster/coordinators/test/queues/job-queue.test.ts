@@ -133,13 +133,13 @@ test("the stored format is stable", () => {
   expect(queue.jobs.dead.first(5)).toEqual([{ offset: 1, deliveryCount: 1, cause: "no" }]);
 });
 
-test("a head of release 0.2 has no history", () => {
+test("a head of release 0.2 has no bookkeeping", () => {
   const { jobs, now } = new StoredQueue();
   jobs.restore(
     { index: 0, bytes: Buffer.from(["00", "0000000000000000", "4010000000000000", "00000007"].join(""), "hex") },
     now,
   );
-  expect([jobs.head, jobs.history.removed]).toEqual([{ floor: 0, readOffset: 4, readEpoch: 7 }, 0]);
+  expect([jobs.head, jobs.bookkeeping.removed]).toEqual([{ floor: 0, readOffset: 4, readEpoch: 7 }, 0]);
 });
 
 test.each([false, true])(

@@ -130,7 +130,7 @@ test("an early accept survives a failover, and takes effect when the earlier job
   queue.jobs.dead.finish(0, "deadLettered");
   expect(queue.jobs.idleMs(queue.now)).toBe(0);
   expect(queue.acquire("b", 10, run())).toEqual([2]);
-  expect(queue.jobs.history.accepted).toBe(1);
+  expect(queue.jobs.bookkeeping.accepted).toBe(1);
 });
 
 test("with accepts in any order, each job's last delivery follows that of the job before it", () => {

@@ -15,7 +15,10 @@ interface Session {
 const sessionOverheadBytes = 512;
 const nameOverheadBytes = 32;
 
-/** The members of a coordinator shard's groups. Each is listed from a heartbeat until it leaves or times out. */
+/**
+ * The live members of one queue coordinator's groups. A member is added by its first heartbeat, and
+ * removed when it leaves or its session times out.
+ */
 export class Members {
   readonly #groups = new Map<string, Map<string, Session>>();
   /**

@@ -32,7 +32,7 @@ export function storedStartOf(partition: StoredPartition | undefined): number {
 export function hasReservation({ blocks }: StoredPartition): boolean {
   const bytes = blocks.get(headIndex);
   try {
-    return bytes !== undefined && decodeHead({ index: headIndex, bytes }).history.reservedEnd > 0;
+    return bytes !== undefined && decodeHead({ index: headIndex, bytes }).bookkeeping.reservedEnd > 0;
   } catch (error) {
     failureOf(error);
     return false;

@@ -69,8 +69,8 @@ export interface StoredQueue {
  */
 export class QueueShard {
   /**
-   * The ids, outcomes, results and progress that this shard keeps of jobs, for deduplication and clients'
-   * lookups.
+   * The job ids, outcomes, results and progress that this coordinator keeps, to detect duplicate jobs
+   * and to serve clients' lookups.
    */
   readonly ledger: JobLedger;
   readonly #replicated: ReplicatedState<ShardState, QueueRecord>;

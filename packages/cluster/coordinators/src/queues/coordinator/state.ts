@@ -34,7 +34,10 @@ export interface ShardState {
   readonly ledger: LedgerState;
   lastStateEpoch: number;
   partitionCount: number;
-  /** The size of all state blocks in the shard, with their overhead, as counted by `blockCost`. */
+  /**
+   * The bytes of queue state that this coordinator stores for all its groups, including overhead (see
+   * `blockCost`).
+   */
   bytes: number;
 }
 
@@ -48,7 +51,10 @@ export function blockCost(bytes: Uint8Array | undefined): number {
   return bytes === undefined ? 0 : blockOverheadBytes + bytes.length;
 }
 
-/** The longest prefix of `blocks` that costs at most `bytesMax`, but at least one block. */
+/**
+ * Returns as many leading `blocks` (pieces of a queue's stored state) as fit into `bytesMax`, counting
+ * their overhead. The first block is included even if it is too large.
+ */
 export function takeBlocks(blocks: Iterable<QueueStateBlock>, bytesMax: number): QueueStateBlock[] {
   const taken: QueueStateBlock[] = [];
   let bytes = 0;

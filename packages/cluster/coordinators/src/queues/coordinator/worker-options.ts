@@ -15,12 +15,13 @@ export interface WorkerOptions {
 type Safer = { readonly [Key in QueueConfigKey]?: (stored: QueueSettings[Key], wanted: QueueSettings[Key]) => unknown };
 
 /**
- * For each queue setting on which workers can disagree, a function that combines the stored value and a
- * starting worker's value so that no job is lost, such as by taking the higher delivery limit. The values
- * that other workers report in heartbeats are not used, since those workers may lack the permission to
- * set them.
+ * For each queue setting on which workers can disagree, a function that combines the stored value with
+ * the value that a starting worker wants. It picks the result that loses no job, such as the higher
+ * delivery limit.
  */
 const safer: Safer = {
+  // No function here uses the values in other workers' heartbeats, since those workers may lack the
+  // permission to set them.
   "share.filter": unionOfJobFilters,
   "share.delivery.count.limit": (stored, wanted) => (Math.min(stored, wanted) < 0 ? -1 : Math.max(stored, wanted)),
   "errors.deadletterqueue.topic.name": (stored, wanted) => stored || wanted,

@@ -79,8 +79,9 @@ export function* endDropped(state: ShardState, key: PartitionKey, start: number,
 }
 
 /**
- * Deletes the stored ids and outcomes of old finished jobs, a block at a time, once no unread record can
- * duplicate them.
+ * Deletes the ids and outcomes that the coordinator keeps of a partition's old finished jobs. A job
+ * stays as long as a record that the queue has not read yet could be its duplicate. Each step of the
+ * generator handles one range of offsets.
  */
 export function* expireEntries(state: ShardState, partition: LedgerPartition, expiry: Expiry): Cleanup {
   const { windowMs, resultRetentionMs, horizonMs, gap, nowMs, isFull } = expiry;

@@ -192,9 +192,9 @@ export class LedgerView {
   }
 
   /**
-   * For the duplicate job at this position, whether a lookup that has not found the original job should
-   * try again. The original becomes visible only once its leader has read its record and stored the new
-   * read position.
+   * Given the position of a job that was dropped as a duplicate, whether a lookup that has not found
+   * the original job should try again. A lookup can miss the original for a short time, until the
+   * leader of its partition has stored that it has read the original's record.
    */
   awaitsOriginal({ id, offset }: JobPosition): boolean {
     const entry = entryAt(this.#state.ledger.partition({ groupId: this.#groupId, ...id }), offset);

@@ -15,20 +15,20 @@ import { LedgerKeeper, type LedgerOptions } from "./ledger-keeper.ts";
 import { headOf, storedHead, storedPartition } from "./stored-queue.ts";
 
 /**
- * Keeps the ids, outcomes and results of one coordinator shard's jobs, for deduplication and lookups. A
- * job's entry is *provisional* until the stored read position passes it, then *unfinished*, *ended* and
- * at last deleted.
+ * Keeps the ids, outcomes and results of one queue coordinator's jobs, for deduplication and lookups.
  *
- * A truncated log can lose the record of a provisional entry, whose id would then block a resend forever.
- * So each load of a queue partition deletes the entries beyond its read position.
+ * A job is *provisional* here until its leader has stored a read position beyond it. It is then
+ * *unfinished*, *ended* and at last deleted. A log truncation can lose a provisional job's record. If
+ * its id stayed here, every resend would be dropped as a duplicate. So a partition's provisional jobs
+ * are deleted whenever a leader loads the queue's state.
  */
 export class JobLedger {
   readonly #replicated: ReplicatedState<ShardState, QueueRecord>;
   readonly #options: LedgerOptions;
   readonly #keeper: LedgerKeeper;
   /**
-   * The wake functions of requests that wait for jobs: by group id, and then by partition and block of
-   * offsets.
+   * The functions that wake the requests which wait for jobs to end or make progress. Keyed by group
+   * id, and then by the partition and range of offsets in which an awaited job lies.
    */
   readonly #watchers = new Map<string, Map<string, Set<() => void>>>();
   /**
@@ -151,10 +151,11 @@ export class JobLedger {
   }
 
   /**
-   * Rejects a retried state write that the previous coordinator has already stored. That coordinator may
-   * have failed before it updated the job ids and outcomes to match the write.
+   * Rejects a leader's retried write of queue state if the previous coordinator has already stored it.
+   * That coordinator may have crashed before the second step, which updates the job ids and outcomes
+   * that are kept for lookups.
    * @throws {ClusterError} FENCED_STATE_EPOCH, which makes the leader load the queue again. The load
-   *   completes the update.
+   *   performs the missing step.
    */
   #requireReconciled({ groupId, id, blocks }: QueueStateWrite): void {
     const partition = storedPartition(this.#replicated.state, { groupId, ...id });

@@ -26,24 +26,28 @@ export interface LedgerBlock {
   readonly partition: LedgerPartition;
   readonly index: number;
   /**
-   * The block's position in `LedgerState`'s array of all blocks. The hash index of job ids stores this
-   * number to say which block has a job.
+   * Identifies this block (the job ids and outcomes of one range of offsets) in memory: it is the
+   * block's position in `LedgerState`'s array of all blocks. The hash index of job ids uses it to point
+   * to the block.
    */
   readonly number: number;
   bytes: Uint8Array;
   unfinished: number;
-  /** The latest Unix time at which a job of this block ended. Deleting entries does not lower it. */
+  /**
+   * The latest Unix time at which a job in this block's range of offsets ended, including jobs that
+   * have since been deleted from the block.
+   */
   lastEndedMs: number;
   /**
-   * The earliest Unix time at which a finished job of this block was sent, among the jobs whose ids still
-   * count for deduplication. It helps decide when the ids can be forgotten. Deleting jobs does not update
-   * it.
+   * The earliest Unix time at which a finished job in this block's range of offsets was sent. Only jobs
+   * whose ids are used to detect duplicates count, including any deleted since. Cleanup uses this time
+   * to tell whether an unread record could still duplicate one of the jobs.
    */
   firstSentMs: number;
   /**
-   * The latest Unix time at which a finished job of this block was sent, among the jobs whose ids still
-   * count for deduplication. It helps decide when the ids can be forgotten. Deleting jobs does not update
-   * it.
+   * The latest Unix time at which a finished job in this block's range of offsets was sent. Only jobs
+   * whose ids are used to detect duplicates count, including any deleted since. Cleanup uses this time
+   * to tell whether an unread record could still duplicate one of the jobs.
    */
   lastSentMs: number;
   /**

@@ -12,11 +12,15 @@ export const ledgerLimits = {
   noteBytesMax: 134_217_728,
 } as const;
 
-/** How far a record's timestamp may be from the time of its append, and still count as the time of its send. */
+/**
+ * How far a record's timestamp may differ from the time when the record was appended to the log. Within
+ * this margin, deduplication trusts the timestamp as the time when the job was sent.
+ */
 export const sendTimeSlackMs = 120_000;
 /**
- * The least time for which a job's outcome can be looked up. A longer deduplication window or result
- * retention wins.
+ * The least time for which a finished job's outcome can be looked up, unless the coordinator is short
+ * of memory. The outcome is kept longer if the queue's deduplication window or result retention is
+ * longer.
  */
 export const endingKeptMsMin = 120_000;
 /** The least time for which a job's outcome can be looked up when its coordinator is nearly full. */
@@ -28,10 +32,11 @@ export const endingKeptMsWhenFull = 10_000;
 export const failedFlowKeptMs = 1_209_600_000;
 /** The most jobs with the same id that a new record is compared with, to decide whether it is a duplicate. */
 export const runsPerIdMax = 64;
-/** The most jobs whose outcome or progress one state write reports. */
+/** The most jobs whose outcome or progress a leader reports to the coordinator in one write. */
 export const jobChangesPerWriteMax = 5_000;
 /**
- * The most blocks of job ids and outcomes that one state write changes, or that a cleanup changes before
- * it waits for a commit.
+ * Bounds one update of the job ids and outcomes that a coordinator stores in blocks of 128 offsets. A
+ * leader's write may change at most this many blocks. A cleanup that has changed this many waits until
+ * they are committed.
  */
 export const ledgerBlocksPerStepMax = 256;

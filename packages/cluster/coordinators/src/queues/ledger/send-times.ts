@@ -37,7 +37,11 @@ export class SendTimes {
     return this.#outage ?? (last && { fromMs: last.firstMs, toMs: last.lastMs });
   }
 
-  /** Records that the partition has no leader, and so no appends. A new epoch restarts that period. */
+  /**
+   * Records that the partition has no leader at `nowMs`, which extends the known period without
+   * appends. If the leader epoch has changed since the last call, a leader may have appended in
+   * between, so the period starts again.
+   */
   sampleOffline(leaderEpoch: number, nowMs: number): void {
     const fromMs = this.#outage?.leaderEpoch === leaderEpoch ? this.#outage.fromMs : nowMs;
     this.#outage = { fromMs, toMs: nowMs, leaderEpoch };

@@ -41,8 +41,8 @@ export function isStarted(state: ShardState, key: PartitionKey): boolean {
 }
 
 /**
- * The group's stored position in the partition. Undefined if it has not started there, or the block is
- * unreadable.
+ * The group's stored read position in the partition. Undefined if the group has not started there, or
+ * the stored bytes are malformed.
  */
 export function storedHead(state: ShardState, key: PartitionKey): Head | undefined {
   return headOf(storedPartition(state, key)?.blocks.get(headIndex));
@@ -52,7 +52,10 @@ export function headOf(bytes: Uint8Array | undefined): Head | undefined {
   return bytes && readable(() => decodeHead({ index: headIndex, bytes }).head);
 }
 
-/** Returns a test of whether the stored state lists a job as unfinished. It keeps the last block that it decoded. */
+/**
+ * Returns a function that tells whether the queue's stored state has an unfinished job at an offset.
+ * The function caches the range of offsets that it last decoded, so calls in offset order are cheap.
+ */
 export function listedJobs(state: ShardState, key: PartitionKey): (offset: number) => boolean {
   let last: { readonly index: number; readonly offsets: ReadonlySet<number> | undefined } | undefined;
   return (offset) => {

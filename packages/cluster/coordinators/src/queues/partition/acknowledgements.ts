@@ -162,13 +162,13 @@ export class Acknowledgements {
     const { store } = this.#options;
     // Only then can a worker still be running the job, and send its accept to the next leader.
     if (excused > 0 || state === "locked")
-      store.record({ lapsed: [...store.history.lapsed, offset].slice(-storedFailuresMax) });
+      store.record({ lapsed: [...store.bookkeeping.lapsed, offset].slice(-storedFailuresMax) });
     this.#remember(offset, ending);
   }
 
   /**
-   * Drops the locks of cancelled or purged jobs whose workers have stopped or vanished, which frees their
-   * keys.
+   * Drops the locks of cancelled or purged jobs whose workers have stopped or vanished. Jobs that
+   * waited because they have the same record key can then run.
    */
   endRevoked(offsets: readonly number[]): void {
     const { store } = this.#options;
@@ -213,9 +213,12 @@ export class Acknowledgements {
   }
 
   #wasAccepted(offset: number): boolean {
-    const { head, history } = this.#options.store;
+    const { head, bookkeeping } = this.#options.store;
     return (
-      head.floor <= offset && offset < head.readOffset && !this.#failed.has(offset) && !history.lapsed.includes(offset)
+      head.floor <= offset &&
+      offset < head.readOffset &&
+      !this.#failed.has(offset) &&
+      !bookkeeping.lapsed.includes(offset)
     );
   }
 
@@ -321,7 +324,7 @@ export class Acknowledgements {
   #countFailedDeliveries(count: number): void {
     if (count === 0) return;
     const { store, countFailed } = this.#options;
-    store.record({ failedDeliveries: store.history.failedDeliveries + count });
+    store.record({ failedDeliveries: store.bookkeeping.failedDeliveries + count });
     countFailed(count);
   }
 

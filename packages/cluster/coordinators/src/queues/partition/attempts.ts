@@ -12,8 +12,9 @@ import type { Job } from "./job-table.ts";
 type Deliveries = Pick<Job, "deliveryCount" | "excused">;
 
 /**
- * How many of a job's locks may expire without counting as attempts. A job that crashes its workers then
- * runs alone on its fifth delivery, which is the default delivery limit.
+ * How many times a job's lock may expire without using up an attempt, since another job may have
+ * crashed the worker. After this many expiries the job runs alone, so that a further crash can be
+ * blamed on it. With 4, that happens on the fifth delivery, which is the default delivery limit.
  */
 const excusedMax = 4;
 /**
@@ -26,9 +27,9 @@ const narrowing = 8;
  * How many jobs in total a worker may run at once while it runs the given job; Infinity for an ordinary
  * job. A job whose locks keep expiring may be crashing its workers, so the limit falls with each expiry
  * until the job runs alone.
- * @param stopsOtherJobs whether the worker lowers its concurrency on request, as the SDK does. That is
- *   costly, so the limit then falls gradually, over `excusedMax` expiries. For other workers the job
- *   runs alone by the last delivery that the group allows.
+ * @param stopsOtherJobs whether the worker holds back its other jobs to obey the limit, as the SDK
+ *   does. That costs throughput, so the limit then reaches 1 only after `excusedMax` expiries. For
+ *   other workers it reaches 1 by the last delivery that the group allows.
  */
 export function concurrencyMaxOf({ excused }: Deliveries, settings: QueueSettings, stopsOtherJobs: boolean): number {
   if (excused === 0 || countsExpiries(settings)) return Number.POSITIVE_INFINITY;

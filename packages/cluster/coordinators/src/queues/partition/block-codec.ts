@@ -12,12 +12,15 @@ import { hasWaits, readRules, readWaits, writeRules, writeWaits } from "./rules-
 
 /** A group's position in one partition. It is stored in the head block, the first block of the queue's state. */
 export interface Head {
-  /** The offset below which all jobs are finished, even if a stored block still lists them. */
+  /**
+   * The offset below which all of the queue's jobs are finished. A job below it that is still in the
+   * stored state is obsolete, and is ignored when the state is loaded.
+   */
   readonly floor: number;
   /**
-   * The next offset to read from the log. A record below it is finished unless a stored block lists it as
-   * a job. A listed job at or above it is left from an incomplete write or a truncated log, and is
-   * ignored.
+   * The next offset that the queue will read from the log. Only unfinished jobs are stored, so a record
+   * below this offset without a stored job is finished. A stored job at or above this offset is left
+   * from an incomplete write or a truncated log, and is ignored.
    */
   readonly readOffset: number;
   /**
@@ -33,7 +36,7 @@ export interface Head {
  * clears only `reservedEnd`, `reservedOwner` and `lapsed`. Format version 0 omits the fields from
  * `accepted` to `failedDeliveries`.
  */
-export interface History {
+export interface Bookkeeping {
   readonly deadLettered: number;
   /** Failed jobs that had no dead-letter topic to go to. */
   readonly dropped: number;
@@ -78,7 +81,7 @@ export interface History {
   readonly lapsed: readonly number[];
 }
 
-export const noHistory: History = {
+export const emptyBookkeeping: Bookkeeping = {
   deadLettered: 0,
   dropped: 0,
   removed: 0,
@@ -141,9 +144,10 @@ export interface JobDetails {
 export const headIndex = 0;
 
 /**
- * The highest format versions of a queue's stored position (the head block) and of its stored jobs (job
- * blocks). Version 1 needs `featureLevels.jobs`. Version 2 needs `queueReservations` in a head block,
- * and `jobRules` in a job block. Version 3 needs `inheritedWaits`, and version 4 `storedRuns`.
+ * The highest format versions of a queue's stored position (`head`) and of its stored jobs (`jobs`). A
+ * version is written only once the cluster has reached its level in `featureLevels`:
+ * - Position: version 1 needs `jobs`, and 2 `queueReservations`.
+ * - Jobs: version 1 needs `jobs`, 2 `jobRules`, 3 `inheritedWaits`, and 4 `storedRuns`.
  */
 const versionMax = { head: 2, jobs: 4 };
 /**
@@ -152,10 +156,10 @@ const versionMax = { head: 2, jobs: 4 };
  */
 const runsVersion = 4;
 /**
- * The byte position of the `History` fields in the stored block with a queue's position. Release 0.2
- * neither writes nor reads them.
+ * The byte at which a queue's counters and other `Bookkeeping` fields start, right after its encoded read
+ * position. State written by release 0.2 ends here, and that release ignores any further bytes.
  */
-const historyAt = 21;
+const bookkeepingAt = 21;
 const firstFields = ["deadLettered", "dropped", "removed", "removedAtMs", "idleSinceMs", "backoffAtMs"] as const;
 const counters = [
   "accepted",
@@ -167,10 +171,10 @@ const counters = [
   "failedDeliveries",
 ] as const;
 /**
- * The `History` fields that are stored in the block with a queue's position, in order, indexed by the
+ * The `Bookkeeping` fields that are stored in the block with a queue's position, in order, indexed by the
  * block's version.
  */
-const historyFields = [
+const bookkeepingFields = [
   firstFields,
   [...firstFields, ...counters],
   [...firstFields, ...counters, "reservedEnd", "reservedOwner"],
@@ -210,24 +214,27 @@ const targetMark = 32;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-/** The writer that all block encoders share. The blocks that they return are views into its buffers. */
+/**
+ * The writer that all encoders of queue state share. The bytes that they return are views into its
+ * buffers, not copies.
+ */
 const writer = new ByteWriter(16_384);
 const noBytes = new Uint8Array(0);
 
 export function encodeHead(
   { floor, readOffset, readEpoch }: Head,
-  history: History,
+  bookkeeping: Bookkeeping,
   versionMin: 0 | 1,
 ): QueueStateBlock {
-  const version = history.reservedEnd > 0 ? 2 : versionMin;
-  const fields = historyFields[version];
+  const version = bookkeeping.reservedEnd > 0 ? 2 : versionMin;
+  const fields = bookkeepingFields[version];
   writer.restart();
   writer.int8(version);
   writer.float64(floor);
   writer.float64(readOffset);
   writer.int32(readEpoch);
-  for (let at = 0; at < fields.length; at++) writer.float64(history[fields[at]!]);
-  for (const offset of history.lapsed) writer.float64(offset);
+  for (let at = 0; at < fields.length; at++) writer.float64(bookkeeping[fields[at]!]);
+  for (const offset of bookkeeping.lapsed) writer.float64(offset);
   return { index: headIndex, bytes: writer.view() };
 }
 
@@ -235,16 +242,16 @@ export function encodeHead(
  * Decodes the block with a queue's position and counters.
  * @throws {ClusterError} INVALID_RECORD if it is malformed.
  */
-export function decodeHead(block: QueueStateBlock): { readonly head: Head; readonly history: History } {
+export function decodeHead(block: QueueStateBlock): { readonly head: Head; readonly bookkeeping: Bookkeeping } {
   return decoding(block, (view) => {
     const head = { floor: view.getFloat64(1), readOffset: view.getFloat64(9), readEpoch: view.getInt32(17) };
-    const fields = historyFields[view.getUint8(0)]!;
+    const fields = bookkeepingFields[view.getUint8(0)]!;
     const lapsed: number[] = [];
-    for (let at = historyAt + 8 * fields.length; at < view.byteLength; at += 8) lapsed.push(view.getFloat64(at));
-    const history = { ...noHistory, lapsed };
-    if (view.byteLength > historyAt)
-      for (const [at, field] of fields.entries()) history[field] = view.getFloat64(historyAt + 8 * at);
-    return { head, history };
+    for (let at = bookkeepingAt + 8 * fields.length; at < view.byteLength; at += 8) lapsed.push(view.getFloat64(at));
+    const bookkeeping = { ...emptyBookkeeping, lapsed };
+    if (view.byteLength > bookkeepingAt)
+      for (const [at, field] of fields.entries()) bookkeeping[field] = view.getFloat64(bookkeepingAt + 8 * at);
+    return { head, bookkeeping };
   });
 }
 

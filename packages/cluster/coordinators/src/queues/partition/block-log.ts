@@ -29,13 +29,18 @@ export class BlockLog {
   readonly #firstIndex: number;
   readonly #entryBytes: number;
   readonly #blockEntries: number;
-  /** The log's blocks by block number, ascending. Each block begins with a version byte. */
+  /**
+   * The buffers that hold this FIFO's entries, by ascending block number. Each has a version byte,
+   * followed by space for a fixed number of entries.
+   */
   readonly #blocks = new Map<number, DataView>();
   readonly #dirty = new Set<number>();
 
   /**
-   * @param number identifies the log within a queue's state, from 1. It selects the log's range of block
-   *   indexes.
+   * Creates an empty FIFO of fixed-size entries, which is stored with a queue's state in blocks of
+   * `blockEntries` entries.
+   * @param number distinguishes the FIFOs of one queue, from 1. Each stores its blocks under its own
+   *   range of indexes.
    */
   constructor(number: number, entryBytes: number, blockEntries: number) {
     this.#firstIndex = number * blockIndexesPerLog;
@@ -78,7 +83,11 @@ export class BlockLog {
     return this.end++;
   }
 
-  /** Drops the entries numbered below `entry`. Only whole blocks are deleted, so a reload may bring some back. */
+  /**
+   * Drops the FIFO's entries whose sequence numbers are below `entry`. Entries are stored in blocks,
+   * and a block is deleted only once all its entries are dropped. So some dropped entries may reappear
+   * when the stored state is loaded again.
+   */
   dropBefore(entry: number): void {
     if (entry <= this.start) return;
     invariant(entry <= this.end, "entries were dropped beyond the end of a block log");

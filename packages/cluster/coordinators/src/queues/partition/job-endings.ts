@@ -1,4 +1,4 @@
-// Ends jobs, and counts each ending: for the queue's history, for metrics, and for its observer.
+// Ends jobs, and counts each ending: for the queue's counters, for metrics, and for its observer.
 
 import type { JobEnding, JobEntry } from "@varve/api";
 import type { Flows } from "./flows.ts";
@@ -106,7 +106,7 @@ export class JobEndings {
    */
   count(ending: JobEnding, jobs: number): void {
     if (jobs === 0) return;
-    this.#store.record({ [ending]: this.#store.history[ending] + jobs });
+    this.#store.record({ [ending]: this.#store.bookkeeping[ending] + jobs });
     if (ending === "deadLettered" || ending === "dropped" || ending === "removed") return;
     this.#observer.count(ending === "expired" ? "outlived" : ending, jobs);
   }

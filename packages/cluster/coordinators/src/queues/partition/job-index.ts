@@ -185,10 +185,10 @@ export class JobIndex {
   }
 
   /**
-   * Adds `count` copies of a job at the offsets that follow it, which is faster than adding similar jobs
-   * one by one. All must lie in the same range of offsets (`blockOf`).
-   * @param job the job that was just added: ready, never delivered, and without a priority, an expiry or
-   *   other options.
+   * Adds `count` copies of a job at the offsets that follow it, which is faster than adding similar
+   * jobs one by one. The job and its copies must lie in one aligned range of 256 offsets (`blockOf`).
+   * @param job the job that was just added: ready, never delivered, and without a priority, an expiry
+   *   or other options.
    */
   addRepeats({ offset }: Job, count: number): void {
     this.table.repeat(offset, count);

@@ -5,7 +5,7 @@ import type { Acknowledgement, FinishedJob, JobSummary, QueueStateBlock } from "
 import { type Failure, invariant, type Offset, type QueueSettings } from "@varve/model";
 import { Acknowledgements, type FailureStreak } from "./acknowledgements.ts";
 import { Admission } from "./admission.ts";
-import type { Head, History } from "./block-codec.ts";
+import type { Bookkeeping, Head } from "./block-codec.ts";
 import { DeadJobs } from "./dead-jobs.ts";
 import { Flows } from "./flows.ts";
 import { hashText } from "./hash.ts";
@@ -78,8 +78,12 @@ export class JobQueue {
     return this.#store.head;
   }
 
-  get history(): History {
-    return this.#store.history;
+  /**
+   * The queue's counters and timestamps, and the range of offsets whose jobs may currently be delivered
+   * before their locks are stored. This is the copy in memory, which may not be durable yet.
+   */
+  get bookkeeping(): Bookkeeping {
+    return this.#store.bookkeeping;
   }
 
   get failures(): FailureStreak | undefined {
@@ -212,8 +216,9 @@ export class JobQueue {
   }
 
   /**
-   * Encodes the state blocks that have changed since the last call. They may be stored in several writes,
-   * in order: a crash after any of these writes loses no job.
+   * Encodes the pieces of the queue's state that have changed since the last call, for the coordinator
+   * to store. The caller may spread them over several writes if it keeps their order. A crash between
+   * these writes then loses no job.
    */
   takeChanges(): QueueStateBlock[] {
     return this.#store.takeChanges();
@@ -226,8 +231,8 @@ export class JobQueue {
    * @param reservedOwner the hash of the member id that may receive the jobs, or 0 for any worker.
    */
   reserve(reservedEnd: number, reservedOwner: number): void {
-    const { history } = this;
-    if (reservedEnd !== history.reservedEnd || (reservedEnd > 0 && reservedOwner !== history.reservedOwner))
+    const { bookkeeping } = this;
+    if (reservedEnd !== bookkeeping.reservedEnd || (reservedEnd > 0 && reservedOwner !== bookkeeping.reservedOwner))
       this.#store.record({ reservedEnd, reservedOwner });
   }
 
@@ -240,11 +245,11 @@ export class JobQueue {
   }
 
   /**
-   * Makes the unread jobs below the offset `end` start out locked, since an earlier leader may have
-   * delivered them.
-   * @param owner the hash of the member id that may have them, or `unknownOwner`.
+   * Makes the unread jobs below the offset `end` start out locked when they are read, since an earlier
+   * leader may have delivered them. Jobs that were already read are not affected.
+   * @param owner the hash of the member id that may have the jobs, or `unknownOwner`.
    */
-  lockReserved(end: number, owner: number, now: Instant): void {
+  lockWhenRead(end: number, owner: number, now: Instant): void {
     if (end <= this.head.readOffset) return;
     if (owner !== unknownOwner) this.#store.knownHolders.add(owner);
     const ordered = this.#settings["share.order"] === "key" ? this.#index.table.from(0) : undefined;
@@ -294,8 +299,9 @@ export class JobQueue {
   }
 
   /**
-   * The job to lock next, if any. If the selection has a filter and the returned job's record is not
-   * cached, the filter has not been applied yet. The caller must then read the record and call again.
+   * Returns the job to lock next, if any. A worker's filter in `selection` can be tested only on cached
+   * records. So with a filter, a returned job whose record is not cached may not match: the caller must
+   * read the record and call again.
    */
   next(now: Instant, selection: Selection = anyJob): Job | undefined {
     return this.canLock ? this.#index.next(now.wallMs, selection) : undefined;
@@ -374,7 +380,7 @@ export class JobQueue {
    * @param atMs the Unix time of the loss, or undefined if it needs no health warning.
    */
   noteRemoved(jobs: number, atMs?: number): void {
-    const { removed, removedAtMs } = this.history;
+    const { removed, removedAtMs } = this.bookkeeping;
     // An earlier leader's clock may have been ahead.
     const latestMs = atMs === undefined ? removedAtMs : Math.max(Math.floor(atMs), Math.floor(removedAtMs) + 1);
     this.#store.record({ removed: removed + jobs, removedAtMs: latestMs });

@@ -50,7 +50,11 @@ export interface AwaitedChildren {
 }
 
 const noOffsets: readonly number[] = [];
-/** How many offsets one level of priority moves a job ahead: more than any backlog, yet exact in a double. */
+/**
+ * The weight of a job's priority in its sort key for delivery, `offset - priority * priorityFactor`. It
+ * exceeds any backlog, so a higher priority always goes first. It is also small enough for the key to
+ * be exact in a double.
+ */
 const priorityFactor = 2 ** 43;
 
 /**

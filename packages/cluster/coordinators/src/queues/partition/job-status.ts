@@ -11,7 +11,7 @@ import type { Timekeeper } from "./timekeeper.ts";
 export type JobsStatus = Omit<QueuePartitionStatus, "heldBack" | "problems" | "lastError">;
 
 export function statusOf(store: JobStore, times: Timekeeper, end: number, now: Instant): JobsStatus {
-  const { idleSinceMs, backoffAtMs, reservedEnd, reservedOwner, lapsed, ...counters } = store.history;
+  const { idleSinceMs, backoffAtMs, reservedEnd, reservedOwner, lapsed, ...counters } = store.bookkeeping;
   const { table, locks, delayedCount, blockedCount } = store.index;
   const [first] = table.from(0);
   return {

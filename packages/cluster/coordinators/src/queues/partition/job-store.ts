@@ -3,15 +3,15 @@
 import type { QueueStateBlock } from "@varve/api";
 import { reservationLeaseMs } from "../limits.ts";
 import {
+  type Bookkeeping,
   decodeHead,
   decodeJobs,
+  emptyBookkeeping,
   encodeHead,
   encodeJobs,
   type Head,
-  type History,
   headIndex,
   type JobDetails,
-  noHistory,
   type StoredJob,
 } from "./block-codec.ts";
 import type { Instant } from "./instant.ts";
@@ -42,7 +42,7 @@ export class JobStore {
   /** The current Unix time, as of the queue's latest clock update. Jobs that finish get it as their end time. */
   nowMs = 0;
   head: Head = unstarted;
-  history: History = noHistory;
+  bookkeeping: Bookkeeping = emptyBookkeeping;
   /**
    * The lowest format version in which the queue's position and counters are stored. It rises to 1, which
    * has more counters, once the cluster reaches `featureLevels.jobs`.
@@ -60,15 +60,18 @@ export class JobStore {
   readonly knownHolders: Set<number> = new Set();
   readonly #dirtyBlocks = new Set<number>();
   /**
-   * The numbers of the blocks of queue state in which a parent job has changed. These blocks are written
-   * before the blocks of the child jobs. The value is true if the parent is a resent dead letter, whose
-   * block is written first of all.
+   * The ranges of offsets (numbered by `blockOf`) in which a parent job has changed. They are stored
+   * before the other ranges, so that a crash cannot leave a parent waiting for a child that is gone.
+   * The value is true if the parent is a resent dead letter, whose range is stored first of all.
    */
   readonly #parentBlocks = new Map<number, boolean>();
-  /** The block that `touch` last marked as changed, or -1. It saves a set lookup for consecutive offsets. */
+  /**
+   * The number of the range of offsets (`blockOf`) that was last marked as changed, or -1. Consecutive
+   * jobs usually lie in the same range, so remembering it saves a set lookup for each.
+   */
   #lastTouched = -1;
   #storedHead = unstarted;
-  #storedHistory = noHistory;
+  #storedBookkeeping = emptyBookkeeping;
   /**
    * The position to which the queue was reset, while that reset has not been put into a state write;
    * otherwise undefined.
@@ -89,14 +92,17 @@ export class JobStore {
 
   get hasChanges(): boolean {
     if (this.finished.log.hasChanges || this.keyWindow.log.hasChanges) return true;
-    return this.#dirtyBlocks.size > 0 || this.head !== this.#storedHead || this.history !== this.#storedHistory;
+    return this.#dirtyBlocks.size > 0 || this.head !== this.#storedHead || this.bookkeeping !== this.#storedBookkeeping;
   }
 
-  record(change: Partial<History>): void {
-    this.history = { ...this.history, ...change };
+  record(change: Partial<Bookkeeping>): void {
+    this.bookkeeping = { ...this.bookkeeping, ...change };
   }
 
-  /** Marks the block that holds the job at `offset` as changed, so that the next state write includes it. */
+  /**
+   * Marks the job at `offset` as changed, so that the next write to the coordinator stores it. That
+   * write includes all jobs in the same range of offsets (`blockOf`).
+   */
   touch(offset: number): void {
     const block = blockOf(offset);
     if (block !== this.#lastTouched) this.#dirtyBlocks.add(block);
@@ -104,9 +110,10 @@ export class JobStore {
   }
 
   /**
-   * Marks the state block with the parent job at `offset` as changed, and to be written before its
-   * children's blocks. If a crash stored a child's removal but not the parent's change, the parent would
-   * wait forever.
+   * Marks the parent job at `offset` as changed, and makes sure that it is stored before its child
+   * jobs. If a child's removal were stored first and the leader then crashed, the parent would wait
+   * forever.
+   * @param isRedriven whether the parent is a dead letter that was sent back to the queue.
    */
   touchParent(offset: number, isRedriven: boolean): void {
     this.touch(offset);
@@ -120,9 +127,9 @@ export class JobStore {
    */
   restore(block: QueueStateBlock, lockMs: number, now: Instant): number {
     if (block.index === headIndex) {
-      ({ head: this.head, history: this.history } = decodeHead(block));
+      ({ head: this.head, bookkeeping: this.bookkeeping } = decodeHead(block));
       this.#storedHead = this.head;
-      this.#storedHistory = this.history;
+      this.#storedBookkeeping = this.bookkeeping;
       return 0;
     }
     if (this.finished.log.owns(block)) {
@@ -155,8 +162,8 @@ export class JobStore {
   }
 
   /**
-   * Fixes the deadlines of the locks taken over from the previous leader that may have no worker.
-   * Otherwise every change of leader would restart them. It covers the locks of dead nodes, of unknown
+   * Gives a stored deadline to each lock from the previous leader whose worker may be gone. Otherwise
+   * every change of leader would restart the lock. This applies to the locks of dead nodes, of unknown
    * workers, and of cancelled or purged jobs. A live worker can still renew its lock.
    * @param liveOwners the hashes of the live nodes' member ids.
    */
@@ -191,33 +198,35 @@ export class JobStore {
    * `reservedEnd`: the offset below which the next leader must assume that unread jobs were delivered.
    */
   lastHeadWithReservation(reservedEnd: number): QueueStateBlock {
-    return encodeHead(this.#storedHead, { ...this.#storedHistory, reservedEnd }, this.headVersion);
+    return encodeHead(this.#storedHead, { ...this.#storedBookkeeping, reservedEnd }, this.headVersion);
   }
 
   /**
-   * Encodes the changed blocks, in the order in which they must be stored. After a reset, the reset
-   * position comes first, which invalidates the old job blocks. The current position comes last.
+   * Encodes the pieces of the queue's state that have changed since the last call, in the order in
+   * which they must be stored. If the queue was reset, the position that it was reset to comes first,
+   * which invalidates the jobs stored earlier. The current read position comes last.
    */
   takeChanges(): QueueStateBlock[] {
     const blocks: QueueStateBlock[] = [];
-    if (this.#resetHead !== undefined) blocks.push(encodeHead(this.#resetHead, this.history, this.headVersion));
+    if (this.#resetHead !== undefined) blocks.push(encodeHead(this.#resetHead, this.bookkeeping, this.headVersion));
     this.keyWindow.log.takeChanges(blocks);
     for (const block of this.#parentBlocks.size === 0 ? this.#dirtyBlocks : this.#parentsFirst())
       blocks.push(this.#encode(block));
     this.finished.log.takeChanges(blocks);
-    if (this.head !== (this.#resetHead ?? this.#storedHead) || this.history !== this.#storedHistory)
-      blocks.push(encodeHead(this.head, this.history, this.headVersion));
+    if (this.head !== (this.#resetHead ?? this.#storedHead) || this.bookkeeping !== this.#storedBookkeeping)
+      blocks.push(encodeHead(this.head, this.bookkeeping, this.headVersion));
     this.#dirtyBlocks.clear();
     this.#lastTouched = -1;
     this.#storedHead = this.head;
-    this.#storedHistory = this.history;
+    this.#storedBookkeeping = this.bookkeeping;
     this.#resetHead = undefined;
     return blocks;
   }
 
   /**
-   * The changed blocks, starting with those that hold parent jobs. If a crash stored a child's removal
-   * but not the change to its parent, the parent would wait forever.
+   * Lists the ranges of offsets (numbered by `blockOf`) whose jobs must be stored, starting with those
+   * in which a parent job has changed. If a child's removal were stored first and the leader then
+   * crashed, the parent would wait forever.
    */
   #parentsFirst(): Iterable<number> {
     const parents = [...this.#parentBlocks].sort(

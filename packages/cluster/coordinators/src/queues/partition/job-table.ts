@@ -40,8 +40,11 @@ export const blockOffsets = 256;
 
 const states: readonly JobState[] = ["ready", "locked", "delayed", "blocked", "dead"];
 /**
- * How many numbers a job takes in a block's array. They are: its position, state and delivery counts; its
- * due time; its key hash, priority and flags; and its expiry time.
+ * How many array elements one job takes in the packed arrays of a `JobTable`. In order, they hold:
+ * 1. Its offset relative to the array's range of offsets, its state and its delivery counts.
+ * 2. Its due time.
+ * 3. Its key hash, priority and flags.
+ * 4. Its expiry time.
  */
 const stride = 4;
 /** The multiplier that packs a job's priority and flags into one number, above the 32 bits of its key hash. */
@@ -169,8 +172,8 @@ export class JobTable {
   }
 
   /**
-   * Adds copies of the table's last job, which is at `offset`, at the next `count` offsets. All must lie
-   * in the same range of offsets (`blockOf`).
+   * Adds copies of the table's last job, which is at `offset`, at the next `count` offsets. The job and
+   * its copies must lie in one aligned range of 256 offsets (`blockOf`).
    */
   repeat(offset: number, count: number): void {
     const block = this.#block(blockOf(offset))!;
@@ -187,8 +190,8 @@ export class JobTable {
 
   /**
    * Counts the consecutive jobs from `offset` on that have the same state and delivery counts, so that
-   * they can be locked or finished in one step. The count is at least 1. It stops at the end of the
-   * offset range (`blockOf`), and at a job with a priority or a flag.
+   * they can be locked or finished in one step. The count is at least 1. It stops at the next multiple
+   * of 256 offsets, and at a job with a priority or a flag such as `isTracked`.
    * @param isKeyAlone whether it also stops at a job with a record key.
    */
   runLength(offset: number, countMax: number, isKeyAlone: boolean): number {
@@ -213,7 +216,10 @@ export class JobTable {
     for (let index = 1; index < count; index += 1) entries[first + index * stride] = entries[first]! + index;
   }
 
-  /** Removes `count` consecutive jobs from `offset` on. They must all exist, and lie in one block. */
+  /**
+   * Removes `count` consecutive jobs from `offset` on. They must all exist, and lie in one aligned
+   * range of 256 offsets (`blockOf`).
+   */
   delete(offset: number, count = 1): void {
     const block = this.#block(blockOf(offset))!;
     const first = find(block, offset);
@@ -244,7 +250,9 @@ export class JobTable {
   }
 
   /**
-   * Divides a block's unfinished jobs into runs: consecutive ready or locked jobs that agree in all but their offsets.
+   * Divides the unfinished jobs in one range of offsets (numbered by `blockOf`) into runs, so that each
+   * run can be encoded once. A run is a single job, or consecutive ready or locked jobs that differ
+   * only in their offsets.
    * @param lockOf returns a locked job's lock. The jobs of a run share one.
    * @param reused objects to overwrite instead of allocating new ones. The array grows as needed.
    * @returns a copy of each run's first job, and the run's length.

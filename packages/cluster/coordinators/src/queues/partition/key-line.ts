@@ -11,17 +11,18 @@ interface Passed {
   readonly owner: number;
   heap: OffsetHeap;
   /**
-   * The offsets of the worker's jobs in `heap` that are unfinished. The heap deletes lazily, so it can
-   * hold others too.
+   * The offsets of the unfinished jobs that one worker has locked at the front of a record key's
+   * waiting list. `heap` has them in delivery order, but deletes lazily, so this set tells which of its
+   * offsets are still valid.
    */
   readonly offsets: Set<number>;
 }
 
 export class KeyLine {
   /**
-   * The offsets of the jobs that wait behind the first job of this record key, in delivery order. Jobs
-   * that `firstOther` has found locked by the requesting worker are in `#passed` instead, so that it
-   * skips them next time.
+   * The offsets of the jobs that wait behind the first job of this record key, in delivery order. When
+   * a search for a worker's next job passes jobs that the worker has already locked, it moves them from
+   * here to `#passed`, so that later searches skip them.
    */
   readonly #rest = new OffsetHeap();
   #passed: Passed | undefined;

@@ -61,8 +61,8 @@ export class LockOwners {
   }
 
   /**
-   * Fixes the deadlines of the locks taken over from the previous leader whose workers may be dead.
-   * Otherwise every change of leader would restart these locks. Needs `featureLevels.orphanedLocks`.
+   * Gives a stored deadline to each lock from the previous leader whose worker may be dead. Otherwise
+   * every change of leader would restart the lock. Needs `featureLevels.orphanedLocks`.
    * @param memberIds the member ids of the live nodes, whose locks get no such deadline.
    */
   orphanRestoredLocks(memberIds: readonly string[], now: Instant): void {

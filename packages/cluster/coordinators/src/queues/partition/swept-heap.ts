@@ -12,19 +12,20 @@ const stepEntries = 4_096;
  */
 const staleEntriesMin = 1_024;
 /**
- * The most consecutive offsets that a `SweptHeap` keeps as a start and a length instead of as heap
- * entries. It is bounded because the cleanup of obsolete offsets does not look at that range.
+ * The most consecutive offsets that a `SweptHeap` keeps compactly, as a start and a length, instead of
+ * as heap entries. The heap's cleanup removes only entries, so without this limit any number of
+ * obsolete offsets could pile up in the compact form.
  */
 const runLengthMax = 16_384;
 const seen = {};
 
 /**
  * A min-heap of job offsets with lazy deletion. To get rid of obsolete offsets, it moves the valid ones
- * to a new heap in bounded steps (a sweep), and reads from both heaps meanwhile. One sequence of
- * consecutive offsets is kept as a plain range.
+ * to a new heap in bounded steps (a sweep), and reads from both heaps meanwhile.
  *
- * Invariant: several offsets are popped at once only from that range, or the heap would lose or repeat
- * jobs.
+ * Jobs usually arrive in offset order, so one sequence of consecutive offsets is kept as just a start
+ * and a length. Invariant: `pop` removes several offsets at once only from that sequence, or the heap
+ * would lose or repeat jobs.
  */
 export class SweptHeap {
   readonly #isLive: (offset: number, rank: number) => boolean;

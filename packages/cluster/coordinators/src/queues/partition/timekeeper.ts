@@ -28,13 +28,13 @@ export class Timekeeper {
    * from when this leader loaded the queue.
    */
   idleMs(now: Instant): number {
-    return Math.max(0, now.wallMs - (this.#store.history.idleSinceMs || (this.#usedAt ?? now).wallMs));
+    return Math.max(0, now.wallMs - (this.#store.bookkeeping.idleSinceMs || (this.#usedAt ?? now).wallMs));
   }
 
   /** Records that a worker has asked for jobs, so that the partition does not count as idle. */
   noteUse(now: Instant): void {
     this.#usedAt = now;
-    if (this.#store.history.idleSinceMs !== 0) this.#store.record({ idleSinceMs: 0 });
+    if (this.#store.bookkeeping.idleSinceMs !== 0) this.#store.record({ idleSinceMs: 0 });
   }
 
   /**
@@ -42,12 +42,12 @@ export class Timekeeper {
    * backoff.
    */
   noteBackoff({ wallMs }: Instant): void {
-    if (wallMs - this.#store.history.backoffAtMs >= clockStepMsMin) this.#store.record({ backoffAtMs: wallMs });
+    if (wallMs - this.#store.bookkeeping.backoffAtMs >= clockStepMsMin) this.#store.record({ backoffAtMs: wallMs });
   }
 
   advance(now: Instant): void {
     const store = this.#store;
-    const { idleSinceMs, backoffAtMs } = store.history;
+    const { idleSinceMs, backoffAtMs } = store.bookkeeping;
     this.#usedAt ??= now;
     if (idleSinceMs === 0 && now.monotonicMs - this.#usedAt.monotonicMs >= idleAfterMs)
       store.record({ idleSinceMs: this.#usedAt.wallMs });
