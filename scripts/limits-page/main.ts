@@ -146,7 +146,7 @@ ${header}
 | Open transactions without an \`id\`, per client | ${pooledTransactionsMax} | Further calls wait |
 | Queues per shard | ${count(share.queuesPerShardMax)}, with ${count(share.queuePartitionsPerShardMax)} partitions and ${size(share.queueShardBytesMax)} of state | POLICY_VIOLATION; large queues stop reading ahead |
 | Delayed, blocked, locked and dead jobs per queue and partition | ${count(share.trackedJobsMax)} | Later records wait |
-| Jobs that wait for their key, once more than ${share.hotKeysMax} keys have a backlog | ${count(share.blockedJobsMax)} per partition | Later records wait |
+| Jobs that wait for their key, once at least ${share.hotKeysMax} keys have a backlog | ${count(share.blockedJobsMax)} per partition | Later records wait |
 | Job | ${size(jobs.jobBytesMax)} decompressed, ${count(jobs.jobHeadersMax)} headers | Dead-lettered without delivery |
 | Job ids per shard | ${size(ledgerLimits.entryBytesMax)}, at about 50 bytes each | Queues wait at their next record with an id |
 | Results and progress per shard | ${size(ledgerLimits.noteBytesMax)} | The oldest are deleted early |

@@ -10,15 +10,9 @@ import { failed } from "../outcomes.ts";
 import { instant, type QueueContext } from "../queue-context.ts";
 import { isStale, type QueueRegistry } from "../queue-registry.ts";
 import type { LockedRange } from "../reading/record-run.ts";
+import { acquireFairly, mayYield } from "./acquire-fairly.ts";
 import { JobBatches } from "./job-batches.ts";
-import {
-  type AcquireBudget,
-  acquireFairly,
-  mayYield,
-  PartitionAcquire,
-  type RemoteWait,
-  rangeOf,
-} from "./partition-acquire.ts";
+import { type AcquireBudget, PartitionAcquire, type RemoteWait, rangeOf } from "./partition-acquire.ts";
 import { addUnused, noUnusedPermits } from "./throttle.ts";
 
 /** One partition of an acquire request: the work on its queue, or the error that kept the queue from loading. */

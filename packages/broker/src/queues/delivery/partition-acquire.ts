@@ -43,12 +43,7 @@ const remoteWaitMsMax = 100;
  * from few partitions instead of an equal share from each, since every partition in a response needs
  * its own write to store its locks.
  */
-const bulkRecordsMin = 256;
-/**
- * The fewest jobs that a large acquire request tries to take from one partition before it turns to the
- * next. Using few partitions is cheaper, since each needs its own write to store its locks.
- */
-const bulkShareMin = 1_024;
+export const bulkRecordsMin = 256;
 /**
  * The most jobs that a large acquire response may leave out, as a fraction of the jobs that it has, in
  * order to end at a batch boundary. A whole batch is sent as stored, whereas part of one needs a new
@@ -399,53 +394,4 @@ export class PartitionAcquire {
 
 export function rangeOf({ firstOffset, lastOffset, deliveryCount }: LockedRange): AcquiredRange {
   return { firstOffset, lastOffset, deliveryCount };
-}
-
-/**
- * Locks jobs from an acquire request's partitions, highest priority first. Within one priority each
- * partition gets an equal share, beginning with the partition served longest ago. A second pass spends
- * the rest of the budget.
- *
- * Each partition in a response needs one write to store its locks, and another for the acks. So a large
- * request takes many jobs from few partitions, and later requests start with the partitions that it
- * left out.
- */
-export function* acquireFairly(acquires: readonly PartitionAcquire[], budget: AcquireBudget): Task<void> {
-  const isBulk = budget.records >= bulkRecordsMin;
-  let level = Number.POSITIVE_INFINITY;
-  for (let passes = 0, acquired = -1; budget.records > 0; passes += 1) {
-    const open =
-      acquires.length === 1 && mayYield(acquires[0]!) ? acquires : acquires.filter(mayYield).sort(byLastService);
-    let priority = Number.NEGATIVE_INFINITY;
-    let sharers = 0;
-    for (let at = 0; at < open.length; at += 1) {
-      yield* open[at]!.lookAhead(budget);
-      const own = open[at]!.priority;
-      if (own >= priority) sharers = own > priority ? 1 : sharers + 1;
-      priority = Math.max(priority, own);
-    }
-    if (priority === Number.NEGATIVE_INFINITY) return;
-    if (priority < level) passes = 0;
-    else if (passes === 2 || acquired === budget.acquired) return;
-    level = Math.min(level, priority);
-    acquired = budget.acquired;
-    for (let at = 0; at < open.length && budget.records > 0; at += 1) {
-      if (open[at]!.priority !== priority) continue;
-      try {
-        const share = Math.ceil(budget.records / sharers--);
-        yield* open[at]!.lockJobs(isBulk ? Math.max(share, bulkShareMin) : share, priority, budget);
-      } catch (error) {
-        open[at]!.fail(error);
-      }
-    }
-  }
-}
-
-function byLastService(one: PartitionAcquire, other: PartitionAcquire): number {
-  return one.queue.lastServedMs - other.queue.lastServedMs;
-}
-
-/** Whether acquiring from this partition may yield a job, or a new error, without waiting. */
-export function mayYield(acquire: PartitionAcquire): boolean {
-  return acquire.error === undefined && (acquire.queue.place.signal.aborted || acquire.hasWork);
 }

@@ -150,10 +150,10 @@ export class RecordCache {
     for (let at = 0; at < runs.length; at += 1) {
       const run = runs[at]!;
       const entry = { run, page };
-      for (let offset = run.offset; offset < run.end; offset += 1) {
-        if (entries.get(offset) !== undefined || isWanted?.(offset) === false) continue;
-        entries.set(offset, entry);
-        page.recordCount += 1;
+      if (isWanted === undefined) page.recordCount += entries.fill(run.offset, run.end, entry);
+      else {
+        for (let offset = run.offset; offset < run.end; offset += 1)
+          if (isWanted(offset)) page.recordCount += entries.fill(offset, offset + 1, entry);
       }
     }
     page.cachedCount = page.recordCount;
@@ -162,12 +162,7 @@ export class RecordCache {
   }
 
   delete(offset: number): void {
-    const page = this.#entries.get(offset)?.page;
-    if (page === undefined) return;
-    this.#entries.delete(offset);
-    invariant(page.cachedCount > 0, "a cached record belongs to an empty page");
-    page.cachedCount -= 1;
-    if (page.cachedCount === 0) this.#budget.evict(page);
+    this.#deleteRange(offset, offset + 1);
   }
 
   /**
@@ -179,13 +174,24 @@ export class RecordCache {
     const page = this.#entries.get(firstOffset)?.page;
     const count = lastOffset - firstOffset + 1;
     if (page === undefined || count < Math.max(droppedRunMin, page.recordCount * droppedShareMin)) return;
-    for (let offset = firstOffset; offset <= lastOffset; offset += 1) this.delete(offset);
+    this.#deleteRange(firstOffset, lastOffset + 1);
   }
 
   clear(): void {
     this.#entries.forEach(({ page }) => {
       this.#budget.evict(page);
     });
+  }
+
+  #deleteRange(start: number, end: number): void {
+    for (let offset = start, count = 1; offset < end; offset += count, count = 1) {
+      const page = this.#entries.get(offset)?.page;
+      if (page === undefined) continue;
+      count = this.#entries.deleteRun(offset, end);
+      invariant(page.cachedCount >= count, "a cached record belongs to an empty page");
+      page.cachedCount -= count;
+      if (page.cachedCount === 0) this.#budget.evict(page);
+    }
   }
 }
 

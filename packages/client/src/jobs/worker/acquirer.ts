@@ -329,7 +329,9 @@ export class Acquirer implements SuspectRunner {
       isWaiting: maxWaitMs > 0,
       send: (subscription) => subscription.acquire(request),
     });
-    const received = outcomes.flatMap((outcome, at) => this.#onOutcome(asked[at]!, outcome, sentAtMs, isIsolating));
+    const byPartition = outcomes.map((outcome, at) => this.#onOutcome(asked[at]!, outcome, sentAtMs, isIsolating));
+    // `concat` copies whole arrays, whereas `flatMap` adds their items one by one.
+    const received = ([] as Lease[]).concat(...byPartition);
     // A response lists its jobs by partition and offset.
     if (received.some(({ priority }) => priority !== 0)) received.sort((one, other) => other.priority - one.priority);
     let bytes = 0;

@@ -44,3 +44,25 @@ test.each([0, 2 ** 40 - 300])("from offset %d, jobs with gaps survive updates an
   }
   expect(table.blockCount).toBe(0);
 });
+
+test.each([0, 2 ** 40 - 100])(
+  "from offset %d, a range is filled around present offsets, and deleted by runs",
+  (start) => {
+    const [map, old, added] = [new OffsetMap(), { name: "old" }, { name: "added" }];
+    map.set(start + 70, old);
+    expect(map.fill(start + 3, start + 300, added)).toBe(296);
+    expect(map.get(start + 70)).toBe(old);
+    const deleted = { old: 0, added: 0 };
+    for (let offset = start + 4; offset < start + 299; ) {
+      const { name } = map.get(offset);
+      const count = map.deleteRun(offset, start + 299);
+      deleted[name] += count;
+      offset += count;
+    }
+    expect(deleted).toEqual({ old: 1, added: 294 });
+    const left = [];
+    map.forEach((_, offset) => void left.push(offset - start));
+    expect(left).toEqual([3, 299]);
+    expect(map.size).toBe(2);
+  },
+);

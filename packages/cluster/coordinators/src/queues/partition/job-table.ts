@@ -183,7 +183,12 @@ export class JobTable {
     );
     const start = extend(block, count);
     const { entries, end } = block;
-    for (let at = start; at < end; at += 1) entries[at] = entries[at - stride]! + (at % stride === 0 ? 1 : 0);
+    for (let at = start, from = start - stride; at < end; at += stride) {
+      entries[at] = entries[at - stride]! + 1;
+      entries[at + 1] = entries[from + 1]!;
+      entries[at + 2] = entries[from + 2]!;
+      entries[at + 3] = entries[from + 3]!;
+    }
     block.size += count;
     this.#size += count;
   }
@@ -338,9 +343,13 @@ function stateCode(packed: number): number {
 
 /** Whether the job at the index `at` equals the job before it, and has the next offset. */
 function repeatsPrevious(entries: readonly number[], at: number): boolean {
-  for (let field = 1; field < stride; field += 1)
-    if (entries[at + field] !== entries[at + field - stride]) return false;
-  return entries[at] === entries[at - stride]! + 1;
+  const previous = at - stride;
+  return (
+    entries[at] === entries[previous]! + 1 &&
+    entries[at + 1] === entries[previous + 1] &&
+    entries[at + 2] === entries[previous + 2] &&
+    entries[at + 3] === entries[previous + 3]
+  );
 }
 
 function blankJob(): Job {

@@ -49,6 +49,51 @@ export class OffsetMap<Value extends object> {
     page.values[offset - page.start] = value;
   }
 
+  /**
+   * Sets `value` at each offset in [start, end) that has no value yet.
+   * @returns how many offsets were added.
+   */
+  fill(start: number, end: number, value: Value): number {
+    const sizeBefore = this.#size;
+    for (let offset = start; offset < end; ) {
+      // Setting the page's first offset creates the page if it is missing.
+      if (this.get(offset) === undefined) this.set(offset, value);
+      const page = this.#pageOf(offset)!;
+      const { values } = page;
+      const stop = Math.min(end - page.start, pageOffsets) | 0;
+      let added = 0;
+      for (let at = (offset - page.start + 1) | 0; at < stop; at += 1) {
+        if (values[at] !== undefined) continue;
+        values[at] = value;
+        added += 1;
+      }
+      page.size += added;
+      this.#size += added;
+      offset = page.start + stop;
+    }
+    return this.#size - sizeBefore;
+  }
+
+  /**
+   * Deletes `offset`, which must be in the map, and some of the directly following offsets that are below
+   * `end` and have the same value. It may stop early, so a caller that deletes a range calls it in a loop.
+   * @returns how many offsets were deleted; at least 1.
+   */
+  deleteRun(offset: number, end: number): number {
+    const page = this.#pageOf(offset)!;
+    const { values } = page;
+    const first = (offset - page.start) | 0;
+    const stop = Math.min(end - page.start, pageOffsets) | 0;
+    let count = 1;
+    for (; first + count < stop && values[first + count] === values[first]; count += 1)
+      values[first + count] = undefined;
+    page.size -= count - 1;
+    this.#size -= count - 1;
+    // The first offset goes last, through `delete`, which recycles emptied pages.
+    this.delete(offset);
+    return count;
+  }
+
   delete(offset: number): void {
     const page = this.#pageOf(offset);
     if (page?.values[offset - page.start] === undefined) return;
