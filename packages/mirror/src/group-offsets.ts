@@ -1,22 +1,14 @@
 // Carries the offsets of the source's groups from the supervisor to their coordinators here.
 
-import type { GroupRewind, MirroredOffsets, NamedOffset, Outcome, SourceGroup, SourceOffset } from "@varve/api";
+import type { MirroredOffsets, NamedOffset, Outcome, SourceGroup, SourceOffset } from "@varve/api";
 import type { MirrorHost } from "@varve/broker";
-import {
-  mirrorOf,
-  mirrorSupervisorOf,
-  movedGroupPrefix,
-  offsetsTopicOf,
-  settingsOf,
-  topicByName,
-} from "@varve/metadata";
+import { mirrorOf, mirrorSupervisorOf, movedGroupPrefix, settingsOf, topicByName } from "@varve/metadata";
 import {
   ClusterError,
   commitOffsetsMax,
   type ErrorCode,
   type Failure,
   failureOf,
-  featureLevels,
   type NodeId,
   validateGroupId,
 } from "@varve/model";
@@ -88,20 +80,6 @@ export async function sendOffsets(
   }
   if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
   return allActive;
-}
-
-/**
- * Has every coordinator move its groups' offsets back to the end of a truncated partition.
- * @throws {ClusterError}
- */
-export async function rewindGroups({ host, signal }: MirrorContext, copy: Omit<GroupRewind, "shards">): Promise<void> {
-  const { image } = host.metadata;
-  const partitions = offsetsTopicOf(image)?.partitions;
-  if (partitions === undefined || image.featureLevel < featureLevels.rewoundGroups) return;
-  for (const [leader, shards] of Map.groupBy(partitions.keys(), (shard) => partitions.get(shard)!.leader)) {
-    if (leader === undefined) throw new ClusterError("COORDINATOR_NOT_AVAILABLE", "some groups have no coordinator");
-    await host.onBroker(leader, (api, within) => api.rewindGroups({ ...copy, shards }, within), signal);
-  }
 }
 
 /** Returns why a source's group id is invalid in this cluster, or undefined if it is valid. */

@@ -228,6 +228,8 @@ export interface GroupRewind {
   readonly endOffset: Offset;
   /** The partitions of the offsets topic that the receiver leads. */
   readonly shards: readonly number[];
+  /** The ids of the groups that go back to the start of the partition, instead of to `endOffset`. */
+  readonly restartedGroups: readonly string[];
 }
 
 /** Between brokers. */
@@ -236,6 +238,9 @@ export interface MirrorPeerApi extends MirrorSupervision {
   pollMirror(poll: MirrorPoll, signal: AbortSignal): Promise<readonly CopyReport[]>;
   /** Goes to the groups' coordinator. @returns the groups that it left alone, because they have members. */
   storeMirroredOffsets(request: MirroredOffsets, signal: AbortSignal): Promise<readonly string[]>;
-  /** Lowers the offsets that are past the copy's end, and removes those groups' members. From feature level 7. */
-  rewindGroups(request: GroupRewind, signal: AbortSignal): Promise<void>;
+  /**
+   * Lowers the offsets that are past the copy's end, and removes those groups' members. From feature level 7.
+   * @returns the ids of the groups that record how far the partition's dead letters have been redriven.
+   */
+  rewindGroups(request: GroupRewind, signal: AbortSignal): Promise<readonly string[]>;
 }

@@ -4363,6 +4363,10 @@ export interface RewindGroupsRequestInput {
    * The partitions of the offsets topic that the receiver leads.
    */
   shards?: readonly number[] | undefined;
+  /**
+   * The groups that go back to the start of the partition.
+   */
+  restartedGroups?: readonly string[] | undefined;
 }
 
 /**
@@ -4377,12 +4381,24 @@ export interface RewindGroupsRequest {
    * The partitions of the offsets topic that the receiver leads.
    */
   shards: readonly number[];
+  /**
+   * The groups that go back to the start of the partition.
+   */
+  restartedGroups: readonly string[];
 }
 
 export interface RewindGroupsResponseInput {
+  /**
+   * The groups that hold the progress of a redrive in the partition.
+   */
+  redriveGroups?: readonly string[] | undefined;
 }
 
 export interface RewindGroupsResponse {
+  /**
+   * The groups that hold the progress of a redrive in the partition.
+   */
+  redriveGroups: readonly string[];
 }
 
 export interface StoreMirroredOffsetsRequestInput {

@@ -22228,6 +22228,7 @@ return StoreMirroredOffsetsResponse;
 v1.RewindGroupsRequest = (function() {
 function RewindGroupsRequest(p) {
 this.shards = [];
+this.restartedGroups = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -22238,6 +22239,7 @@ RewindGroupsRequest.prototype.partition = 0;
 RewindGroupsRequest.prototype.leaderEpoch = 0;
 RewindGroupsRequest.prototype.endOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 RewindGroupsRequest.prototype.shards = $util.emptyArray;
+RewindGroupsRequest.prototype.restartedGroups = $util.emptyArray;
 RewindGroupsRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -22258,6 +22260,10 @@ w.uint32(42).fork();
 for (var i = 0; i < m.shards.length; ++i)
 w.int32(m.shards[i]);
 w.ldelim();
+}
+if (m.restartedGroups != null && m.restartedGroups.length) {
+for (var i = 0; i < m.restartedGroups.length; ++i)
+w.uint32(50).string(m.restartedGroups[i]);
 }
 return w;
 };
@@ -22301,6 +22307,12 @@ m.shards.push(r.int32());
 m.shards.push(r.int32());
 break;
 }
+case 6: {
+if (!(m.restartedGroups && m.restartedGroups.length))
+m.restartedGroups = [];
+m.restartedGroups.push(r.string());
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -22318,6 +22330,7 @@ throw Error("max depth exceeded");
 var d = {};
 if (o.arrays || o.defaults) {
 d.shards = [];
+d.restartedGroups = [];
 }
 if (o.defaults) {
 if (o.bytes === String)
@@ -22358,17 +22371,25 @@ for (var j = 0; j < m.shards.length; ++j) {
 d.shards[j] = m.shards[j];
 }
 }
+if (m.restartedGroups && m.restartedGroups.length) {
+d.restartedGroups = [];
+for (var j = 0; j < m.restartedGroups.length; ++j) {
+d.restartedGroups[j] = m.restartedGroups[j];
+}
+}
 return d;
 };
 return RewindGroupsRequest;
 })();
 v1.RewindGroupsResponse = (function() {
 function RewindGroupsResponse(p) {
+this.redriveGroups = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
 this[ks[i]] = p[ks[i]];
 }
+RewindGroupsResponse.prototype.redriveGroups = $util.emptyArray;
 RewindGroupsResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -22376,6 +22397,10 @@ if (q === undefined)
 q = 0;
 if (q > $util.recursionLimit)
 throw Error("max depth exceeded");
+if (m.redriveGroups != null && m.redriveGroups.length) {
+for (var i = 0; i < m.redriveGroups.length; ++i)
+w.uint32(10).string(m.redriveGroups[i]);
+}
 return w;
 };
 RewindGroupsResponse.decode = function decode(r, l, e, n) {
@@ -22391,6 +22416,12 @@ var t = r.uint32();
 if (t === e)
 break;
 switch (t >>> 3) {
+case 1: {
+if (!(m.redriveGroups && m.redriveGroups.length))
+m.redriveGroups = [];
+m.redriveGroups.push(r.string());
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -22398,8 +22429,24 @@ break;
 }
 return m;
 };
-RewindGroupsResponse.toObject = function toObject() {
-return {};
+RewindGroupsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.redriveGroups = [];
+}
+if (m.redriveGroups && m.redriveGroups.length) {
+d.redriveGroups = [];
+for (var j = 0; j < m.redriveGroups.length; ++j) {
+d.redriveGroups[j] = m.redriveGroups[j];
+}
+}
+return d;
 };
 return RewindGroupsResponse;
 })();

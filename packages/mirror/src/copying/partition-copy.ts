@@ -23,9 +23,9 @@ import {
 } from "@varve/record";
 import { sleep } from "@varve/runtime";
 import { alterMirror, describeSource, type MirrorContext } from "../context.ts";
-import { rewindGroups } from "../group-offsets.ts";
 import { CompactionGuard, lacksRecords } from "./compaction-guard.ts";
 import { CopyError, continueLog, gapBatches, type LogEnd } from "./continue-log.ts";
+import { rewindGroups } from "./rewind-groups.ts";
 import type { SourceLog } from "./source-log.ts";
 
 /** How long a partition must keep failing before that is reported. A normal failover takes less. */
@@ -145,7 +145,8 @@ export class PartitionCopy {
     }
     if (this.#isReturning && this.#context.mirror.discard) {
       const { leaderEpoch } = this.log.leadership;
-      await rewindGroups(this.#context, { id: this.partition.id, leaderEpoch, endOffset: log.logEnd });
+      const { id, topicName } = this.partition;
+      await rewindGroups(this.#context, topicName, { id, leaderEpoch, endOffset: log.logEnd });
     }
     this.#sourceStart = bounds.logStart;
     this.#verifiedEpoch = source.leaderEpoch;

@@ -86,3 +86,15 @@ test("dead letters are outstanding again if a discard removes the jobs of their 
   expect(await run(early.redrive())).toMatchObject({ redriven: 0 });
   expect(await run(late.redrive())).toMatchObject({ redriven: 1 });
 });
+
+test("a return never takes back the progress of a redrive that the source knows", async () => {
+  using m = await afterFailover();
+  for (const site of [m.old, m.promoted])
+    await m.run(site.admin.groups.seek("q.redrive", { offset: 1 }, { topics: ["in"] }));
+  await m.run(m.old.mirrors.create({ name: "back", from: m.promoted.url, discard: true }));
+  for (let step = 0; step < 200; step += 1) {
+    expect(await m.old.offsetsOf("q.redrive")).toMatchObject([{ offset: 1 }]);
+    await m.world.runFor(25);
+  }
+  expect((await m.old.read("in")).at(-1).value).toBe("new2");
+});

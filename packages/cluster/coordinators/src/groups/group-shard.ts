@@ -227,18 +227,29 @@ export class GroupShard {
     return this.#commit(groupId, undefined, () => commitUnfenced(groupId, offsets, this.#context()));
   }
 
+  /** The ids of the groups which record that some dead letters of the partition have been redriven or discarded. */
+  redriveGroupsIn({ topicName, partition }: NamedPartition): string[] {
+    const key = offsetKey(topicName, partition);
+    return [...this.#store.state].flatMap(([groupId, { offsets }]) => {
+      const { offset = 0, metadata = "" } = offsets.get(key) ?? {};
+      return groupId.endsWith(redriveProgressSuffix) && (offset > 0 || metadata !== "") ? groupId : [];
+    });
+  }
+
   /**
    * Moves each group's offset in the partition back to `end` if it is past it, and removes those groups' members.
-   *
-   * The progress of a redrive goes back to the start, since the jobs that it wrote to other partitions may be discarded
-   * too. Its dead letters would otherwise never run. The mirror then stores the source's progress, if there is any.
+   * @param restarted the ids of groups that go back to the start of the partition instead.
    */
-  async rewindOffsets(place: NamedPartition, end: Offset): Promise<readonly Outcome<void>[]> {
+  async rewindOffsets(
+    place: NamedPartition,
+    end: Offset,
+    restarted: readonly string[],
+  ): Promise<readonly Outcome<void>[]> {
     const key = offsetKey(place.topicName, place.partition);
     const resets = [...this.#store.state].flatMap(([groupId, { offsets }]) => {
       const { offset = end, metadata = "" } = offsets.get(key) ?? {};
       const rewound = { ...place, offset: end, leaderEpoch: undefined, metadata };
-      if (groupId.endsWith(redriveProgressSuffix) && offsets.has(key))
+      if (restarted.includes(groupId) && offsets.has(key))
         return [this.resetOffsets(groupId, [{ ...rewound, offset: offsetZero, metadata: "" }])];
       return offset > end ? [this.resetOffsets(groupId, [rewound])] : [];
     });

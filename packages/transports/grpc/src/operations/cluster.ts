@@ -152,7 +152,12 @@ export const nodeOperations: Operations<OwnNodeApi> = defineOperations<OwnNodeAp
     result: "activeGroups",
     actsAs: ({ supervisor }) => supervisor,
   },
-  rewindGroups: { route: "coordinator", request: ["*"], bounds: { shards: entriesMax }, result: "nothing" },
+  rewindGroups: {
+    route: "coordinator",
+    request: ["*"],
+    bounds: { shards: entriesMax, restartedGroups: entriesMax },
+    result: "redriveGroups",
+  },
   locateNode: { route: "any", request: ["nodeId"], result: "addresses", resultBounds: { addresses: entriesMax } },
   reportDuplicate: { route: "any", request: ["*"], result: "nothing" },
   nodeDetails: { route: "any", request: [], result: "*" },

@@ -348,7 +348,7 @@ export interface ClusterService {
   readonly promoteMirror: Rpc<ValueCodec<PromoteMirrorRequestInput, PromoteMirrorRequest, never>, ValueCodec<PromoteMirrorResponseInput, PromoteMirrorResponse, never>>;
   readonly pollMirror: Rpc<ValueCodec<PollMirrorRequestInput, PollMirrorRequest, "limits">, ValueCodec<PollMirrorResponseInput, PollMirrorResponse, "reports">>;
   readonly storeMirroredOffsets: Rpc<ValueCodec<StoreMirroredOffsetsRequestInput, StoreMirroredOffsetsRequest, "groups" | "offsets">, ValueCodec<StoreMirroredOffsetsResponseInput, StoreMirroredOffsetsResponse, "activeGroups">>;
-  readonly rewindGroups: Rpc<ValueCodec<RewindGroupsRequestInput, RewindGroupsRequest, "shards">, ValueCodec<RewindGroupsResponseInput, RewindGroupsResponse, never>>;
+  readonly rewindGroups: Rpc<ValueCodec<RewindGroupsRequestInput, RewindGroupsRequest, "shards" | "restartedGroups">, ValueCodec<RewindGroupsResponseInput, RewindGroupsResponse, "redriveGroups">>;
 }
 export function clusterService(): ClusterService {
 return {
@@ -10597,15 +10597,19 @@ return {
 }
 
 export type RewindGroupsResponse = {
+  readonly redriveGroups: readonly string[];
 };
 export type RewindGroupsResponseInput = {
+  readonly redriveGroups?: readonly string[] | undefined;
 };
-export function toRewindGroupsResponse(_message: contract.RewindGroupsResponse, _bounds: Bounds): RewindGroupsResponse {
+export function toRewindGroupsResponse(message: contract.RewindGroupsResponse, bounds: Bounds): RewindGroupsResponse {
 return {
+  redriveGroups: withinBound(message.redriveGroups, "redrive_groups", bounds.redriveGroups),
 };
 }
-export function fromRewindGroupsResponse(_value: RewindGroupsResponseInput): contract.RewindGroupsResponseInput {
+export function fromRewindGroupsResponse(value: RewindGroupsResponseInput): contract.RewindGroupsResponseInput {
 return {
+  redriveGroups: value.redriveGroups,
 };
 }
 
@@ -10614,12 +10618,14 @@ export type RewindGroupsRequest = {
   readonly leaderEpoch: number;
   readonly endOffset: Offset;
   readonly shards: readonly number[];
+  readonly restartedGroups: readonly string[];
 };
 export type RewindGroupsRequestInput = {
   readonly id: PartitionId;
   readonly leaderEpoch?: number | undefined;
   readonly endOffset?: number | undefined;
   readonly shards?: readonly number[] | undefined;
+  readonly restartedGroups?: readonly string[] | undefined;
 };
 export function toRewindGroupsRequest(message: contract.RewindGroupsRequest, bounds: Bounds): RewindGroupsRequest {
 return {
@@ -10627,6 +10633,7 @@ return {
   leaderEpoch: message.leaderEpoch,
   endOffset: toOffset(message.endOffset, "end_offset"),
   shards: withinBound(message.shards, "shards", bounds.shards),
+  restartedGroups: withinBound(message.restartedGroups, "restarted_groups", bounds.restartedGroups),
 };
 }
 export function fromRewindGroupsRequest(value: RewindGroupsRequestInput): contract.RewindGroupsRequestInput {
@@ -10635,6 +10642,7 @@ return {
   leaderEpoch: value.leaderEpoch,
   endOffset: value.endOffset,
   shards: value.shards,
+  restartedGroups: value.restartedGroups,
 };
 }
 
