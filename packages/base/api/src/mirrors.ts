@@ -228,8 +228,8 @@ export interface GroupRewind {
   readonly endOffset: Offset;
   /** The partitions of the offsets topic that the receiver leads. */
   readonly shards: readonly number[];
-  /** The ids of the groups that go back to the start of the partition, instead of to `endOffset`. */
-  readonly restartedGroups: readonly string[];
+  /** How far the source has redriven the partition's dead letters. These groups go back at least as far. */
+  readonly sourceRedrives: readonly { readonly groupId: string; readonly offset: Offset; readonly metadata: string }[];
 }
 
 /** Between brokers. */

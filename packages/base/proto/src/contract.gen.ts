@@ -4027,6 +4027,18 @@ export interface ReadIntactBatchesResponse {
   targetOffset: number;
 }
 
+export interface RedriveProgressInput {
+  groupId?: string | undefined;
+  offset?: number | undefined;
+  metadata?: string | undefined;
+}
+
+export interface RedriveProgress {
+  groupId: string;
+  offset: number;
+  metadata: string;
+}
+
 export interface RegisterBrokerRequestInput {
   clusterId?: string | undefined;
   brokerId?: number | undefined;
@@ -4364,9 +4376,9 @@ export interface RewindGroupsRequestInput {
    */
   shards?: readonly number[] | undefined;
   /**
-   * The groups that go back to the start of the partition.
+   * How far the source has redriven the partition's dead letters. These groups go back at least as far.
    */
-  restartedGroups?: readonly string[] | undefined;
+  sourceRedrives?: readonly RedriveProgressInput[] | undefined;
 }
 
 /**
@@ -4382,9 +4394,9 @@ export interface RewindGroupsRequest {
    */
   shards: readonly number[];
   /**
-   * The groups that go back to the start of the partition.
+   * How far the source has redriven the partition's dead letters. These groups go back at least as far.
    */
-  restartedGroups: readonly string[];
+  sourceRedrives: readonly RedriveProgress[];
 }
 
 export interface RewindGroupsResponseInput {

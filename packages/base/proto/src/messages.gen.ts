@@ -22228,7 +22228,7 @@ return StoreMirroredOffsetsResponse;
 v1.RewindGroupsRequest = (function() {
 function RewindGroupsRequest(p) {
 this.shards = [];
-this.restartedGroups = [];
+this.sourceRedrives = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -22239,7 +22239,7 @@ RewindGroupsRequest.prototype.partition = 0;
 RewindGroupsRequest.prototype.leaderEpoch = 0;
 RewindGroupsRequest.prototype.endOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 RewindGroupsRequest.prototype.shards = $util.emptyArray;
-RewindGroupsRequest.prototype.restartedGroups = $util.emptyArray;
+RewindGroupsRequest.prototype.sourceRedrives = $util.emptyArray;
 RewindGroupsRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -22261,9 +22261,9 @@ for (var i = 0; i < m.shards.length; ++i)
 w.int32(m.shards[i]);
 w.ldelim();
 }
-if (m.restartedGroups != null && m.restartedGroups.length) {
-for (var i = 0; i < m.restartedGroups.length; ++i)
-w.uint32(50).string(m.restartedGroups[i]);
+if (m.sourceRedrives != null && m.sourceRedrives.length) {
+for (var i = 0; i < m.sourceRedrives.length; ++i)
+$root.varve.v1.RedriveProgress.encode(m.sourceRedrives[i], w.uint32(50).fork(), q + 1).ldelim();
 }
 return w;
 };
@@ -22308,9 +22308,9 @@ m.shards.push(r.int32());
 break;
 }
 case 6: {
-if (!(m.restartedGroups && m.restartedGroups.length))
-m.restartedGroups = [];
-m.restartedGroups.push(r.string());
+if (!(m.sourceRedrives && m.sourceRedrives.length))
+m.sourceRedrives = [];
+m.sourceRedrives.push($root.varve.v1.RedriveProgress.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
 default:
@@ -22330,7 +22330,7 @@ throw Error("max depth exceeded");
 var d = {};
 if (o.arrays || o.defaults) {
 d.shards = [];
-d.restartedGroups = [];
+d.sourceRedrives = [];
 }
 if (o.defaults) {
 if (o.bytes === String)
@@ -22371,15 +22371,107 @@ for (var j = 0; j < m.shards.length; ++j) {
 d.shards[j] = m.shards[j];
 }
 }
-if (m.restartedGroups && m.restartedGroups.length) {
-d.restartedGroups = [];
-for (var j = 0; j < m.restartedGroups.length; ++j) {
-d.restartedGroups[j] = m.restartedGroups[j];
+if (m.sourceRedrives && m.sourceRedrives.length) {
+d.sourceRedrives = [];
+for (var j = 0; j < m.sourceRedrives.length; ++j) {
+d.sourceRedrives[j] = $root.varve.v1.RedriveProgress.toObject(m.sourceRedrives[j], o, q + 1);
 }
 }
 return d;
 };
 return RewindGroupsRequest;
+})();
+v1.RedriveProgress = (function() {
+function RedriveProgress(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RedriveProgress.prototype.groupId = "";
+RedriveProgress.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+RedriveProgress.prototype.metadata = "";
+RedriveProgress.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
+w.uint32(16).int64(m.offset);
+if (m.metadata != null && Object.hasOwnProperty.call(m, "metadata"))
+w.uint32(26).string(m.metadata);
+return w;
+};
+RedriveProgress.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RedriveProgress();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.offset = r.int64();
+break;
+}
+case 3: {
+m.metadata = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RedriveProgress.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.metadata = "";
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
+else if (typeof m.offset === "number")
+d.offset = o.longs === String ? String(m.offset) : m.offset;
+else
+d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
+}
+if (m.metadata != null && Object.hasOwnProperty.call(m, "metadata")) {
+d.metadata = m.metadata;
+}
+return d;
+};
+return RedriveProgress;
 })();
 v1.RewindGroupsResponse = (function() {
 function RewindGroupsResponse(p) {

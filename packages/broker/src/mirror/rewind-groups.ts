@@ -16,7 +16,7 @@ import type { GroupCoordinator } from "../groups/group-coordinator.ts";
 export async function rewindGroups(
   { clock, metadata }: BrokerContext,
   groups: GroupCoordinator,
-  { id: { topicId, partition }, leaderEpoch, endOffset, shards, restartedGroups }: GroupRewind,
+  { id: { topicId, partition }, leaderEpoch, endOffset, shards, sourceRedrives }: GroupRewind,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   const redriveGroups: string[] = [];
@@ -27,7 +27,7 @@ export async function rewindGroups(
     if (!topic?.config["mirror.name"] || topic.partitions.get(partition)?.leaderEpoch !== leaderEpoch)
       throw new ClusterError("FENCED_LEADER_EPOCH", "the groups' coordinator knows another leader epoch of the copy");
     const place = { topicName: topic.name, partition };
-    for (const outcome of await shard.rewindOffsets(place, endOffset, restartedGroups))
+    for (const outcome of await shard.rewindOffsets(place, endOffset, sourceRedrives))
       if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
     redriveGroups.push(...shard.redriveGroupsIn(place));
   }

@@ -2,7 +2,7 @@
 
 import type { GroupRewind, Outcome, SourceGroup, SourceOffset } from "@varve/api";
 import { offsetsTopicOf } from "@varve/metadata";
-import { ClusterError, featureLevels } from "@varve/model";
+import { ClusterError, featureLevels, offsetZero } from "@varve/model";
 import type { MirrorContext } from "../context.ts";
 import { unwrap } from "./source-log.ts";
 
@@ -14,24 +14,30 @@ const pendingListings = new WeakMap<MirrorContext, Promise<readonly Outcome<Sour
 /**
  * Moves this cluster's group offsets back to the end of a truncated partition. Safe to repeat.
  *
- * A group may record which of the partition's dead letters were sent back to their queue. If the mirror's
- * source lacks that group, it lacks the resent jobs too, and this cluster discards them. So the group goes
- * back to the start, or those dead letters would never run.
+ * A group may record which of the partition's dead letters were sent back to their queue. The jobs that
+ * only this cluster has resent are discarded. So the group goes back to its progress in the mirror's source,
+ * or those dead letters would never run.
  * @throws {ClusterError}
  */
 export async function rewindGroups(context: MirrorContext, topicName: string, log: RewoundLog): Promise<void> {
   const redriveGroups = await askCoordinators(context, log, []);
   if (redriveGroups.length === 0) return;
   const isInLog = (one: SourceOffset) => one.topicName === topicName && one.partition === log.id.partition;
-  const inSource = (await listSourceGroups(context)).filter(({ offsets }) => offsets.some(isInLog));
-  const onlyHere = redriveGroups.filter((id) => !inSource.some(({ groupId }) => groupId === id));
-  if (onlyHere.length > 0) await askCoordinators(context, log, onlyHere);
+  const outcomes = await listSourceGroups(context);
+  const groups = outcomes.flatMap((outcome) => (outcome.kind === "ok" ? outcome.value : []));
+  const sourceRedrives = redriveGroups.map((groupId) => {
+    const found = groups.flatMap((group) => (group.groupId === groupId ? group.offsets : [])).find(isInLog);
+    // Only a complete listing proves that the source lacks the group.
+    if (found === undefined) for (const outcome of outcomes) unwrap(outcome);
+    return { groupId, offset: found?.offset ?? offsetZero, metadata: found?.metadata ?? "" };
+  });
+  await askCoordinators(context, log, sourceRedrives);
 }
 
 async function askCoordinators(
   { host, signal }: MirrorContext,
   log: RewoundLog,
-  restartedGroups: readonly string[],
+  sourceRedrives: GroupRewind["sourceRedrives"],
 ): Promise<readonly string[]> {
   const { image } = host.metadata;
   const partitions = offsetsTopicOf(image)?.partitions;
@@ -39,21 +45,17 @@ async function askCoordinators(
   const redriveGroups: string[] = [];
   for (const [leader, shards] of Map.groupBy(partitions.keys(), (shard) => partitions.get(shard)!.leader)) {
     if (leader === undefined) throw new ClusterError("COORDINATOR_NOT_AVAILABLE", "some groups have no coordinator");
-    const request = { ...log, shards, restartedGroups };
+    const request = { ...log, shards, sourceRedrives };
     redriveGroups.push(...(await host.onBroker(leader, (api, within) => api.rewindGroups(request, within), signal)));
   }
   return redriveGroups;
 }
 
-/**
- * Lists the consumer groups of the mirror's source cluster, with their offsets.
- * @throws {ClusterError} if any of them cannot be read.
- */
-async function listSourceGroups(context: MirrorContext): Promise<readonly SourceGroup[]> {
+function listSourceGroups(context: MirrorContext): Promise<readonly Outcome<SourceGroup>[]> {
   let listing = pendingListings.get(context);
   if (listing === undefined) {
     listing = context.source.describeGroups(context.signal).finally(() => pendingListings.delete(context));
     pendingListings.set(context, listing);
   }
-  return (await listing).map((outcome) => unwrap(outcome));
+  return listing;
 }

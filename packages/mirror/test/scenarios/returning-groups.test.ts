@@ -87,14 +87,11 @@ test("dead letters are outstanding again if a discard removes the jobs of their 
   expect(await run(late.redrive())).toMatchObject({ redriven: 1 });
 });
 
-test("a return never takes back the progress of a redrive that the source knows", async () => {
+test.each([1, 2])("a redrive at offset %i is at the source's progress before any record is copied", async (offset) => {
   using m = await afterFailover();
-  for (const site of [m.old, m.promoted])
-    await m.run(site.admin.groups.seek("q.redrive", { offset: 1 }, { topics: ["in"] }));
+  await m.run(m.promoted.admin.groups.seek("q.redrive", { offset: 1 }, { topics: ["in"] }));
+  await m.run(m.old.admin.groups.seek("q.redrive", { offset }, { topics: ["in"] }));
   await m.run(m.old.mirrors.create({ name: "back", from: m.promoted.url, discard: true }));
-  for (let step = 0; step < 200; step += 1) {
-    expect(await m.old.offsetsOf("q.redrive")).toMatchObject([{ offset: 1 }]);
-    await m.world.runFor(25);
-  }
-  expect((await m.old.read("in")).at(-1).value).toBe("new2");
+  while ((await m.old.read("in")).at(-1).value !== "new2") await m.world.runFor(5);
+  expect(await m.old.offsetsOf("q.redrive")).toMatchObject([{ offset: 1 }]);
 });

@@ -13,6 +13,7 @@ import type {
   GroupHeartbeatResponse,
   GroupListing,
   GroupPage,
+  GroupRewind,
   GroupSummary,
   JoinGroupRequest,
   JoinGroupResponse,
@@ -26,7 +27,7 @@ import type {
   SyncGroupResponse,
   TopicPartitions,
 } from "@varve/api";
-import { ClusterError, failureOf, type Offset, offsetZero, redriveProgressSuffix } from "@varve/model";
+import { ClusterError, failureOf, type Offset, redriveProgressSuffix } from "@varve/model";
 import { sleep, TimeSlicer } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, type Decision, ReplicatedState } from "../shard/index.ts";
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic/classic-membership.ts";
@@ -238,19 +239,24 @@ export class GroupShard {
 
   /**
    * Moves each group's offset in the partition back to `end` if it is past it, and removes those groups' members.
-   * @param restarted the ids of groups that go back to the start of the partition instead.
+   * @param sourceRedrives the progress of redrives in a mirror's source. A group whose progress differs here
+   *   keeps only what both clusters have done.
    */
   async rewindOffsets(
     place: NamedPartition,
     end: Offset,
-    restarted: readonly string[],
+    sourceRedrives: GroupRewind["sourceRedrives"],
   ): Promise<readonly Outcome<void>[]> {
     const key = offsetKey(place.topicName, place.partition);
     const resets = [...this.#store.state].flatMap(([groupId, { offsets }]) => {
       const { offset = end, metadata = "" } = offsets.get(key) ?? {};
       const rewound = { ...place, offset: end, leaderEpoch: undefined, metadata };
-      if (restarted.includes(groupId) && offsets.has(key))
-        return [this.resetOffsets(groupId, [{ ...rewound, offset: offsetZero, metadata: "" }])];
+      const source = offsets.has(key) ? sourceRedrives.find((one) => one.groupId === groupId) : undefined;
+      // A redrive's metadata lists the dead letters above its offset that are done too.
+      if (source !== undefined && (source.offset !== offset || source.metadata !== metadata)) {
+        const shared = Math.min(offset, source.offset, end) as Offset;
+        return [this.resetOffsets(groupId, [{ ...rewound, offset: shared, metadata: "" }])];
+      }
       return offset > end ? [this.resetOffsets(groupId, [rewound])] : [];
     });
     const outcomes = await Promise.all(resets);

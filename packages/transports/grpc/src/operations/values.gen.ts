@@ -348,7 +348,7 @@ export interface ClusterService {
   readonly promoteMirror: Rpc<ValueCodec<PromoteMirrorRequestInput, PromoteMirrorRequest, never>, ValueCodec<PromoteMirrorResponseInput, PromoteMirrorResponse, never>>;
   readonly pollMirror: Rpc<ValueCodec<PollMirrorRequestInput, PollMirrorRequest, "limits">, ValueCodec<PollMirrorResponseInput, PollMirrorResponse, "reports">>;
   readonly storeMirroredOffsets: Rpc<ValueCodec<StoreMirroredOffsetsRequestInput, StoreMirroredOffsetsRequest, "groups" | "offsets">, ValueCodec<StoreMirroredOffsetsResponseInput, StoreMirroredOffsetsResponse, "activeGroups">>;
-  readonly rewindGroups: Rpc<ValueCodec<RewindGroupsRequestInput, RewindGroupsRequest, "shards" | "restartedGroups">, ValueCodec<RewindGroupsResponseInput, RewindGroupsResponse, "redriveGroups">>;
+  readonly rewindGroups: Rpc<ValueCodec<RewindGroupsRequestInput, RewindGroupsRequest, "shards" | "sourceRedrives">, ValueCodec<RewindGroupsResponseInput, RewindGroupsResponse, "redriveGroups">>;
 }
 export function clusterService(): ClusterService {
 return {
@@ -10618,14 +10618,14 @@ export type RewindGroupsRequest = {
   readonly leaderEpoch: number;
   readonly endOffset: Offset;
   readonly shards: readonly number[];
-  readonly restartedGroups: readonly string[];
+  readonly sourceRedrives: readonly RedriveProgress[];
 };
 export type RewindGroupsRequestInput = {
   readonly id: PartitionId;
   readonly leaderEpoch?: number | undefined;
   readonly endOffset?: number | undefined;
   readonly shards?: readonly number[] | undefined;
-  readonly restartedGroups?: readonly string[] | undefined;
+  readonly sourceRedrives?: readonly RedriveProgressInput[] | undefined;
 };
 export function toRewindGroupsRequest(message: contract.RewindGroupsRequest, bounds: Bounds): RewindGroupsRequest {
 return {
@@ -10633,7 +10633,7 @@ return {
   leaderEpoch: message.leaderEpoch,
   endOffset: toOffset(message.endOffset, "end_offset"),
   shards: withinBound(message.shards, "shards", bounds.shards),
-  restartedGroups: withinBound(message.restartedGroups, "restarted_groups", bounds.restartedGroups),
+  sourceRedrives: withinBound(message.sourceRedrives, "source_redrives", bounds.sourceRedrives).map((item) => toRedriveProgress(item, bounds)),
 };
 }
 export function fromRewindGroupsRequest(value: RewindGroupsRequestInput): contract.RewindGroupsRequestInput {
@@ -10642,7 +10642,32 @@ return {
   leaderEpoch: value.leaderEpoch,
   endOffset: value.endOffset,
   shards: value.shards,
-  restartedGroups: value.restartedGroups,
+  sourceRedrives: value.sourceRedrives === undefined ? undefined : value.sourceRedrives.map((item) => fromRedriveProgress(item)),
+};
+}
+
+export type RedriveProgress = {
+  readonly groupId: string;
+  readonly offset: Offset;
+  readonly metadata: string;
+};
+export type RedriveProgressInput = {
+  readonly groupId?: string | undefined;
+  readonly offset?: number | undefined;
+  readonly metadata?: string | undefined;
+};
+export function toRedriveProgress(message: contract.RedriveProgress, _bounds: Bounds): RedriveProgress {
+return {
+  groupId: message.groupId,
+  offset: toOffset(message.offset, "offset"),
+  metadata: message.metadata,
+};
+}
+export function fromRedriveProgress(value: RedriveProgressInput): contract.RedriveProgressInput {
+return {
+  groupId: value.groupId,
+  offset: value.offset,
+  metadata: value.metadata,
 };
 }
 
