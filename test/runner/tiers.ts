@@ -1,7 +1,7 @@
 // Assigns each test file to a tier, and finds the files about a package or protocol.
 
 import { existsSync, globSync, readFileSync } from "node:fs";
-import { join, posix } from "node:path";
+import { join, posix, sep } from "node:path";
 
 export const tiers = ["fast", "slow", "system"] as const;
 export type Tier = (typeof tiers)[number];
@@ -25,7 +25,8 @@ export function tierOf(path: string): Tier {
 /** Tests below `frameworks/` install frameworks and start the original brokers, so only soak asks for them. */
 export function testFiles(): readonly string[] {
   const exclude = ["**/node_modules/**", ...(process.env.VARVE_TEST_PEERS === "1" ? [] : ["**/test/frameworks/**"])];
-  return globSync(["packages/**/test/**/*.test.ts", "test/**/*.test.ts"], { cwd: root, exclude }).sort();
+  const paths = globSync(["packages/**/test/**/*.test.ts", "test/**/*.test.ts"], { cwd: root, exclude });
+  return paths.map((path) => path.replaceAll(sep, "/")).sort();
 }
 
 /**
