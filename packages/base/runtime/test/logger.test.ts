@@ -57,6 +57,12 @@ test("an error is written with its stack and its causes", () => {
   expect(line?.error).toMatch(/^Error: outer\n.*at[\s\S]*\ncaused by Error: inner\n/);
 });
 
+test("an error of another vm context is written with its message and stack", () => {
+  const error = `process.getBuiltinModule("node:vm").runInNewContext("new RangeError('foreign')")`;
+  const [line] = lines(run(`log.error("failed", { error: ${error} });`, 2));
+  expect(line?.error).toMatch(/^RangeError: foreign\n.*at/);
+});
+
 test("lines below the level are not written", () => {
   expect(
     lines(run(`log.debug("a"); log.info("b"); log.warn("c"); log.error("d");`, 1, "warn")).map((line) => line.msg),

@@ -1,11 +1,13 @@
 // Platform differences of the Node ports. Windows and macOS are imitated by mocks, not run.
 
 import { closeSync, mkdtempDisposableSync, openSync } from "node:fs";
-import { open, statfs } from "node:fs/promises";
+import { open, rename, rmdir, statfs, unlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { startBufferCollector } from "../src/node/buffer-collector.ts";
 import { diskError } from "../src/node/disk-error.ts";
+import { tuneHeapGrowth } from "../src/node/heap-growth.ts";
 import { nodeDisk, nodeMetrics, nodeStores } from "../src/node/index.ts";
 
 vi.mock("node:fs/promises", { spy: true });
@@ -23,6 +25,56 @@ test("on Windows no directory is opened for an fsync", async () => {
   imitate("win32");
   await nodeDisk(directory.path).syncDirectory("");
   expect(open).not.toHaveBeenCalled();
+});
+
+function useFakeTimers(): void {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+}
+
+/** Makes a function of node:fs fail for a time, as it does on Windows while another program holds the file. */
+function holdFor(call, durationMs: number): void {
+  const untilMs = performance.now() + durationMs;
+  vi.mocked(call).mockImplementation(async () => {
+    if (performance.now() < untilMs) throw Object.assign(new Error("operation not permitted"), { code: "EPERM" });
+  });
+  onTestFinished(() => void vi.mocked(call).mockReset());
+}
+
+test.each([
+  ["rename", rename],
+  ["unlink", unlink],
+  ["removeDirectory", rmdir],
+])("on Windows, %s waits for a program that holds the file for 5 s", async (method, call) => {
+  using directory = temporary();
+  imitate("win32");
+  useFakeTimers();
+  holdFor(call, 5_000);
+  const result = Promise.allSettled([nodeDisk(directory.path)[method]("a", "b")]);
+  await vi.advanceTimersByTimeAsync(6_000);
+  expect(await result).toMatchObject([{ status: "fulfilled" }]);
+});
+
+test.each([
+  ["win32", 31_000],
+  ["linux", 0],
+])("on %s, a lasting EPERM fails within %i ms", async (platform, waitMs) => {
+  using directory = temporary();
+  imitate(platform);
+  useFakeTimers();
+  holdFor(rename, Number.POSITIVE_INFINITY);
+  const result = Promise.allSettled([nodeDisk(directory.path).rename("a", "b")]);
+  await vi.advanceTimersByTimeAsync(waitMs);
+  expect(await result).toMatchObject([{ reason: { kind: "io", cause: { code: "EPERM" } } }]);
+});
+
+test.each(["bun", "deno"])("the garbage collector is not tuned on %s", (runtime) => {
+  process.versions[runtime] = "1.0.0";
+  onTestFinished(() => void delete process.versions[runtime]);
+  useFakeTimers();
+  startBufferCollector();
+  tuneHeapGrowth();
+  expect(vi.getTimerCount()).toBe(0);
 });
 
 test("on macOS a metadata write ends with an fsync by Node", async () => {

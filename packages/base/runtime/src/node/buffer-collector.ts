@@ -4,6 +4,7 @@
 
 import { Buffer } from "node:buffer";
 import { createRequire } from "node:module";
+import { isNode } from "./engine.ts";
 
 /** Buffer growth that triggers a young collection, which takes about half a millisecond. */
 export const deadBufferBytesMax = 12_582_912;
@@ -44,6 +45,7 @@ export class BufferCollector {
 
 /** Only an entry point may call this, never a library. It does not keep the process alive. */
 export function startBufferCollector(): void {
+  if (!isNode()) return;
   const require = createRequire(import.meta.url);
   const v8 = require("node:v8") as typeof import("node:v8");
   let gc: NodeJS.GCFunction | undefined;

@@ -11,6 +11,7 @@ import type { DataPath } from "./data-path.ts";
 import { descriptorLimit } from "./descriptors.ts";
 import { diskError } from "./disk-error.ts";
 import { NodeFile } from "./file.ts";
+import { retryWhileHeld } from "./held-files.ts";
 import { lockDirectory, lockFileName } from "./lock.ts";
 import { MappableFile } from "./mappable-file.ts";
 import { canSyncDirectories, syncDirectory } from "./sync-directory.ts";
@@ -119,7 +120,7 @@ class NodeDisk implements Disk {
 
 async function withDiskErrors<Value>(path: string, action: string, call: () => Promise<Value>): Promise<Value> {
   try {
-    return await call();
+    return await retryWhileHeld(call);
   } catch (error) {
     if (error instanceof InvariantError) throw error;
     throw diskError(error, path, action);

@@ -6,6 +6,7 @@
 //   broker ends up with up to 64 MB of it. Here it grows only while young collections are frequent.
 
 import { createRequire } from "node:module";
+import { isNode } from "./engine.ts";
 
 /** A changed flag invalidates the compile cache, so it waits for the code that the first requests load. */
 const delayMs = 2_000;
@@ -21,6 +22,7 @@ export function mayGrowYoung(capacityBytes: number, allocatedBytesPerSecond: num
 
 /** Only an entry point may call this. It yields to Node's flags, and does not keep the process alive. */
 export function tuneHeapGrowth(): void {
+  if (!isNode()) return;
   const v8 = createRequire(import.meta.url)("node:v8") as typeof import("node:v8");
   const flags = `${process.execArgv} ${process.env.NODE_OPTIONS}`;
   setTimeout(() => {

@@ -36,6 +36,12 @@ function cannotLock(cause: unknown): never {
   });
 }
 
+/** Whether an SQLite error says that another connection holds the lock. Deno reports only SQLite's text, without its code. */
+function isBusy(error: unknown): boolean {
+  const { errcode, message } = error as Error & { errcode?: number };
+  return errcode === undefined ? message === "database is locked" : errcode === busy;
+}
+
 async function lockWithSqlite(root: string): Promise<DiskLock | undefined> {
   const { DatabaseSync } = await import("node:sqlite");
   const path = join(root, lockFileName);
@@ -55,7 +61,7 @@ async function lockWithSqlite(root: string): Promise<DiskLock | undefined> {
     database.exec("PRAGMA journal_mode = MEMORY; BEGIN IMMEDIATE");
   } catch (error) {
     database.close();
-    if ((error as { errcode?: number }).errcode !== busy) cannotLock(error);
+    if (!isBusy(error)) cannotLock(error);
     return undefined;
   }
   held.add(database);

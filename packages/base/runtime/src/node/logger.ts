@@ -2,6 +2,7 @@
 // warning is logged, or the process exits.
 
 import { createRequire } from "node:module";
+import { types } from "node:util";
 import type { Logger as Pino, pino } from "pino";
 import type { LogFields, Logger } from "../logger.ts";
 import { terminalLine } from "./log-line.ts";
@@ -147,13 +148,18 @@ class BoundLogger implements NodeLogger {
 /** Replaces each Error, which has no useful JSON form, with its stack and those of its causes. */
 function serializeErrors(fields: LogFields): LogFields {
   const result: Record<string, string | number | boolean | undefined> = {};
-  for (const [name, value] of Object.entries(fields)) result[name] = value instanceof Error ? stacks(value) : value;
+  for (const [name, value] of Object.entries(fields)) result[name] = isError(value) ? stacks(value) : value;
   return result;
+}
+
+/** Whether a value is an error. `instanceof` alone misses the errors of another `vm` context. */
+function isError(value: unknown): value is Error {
+  return value instanceof Error || types.isNativeError(value);
 }
 
 function stacks(error: Error): string {
   const stack = error.stack ?? `${error.name}: ${error.message}`;
-  return error.cause instanceof Error ? `${stack}\ncaused by ${stacks(error.cause)}` : stack;
+  return isError(error.cause) ? `${stack}\ncaused by ${stacks(error.cause)}` : stack;
 }
 
 export function nodeLogger(options: LogOptions): NodeLogger {

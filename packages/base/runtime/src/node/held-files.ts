@@ -1,0 +1,27 @@
+// Waits for other programs to close a file. Windows cannot rename or remove a file while a virus
+// scanner, an indexer or a backup tool holds it open.
+
+/** How long a file operation is retried on Windows. A missing permission has the same error codes, and fails then. */
+const heldMsMax = 30_000;
+const backoffMsMin = 10;
+const backoffMsMax = 500;
+/** Node's codes for ERROR_ACCESS_DENIED, ERROR_SHARING_VIOLATION and ERROR_LOCK_VIOLATION. */
+const heldCodes: readonly string[] = ["EPERM", "EACCES", "EBUSY"];
+
+/** Runs a file operation. On Windows, repeats it for up to 30 s while another program may be holding the file. */
+export function retryWhileHeld<Value>(call: () => Promise<Value>): Promise<Value> {
+  return process.platform === "win32" ? retry(call) : call();
+}
+
+async function retry<Value>(call: () => Promise<Value>): Promise<Value> {
+  const deadlineMs = performance.now() + heldMsMax;
+  for (let backoffMs = backoffMsMin; ; backoffMs = Math.min(2 * backoffMs, backoffMsMax)) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!heldCodes.includes((error as NodeJS.ErrnoException).code ?? "") || performance.now() >= deadlineMs)
+        throw error;
+    }
+    await new Promise((resolve) => setTimeout(resolve, backoffMs));
+  }
+}
