@@ -82,6 +82,21 @@ test("the flows of concurrent transactions stay whole, below and above the size 
   expect(await world.run(world.queue.counts())).toMatchObject({ accepted: 3 * 73, depth: 0, deadLetters: 0 });
 });
 
+test("flows and jobs that are too large only together are stored in several batches, each flow whole", async () => {
+  await using world = await transactionWorld();
+  await world.run(world.varve.admin.createTopic({ name: "q", partitions: 1, config: { "max.message.bytes": 5_000 } }));
+  const data = "x".repeat(900);
+  const flow = job(data, { children: [job(data), job(data)] });
+  const addAll = (tx) =>
+    Promise.all(
+      [1, 2, 3, 4].flatMap(() => [world.queue.addFlow(flow, { tx }), world.queue.addFlow(job(data), { tx })]),
+    );
+  await world.transact(addAll);
+  await world.transact(addAll);
+  await world.work();
+  expect(await world.run(world.queue.counts())).toMatchObject({ accepted: 32, depth: 0, deadLetters: 0 });
+});
+
 test("a flow that its topic finds too large fails, and is not split", async () => {
   await using world = await transactionWorld();
   await world.run(world.varve.admin.createTopic({ name: "q", partitions: 1, config: { "max.message.bytes": 5_000 } }));

@@ -107,7 +107,7 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     const timestamp = this.#options.clock.wallMs();
     const { generation } = this.flushes;
     topic.queues[partition] ??= new BatchQueue(topicName, partition, this.#options.queue, this);
-    topic.queues[partition].keepWhole(bytes, () => {
+    topic.queues[partition].keepWhole(records.length, bytes, () => {
       for (const [at, { key, value, headers }] of records.entries()) {
         const ticket = ticketOf(topic.recordCount++, true);
         const callback = at === 0 ? settled : undefined;

@@ -114,11 +114,11 @@ export class BatchQueue {
     return isNew;
   }
 
-  /** Puts the records that `append` appends, of at most `bytes` and with one timestamp, into one batch. */
-  keepWhole(bytes: number, append: () => void): void {
+  /** Puts the `count` records that `append` appends, of at most `bytes` and with one timestamp, into one batch. */
+  keepWhole(count: number, bytes: number, append: () => void): void {
     this.#wholeBytes = bytes;
     append();
-    this.lastBatch!.isWhole = true;
+    this.lastBatch!.joinLast(count);
     if (!this.#options.builders.fits(bytes)) this.#batches.seal(this.lastBatch!, undefined);
   }
 

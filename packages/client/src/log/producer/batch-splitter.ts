@@ -2,7 +2,7 @@
 // Only a batch that is certainly not in the log may be split; batch-queue.ts decides that.
 
 import type { Failure } from "@varve/model";
-import { attributesOf, BatchBuilder, codecOf } from "@varve/record";
+import { attributesOf, BatchBuilder, codecOf, recordBytesBound } from "@varve/record";
 import { type BatchRecord, recordsOf } from "./batch-records.ts";
 import { PendingBatch } from "./pending-batch.ts";
 import type { QueueOptions } from "./queue-owner.ts";
@@ -11,8 +11,11 @@ import { oversizedRecord, recordRuleOf, type SizeLimit, sizeLimitOf } from "./re
 /** A size limit is forgotten after this long, since it may have been raised. */
 const limitAgeMsMax = 300_000;
 
+/** Records that must share a batch: a single record, or the jobs of one flow. */
+type Unit = readonly BatchRecord[];
+
 interface Group {
-  readonly records: readonly BatchRecord[];
+  readonly units: readonly Unit[];
   readonly failure?: Failure;
 }
 
@@ -53,7 +56,7 @@ export class BatchSplitter {
 
   /** @param batch sealed. @returns sealed replacements in order; those with a `failure` are not to be sent. */
   rebuild(batch: PendingBatch): PendingBatch[] {
-    const groups = this.#group(recordsOf(batch, this.#options.compression), batch);
+    const groups = this.#group(this.#unitsOf(batch), batch);
     return groups.flatMap((group) => this.#pack(group, batch));
   }
 
@@ -61,38 +64,44 @@ export class BatchSplitter {
     return createdMs - this.#limitMs < limitAgeMsMax ? this.#limit!.bytes : Number.POSITIVE_INFINITY;
   }
 
-  #group(records: readonly BatchRecord[], batch: PendingBatch): readonly Group[] {
+  #unitsOf(batch: PendingBatch): Unit[] {
+    const units: BatchRecord[][] = [];
+    for (const [index, record] of recordsOf(batch, this.#options.compression).entries()) {
+      if (batch.joinedIndexes?.has(index)) units.at(-1)!.push(record);
+      else units.push([record]);
+    }
+    return units;
+  }
+
+  #group(units: readonly Unit[], batch: PendingBatch): readonly Group[] {
     const { rejection } = batch;
-    if (rejection === undefined || batch.sizeBytes > this.#bytesMax(batch)) return [{ records }];
+    if (rejection === undefined || batch.sizeBytes > this.#bytesMax(batch)) return [{ units }];
     const rule = recordRuleOf(rejection);
-    const first = rule === undefined ? -1 : records.findIndex(rule.isBrokenBy);
+    const isBad = (unit: Unit) => rule !== undefined && unit.some(rule.isBrokenBy);
+    const first = units.findIndex(isBad);
     if (rule === undefined || first < 0) {
-      const half = records.length >> 1;
-      return [{ records: records.slice(0, half) }, { records: records.slice(half) }];
+      const half = units.length >> 1;
+      return [{ units: units.slice(0, half) }, { units: units.slice(half) }];
     }
     const failure = { code: rejection.code, message: rule.message };
     if (this.#options.stopOnError) {
-      return [
-        { records: records.slice(0, first) },
-        { records: [records[first]!], failure },
-        { records: records.slice(first + 1) },
-      ];
+      return [{ units: units.slice(0, first) }, { units: [units[first]!], failure }, { units: units.slice(first + 1) }];
     }
-    return [
-      { records: records.filter((record) => !rule.isBrokenBy(record)) },
-      { records: records.filter(rule.isBrokenBy), failure },
-    ];
+    return [{ units: units.filter((unit) => !isBad(unit)) }, { units: units.filter(isBad), failure }];
   }
 
-  #pack({ records, failure }: Group, original: PendingBatch): PendingBatch[] {
+  #pack({ units, failure }: Group, original: PendingBatch): PendingBatch[] {
     const { codec, compression } = this.#options;
-    const builder = new BatchBuilder(
-      { bytesTarget: this.#bytesMax(original), bytesMax: Number.POSITIVE_INFINITY },
-      compression,
-    );
-    const uncompressedBytesMax = this.#limit?.allowsAnyRatio === true ? this.#bytesMax(original) : undefined;
+    const bytesMax = this.#bytesMax(original);
+    const builderFor = (bytesTarget: number) =>
+      new BatchBuilder({ bytesTarget, bytesMax: Number.POSITIVE_INFINITY }, compression);
+    const shared = builderFor(bytesMax);
+    const uncompressedBytesMax = this.#limit?.allowsAnyRatio === true ? bytesMax : undefined;
     const parts: PendingBatch[] = [];
-    for (let at = 0; at < records.length; ) {
+    for (let at = 0; at < units.length; ) {
+      // A flow that may exceed the limit gets a batch of its own, and the broker decides on it.
+      const isAlone = !hasSpace(shared, units[at]!, bytesMax);
+      const builder = isAlone ? builderFor(Number.POSITIVE_INFINITY) : shared;
       const part = new PendingBatch(
         original.ordinal,
         original.createdMs,
@@ -101,11 +110,9 @@ export class BatchSplitter {
         0,
         original.generation,
       );
-      for (; at < records.length; at += 1) {
-        const { timestamp, key, value, headers, settled, ticket } = records[at]!;
-        if (!builder.append(timestamp, key, value, headers)) break;
-        part.trackRecord(timestamp, settled, ticket);
-      }
+      appendUnit(part, units[at++]!);
+      while (!isAlone && at < units.length && hasSpace(builder, units[at]!, bytesMax) && appendUnit(part, units[at]!))
+        at += 1;
       part.seal(undefined, codec, compression, this.#options.isTransactional, uncompressedBytesMax);
       part.chargedBytes = part.sizeBytes;
       part.inDoubtTopicIds = original.inDoubtTopicIds;
@@ -123,4 +130,24 @@ export class BatchSplitter {
     if (limit !== undefined) return oversizedRecord(batch.bytes!, limit, this.#options.codec);
     return { code: rejection.code, message: recordRuleOf(rejection)?.message ?? rejection.message };
   }
+}
+
+/** Whether several inseparable records surely fit into the batch. True for a single record, which the builder checks. */
+function hasSpace(builder: BatchBuilder, unit: Unit, bytesMax: number): boolean {
+  if (unit.length === 1) return true;
+  const bytes = unit.reduce((sum, { key, value, headers }) => sum + recordBytesBound(key, value, headers), 0);
+  return builder.sizeBytes + bytes <= bytesMax;
+}
+
+/**
+ * Appends inseparable records to an unsealed batch. If there are several, the caller has checked that they fit.
+ * @returns false, and appends nothing, if the builder rejects the first record.
+ */
+function appendUnit(batch: PendingBatch, unit: Unit): boolean {
+  for (const { timestamp, key, value, headers, settled, ticket } of unit) {
+    if (!batch.builder!.append(timestamp, key, value, headers)) return false;
+    batch.trackRecord(timestamp, settled, ticket);
+  }
+  batch.joinLast(unit.length);
+  return true;
 }

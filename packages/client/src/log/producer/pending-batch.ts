@@ -75,8 +75,8 @@ export class PendingBatch {
   failure: Failure | undefined;
   /** With `stopOnError`: the failure of an earlier batch, after which this one gets no new number. */
   stoppedBy: Failure | undefined;
-  /** The batch holds the records of a `WholeBatch`, so it fails rather than be split. */
-  isWhole = false;
+  /** The indexes of the records that a split must not separate from their predecessors, such as a flow's children. */
+  joinedIndexes: Set<number> | undefined;
   #builder: BatchBuilder | undefined;
   #bytes: Uint8Array | undefined;
 
@@ -109,6 +109,20 @@ export class PendingBatch {
   /** Before compression until it is sealed. */
   get sizeBytes(): number {
     return this.#builder?.sizeBytes ?? this.#bytes!.length;
+  }
+
+  /** Whether the batch holds one group of inseparable records and nothing else, so that it cannot be split. */
+  get isWhole(): boolean {
+    return this.joinedIndexes?.size === this.tickets.length - 1;
+  }
+
+  /** Marks the last `count` records as inseparable, so that they stay in one batch if this batch is split. */
+  joinLast(count: number): void {
+    const { length } = this.tickets;
+    for (let index = length - count + 1; index < length; index += 1) {
+      this.joinedIndexes ??= new Set();
+      this.joinedIndexes.add(index);
+    }
   }
 
   /** Registers the record just appended, and its callback if it has one. */
