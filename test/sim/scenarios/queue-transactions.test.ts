@@ -97,6 +97,31 @@ test("flows and jobs that are too large only together are stored in several batc
   expect(await world.run(world.queue.counts())).toMatchObject({ accepted: 32, depth: 0, deadLetters: 0 });
 });
 
+test("a flow that waits for its topic's metadata stays whole, and behind earlier jobs", async () => {
+  await using world = await transactionWorld();
+  const topic = { name: "q", partitions: 1, config: { "max.message.bytes": 5_000 }, ifNotExists: true };
+  const dropCachedMetadata = () => world.varve.admin.createTopic(topic);
+  await world.run(dropCachedMetadata().then(() => world.queue.ready()));
+  const large = job("x".repeat(3_000), { children: [job("x".repeat(3_000))] });
+  const addLarge = (tx) => dropCachedMetadata().then(() => world.queue.addFlow(large, { tx }));
+  await expect(world.transact(addLarge)).rejects.toMatchObject({ code: "MESSAGE_TOO_LARGE" });
+  await world.transact(async (tx) => {
+    await world.queue.add("a", "1", { tx });
+    await dropCachedMetadata();
+    void world.queue.add("a", "2", { tx });
+    await world.queue.addFlow(job("4", { children: [job("3")] }), { tx });
+  });
+  expect(await world.work()).toEqual(["1", "2", "3", "4"]);
+});
+
+test("flows without a transaction that exceed a segment only together are all stored", async () => {
+  await using world = await transactionWorld();
+  await world.run(world.varve.admin.createTopic({ name: "q", partitions: 1, config: { "segment.bytes": 4_096 } }));
+  const flow = job("x".repeat(1_500), { children: [job("child")] });
+  await world.run(Promise.all([1, 2, 3, 4].map(() => world.queue.addFlow(flow))));
+  expect(await world.work()).toHaveLength(8);
+});
+
 test("a flow that its topic finds too large fails, and is not split", async () => {
   await using world = await transactionWorld();
   await world.run(world.varve.admin.createTopic({ name: "q", partitions: 1, config: { "max.message.bytes": 5_000 } }));

@@ -87,11 +87,17 @@ test("dead letters are outstanding again if a discard removes the jobs of their 
   expect(await run(late.redrive())).toMatchObject({ redriven: 1 });
 });
 
-test.each([1, 2])("a redrive at offset %i is at the source's progress before any record is copied", async (offset) => {
-  using m = await afterFailover();
-  await m.run(m.promoted.admin.groups.seek("q.redrive", { offset: 1 }, { topics: ["in"] }));
-  await m.run(m.old.admin.groups.seek("q.redrive", { offset }, { topics: ["in"] }));
-  await m.run(m.old.mirrors.create({ name: "back", from: m.promoted.url, discard: true }));
-  while ((await m.old.read("in")).at(-1).value !== "new2") await m.world.runFor(5);
-  expect(await m.old.offsetsOf("q.redrive")).toMatchObject([{ offset: 1 }]);
-});
+test.each([1, 2])(
+  "a redrive at offset %i is at the source's progress once the first record is copied",
+  async (offset) => {
+    using m = await afterFailover();
+    await m.run(m.promoted.admin.groups.seek("q.redrive", { offset: 1 }, { topics: ["in"] }));
+    await m.run(m.old.admin.groups.seek("q.redrive", { offset }, { topics: ["in"] }));
+    await m.run(m.old.mirrors.create({ name: "back", from: m.promoted.url, discard: true }));
+    for (let step = 0; (await m.old.read("in")).at(-1).value !== "new2"; step += 1) {
+      expect(step).toBeLessThan(2_000);
+      await m.world.runFor(5);
+    }
+    expect(await m.old.offsetsOf("q.redrive")).toMatchObject([{ offset: 1 }]);
+  },
+);

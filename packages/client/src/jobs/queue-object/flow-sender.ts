@@ -9,6 +9,7 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import { knownTopic } from "../../connection/routing/leader-calls.ts";
 import { quietMsMax } from "../../log/producer/batch-queue.ts";
 import type { RawLog } from "../../log/producer/raw-log.ts";
+import { isTooLarge } from "../../log/producer/rejections.ts";
 import { type WholeBatch, wholeBatchOf } from "../../log/producer/whole-batch.ts";
 import { jobPartition } from "./job-records.ts";
 
@@ -105,13 +106,13 @@ export class FlowSender {
       }
     } catch (error) {
       this.#producer = undefined;
-      const isTooLarge = toFailure(error).code === "MESSAGE_TOO_LARGE";
+      const isOversized = isTooLarge(toFailure(error));
       for (const flow of flows) {
-        if (isTooLarge && flows.length > 1) await this.#store([flow]);
+        if (isOversized && flows.length > 1) await this.#store([flow]);
         else flow.reject(error);
       }
       // Each later batch would wait out the same outage in turn.
-      if (!isTooLarge) for (const { reject } of this.#waiting.splice(0)) reject(error);
+      if (!isOversized) for (const { reject } of this.#waiting.splice(0)) reject(error);
     }
   }
 

@@ -101,17 +101,43 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     else this.append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs, ticket);
   }
 
-  /** Adds records to one batch of an existing partition, even if the buffer is full. `settled` gets the first's receipt. */
-  addWhole(topicName: string, partition: number, { records, bytes }: WholeBatch, settled: Settled): void {
+  /** Adds records to one batch of a partition, even if the buffer is full. `settled` gets the first's receipt. */
+  addWhole(topicName: string, partition: number, whole: WholeBatch, settled: Settled): void {
     const topic = this.#topics.get(topicName) ?? this.#newTopic(topicName);
     const timestamp = this.#options.clock.wallMs();
     const { generation } = this.flushes;
-    topic.queues[partition] ??= new BatchQueue(topicName, partition, this.#options.queue, this);
+    const ticket = ticketOf(topic.recordCount++, true);
+    const mustWait = this.#options.queue.stopOnError && topic.held.length > 0;
+    if (mustWait || topic.partitionOf(partition, null, null) === undefined)
+      this.#hold(
+        topic,
+        { value: null, partition },
+        undefined,
+        timestamp,
+        settled,
+        generation,
+        undefined,
+        ticket,
+        whole,
+      );
+    else this.appendWhole(topic, partition, timestamp, whole, settled, generation, undefined, ticket);
+  }
+
+  appendWhole(
+    topic: ProducerTopic,
+    partition: number,
+    timestamp: number,
+    { records, bytes }: WholeBatch,
+    settled: Settled | undefined,
+    generation: number,
+    deadlineMs: number | undefined,
+    ticket: number,
+  ): void {
+    topic.queues[partition] ??= new BatchQueue(topic.name, partition, this.#options.queue, this);
     topic.queues[partition].keepWhole(records.length, bytes, () => {
       for (const [at, { key, value, headers }] of records.entries()) {
-        const ticket = ticketOf(topic.recordCount++, true);
         const callback = at === 0 ? settled : undefined;
-        this.append(topic, partition, timestamp, key, value, headers, callback, generation, undefined, ticket);
+        this.append(topic, partition, timestamp, key, value, headers, callback, generation, deadlineMs, ticket);
       }
     });
   }
@@ -272,11 +298,12 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     generation: number,
     deadlineMs: number | undefined,
     ticket: number,
+    whole?: WholeBatch,
   ): void {
-    const bytes = recordBytesBound(record.key ?? null, record.value, headers);
+    const bytes = whole?.bytes ?? recordBytesBound(record.key ?? null, record.value, headers);
     const sinceMs = this.#options.clock.monotonicMs();
     const dueMs = deadlineMs ?? sinceMs + this.#options.deliveryTimeoutMs;
-    topic.held.push({ record, timestamp, settled, generation, bytes, sinceMs, deadlineMs: dueMs, ticket });
+    topic.held.push({ record, whole, timestamp, settled, generation, bytes, sinceMs, deadlineMs: dueMs, ticket });
     this.flushes.enter(generation);
     this.#usedBytes += bytes;
     if (topic.held.length === 1) void this.#options.metadata.refresh(topic.name);

@@ -1,11 +1,11 @@
 // Turns a sealed batch back into its records, for splitting it or placing them again.
 
 import type { Compression } from "@varve/model";
-import { type LogRecord, readRecords } from "@varve/record";
+import { type LogRecord, readRecords, recordBytesBound } from "@varve/record";
 import type { Settled } from "../../base/records/receipt.ts";
 import type { PendingBatch } from "./pending-batch.ts";
 
-export interface BatchRecord extends LogRecord {
+interface BatchRecord extends LogRecord {
   readonly settled: Settled | undefined;
   readonly ticket: number;
 }
@@ -22,8 +22,25 @@ export function namesPartition(ticket: number): boolean {
   return ticket % 2 === 1;
 }
 
-/** The records' fields are views of the batch's bytes. */
-export function recordsOf(batch: PendingBatch, compression: Compression): BatchRecord[] {
+/** Records that must share a batch: a single record, or the jobs of one flow. */
+export type Unit = readonly BatchRecord[];
+
+/** A sealed batch's records, with inseparable ones grouped together. Their fields are views of the batch's bytes. */
+export function unitsOf(batch: PendingBatch, compression: Compression): Unit[] {
+  const units: BatchRecord[][] = [];
+  for (const [index, record] of recordsOf(batch, compression).entries()) {
+    if (batch.joinedIndexes?.has(index)) units.at(-1)!.push(record);
+    else units.push([record]);
+  }
+  return units;
+}
+
+/** An upper bound on the encoded size of these records. */
+export function bytesBoundOf(records: Unit): number {
+  return records.reduce((sum, { key, value, headers }) => sum + recordBytesBound(key, value, headers), 0);
+}
+
+function recordsOf(batch: PendingBatch, compression: Compression): BatchRecord[] {
   const callbacks = new Map(batch.waiters?.map(({ index, settled }) => [index, settled]));
   return Array.from(readRecords(batch.bytes!, 0, compression), ({ offset, timestamp, key, value, headers }, index) => {
     return { offset, timestamp, key, value, headers, settled: callbacks.get(index), ticket: batch.tickets[index]! };

@@ -2,17 +2,14 @@
 // Only a batch that is certainly not in the log may be split; batch-queue.ts decides that.
 
 import type { Failure } from "@varve/model";
-import { attributesOf, BatchBuilder, codecOf, recordBytesBound } from "@varve/record";
-import { type BatchRecord, recordsOf } from "./batch-records.ts";
+import { attributesOf, BatchBuilder, codecOf } from "@varve/record";
+import { bytesBoundOf, type Unit, unitsOf } from "./batch-records.ts";
 import { PendingBatch } from "./pending-batch.ts";
 import type { QueueOptions } from "./queue-owner.ts";
 import { oversizedRecord, recordRuleOf, type SizeLimit, sizeLimitOf } from "./rejections.ts";
 
 /** A size limit is forgotten after this long, since it may have been raised. */
 const limitAgeMsMax = 300_000;
-
-/** Records that must share a batch: a single record, or the jobs of one flow. */
-type Unit = readonly BatchRecord[];
 
 interface Group {
   readonly units: readonly Unit[];
@@ -56,21 +53,12 @@ export class BatchSplitter {
 
   /** @param batch sealed. @returns sealed replacements in order; those with a `failure` are not to be sent. */
   rebuild(batch: PendingBatch): PendingBatch[] {
-    const groups = this.#group(this.#unitsOf(batch), batch);
+    const groups = this.#group(unitsOf(batch, this.#options.compression), batch);
     return groups.flatMap((group) => this.#pack(group, batch));
   }
 
   #bytesMax({ createdMs }: PendingBatch): number {
     return createdMs - this.#limitMs < limitAgeMsMax ? this.#limit!.bytes : Number.POSITIVE_INFINITY;
-  }
-
-  #unitsOf(batch: PendingBatch): Unit[] {
-    const units: BatchRecord[][] = [];
-    for (const [index, record] of recordsOf(batch, this.#options.compression).entries()) {
-      if (batch.joinedIndexes?.has(index)) units.at(-1)!.push(record);
-      else units.push([record]);
-    }
-    return units;
   }
 
   #group(units: readonly Unit[], batch: PendingBatch): readonly Group[] {
@@ -134,9 +122,7 @@ export class BatchSplitter {
 
 /** Whether several inseparable records surely fit into the batch. True for a single record, which the builder checks. */
 function hasSpace(builder: BatchBuilder, unit: Unit, bytesMax: number): boolean {
-  if (unit.length === 1) return true;
-  const bytes = unit.reduce((sum, { key, value, headers }) => sum + recordBytesBound(key, value, headers), 0);
-  return builder.sizeBytes + bytes <= bytesMax;
+  return unit.length === 1 || builder.sizeBytes + bytesBoundOf(unit) <= bytesMax;
 }
 
 /**

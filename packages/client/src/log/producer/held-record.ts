@@ -1,16 +1,18 @@
 // A record that has no partition yet, or that has lost it because its topic was recreated.
 
 import type { Compression, TopicId } from "@varve/model";
-import { recordBytesBound } from "@varve/record";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import type { Settled } from "../../base/records/receipt.ts";
-import { namesPartition, recordsOf } from "./batch-records.ts";
+import { bytesBoundOf, namesPartition, unitsOf } from "./batch-records.ts";
 import type { PendingBatch } from "./pending-batch.ts";
+import type { WholeBatch } from "./whole-batch.ts";
 
 /** A record that is waiting for metadata. */
 export interface HeldRecord {
   /** A copy, since the caller may reuse its buffers. */
   readonly record: ProducerRecord;
+  /** Several records that must share a batch, and wait in place of `record`, which then only names their partition. */
+  readonly whole?: WholeBatch | undefined;
   readonly timestamp: number;
   readonly settled: Settled | undefined;
   readonly generation: number;
@@ -29,10 +31,12 @@ export function* heldRecordsOf(
   compression: Compression,
 ): Generator<HeldRecord> {
   const { generation, createdMs: sinceMs, deadlineMs, inDoubtTopicIds } = batch;
-  for (const { timestamp, key, value, headers, settled, ticket } of recordsOf(batch, compression)) {
+  for (const unit of unitsOf(batch, compression)) {
+    const { timestamp, key, value, headers, settled, ticket } = unit[0]!;
     const pairs = headers.map((header) => [header.key, header.value] as const);
     const record = { key, value, headers: pairs, partition: namesPartition(ticket) ? partition : undefined };
-    const bytes = recordBytesBound(key, value, headers);
-    yield { record, timestamp, settled, generation, bytes, sinceMs, deadlineMs, inDoubtTopicIds, ticket };
+    const bytes = bytesBoundOf(unit);
+    const whole = unit.length > 1 ? { records: unit, bytes } : undefined;
+    yield { record, whole, timestamp, settled, generation, bytes, sinceMs, deadlineMs, inDoubtTopicIds, ticket };
   }
 }

@@ -152,7 +152,9 @@ export class Producer implements AsyncDisposable {
           (waiting) => this.#admit(waiting),
         );
         const settled: Settled = (error, receipt) => (receipt === undefined ? reject(error) : resolve(receipt));
-        this.#accumulator.addWhole(topic, records[0]!.partition!, wholeBatchOf(traced), settled);
+        this.#accumulator.addWhole(topic, records[0]!.partition!, wholeBatchOf(traced.map(copyOf)), settled);
+        // If the records wait for metadata, no batch queue has a timer for them.
+        this.#sender.setDeadline(this.#context.ports.clock.monotonicMs() + this.#settings.deliveryTimeoutMs);
       });
     return traceWhole(this.#context.tracing, topic, records, send);
   }

@@ -17,6 +17,7 @@ import { type HeldRecord, heldRecordsOf } from "./held-record.ts";
 import type { ProducerTopic } from "./producer-topic.ts";
 import type { QueueOptions, QueueOwner } from "./queue-owner.ts";
 import { skippedError, unplacedError } from "./settlement.ts";
+import type { WholeBatch } from "./whole-batch.ts";
 
 export interface PlacerOptions {
   readonly clock: Clock;
@@ -49,6 +50,17 @@ export interface RecordBuffer extends Pick<QueueOwner, "split"> {
     key: RecordField,
     value: RecordField,
     headers: HeaderList | undefined,
+    settled: Settled | undefined,
+    generation: number,
+    deadlineMs: number | undefined,
+    ticket: number,
+  ): void;
+  /** Adds checked records to one batch of their partition's queue. `settled` gets the first record's receipt. */
+  appendWhole(
+    topic: ProducerTopic,
+    partition: number,
+    timestamp: number,
+    whole: WholeBatch,
     settled: Settled | undefined,
     generation: number,
     deadlineMs: number | undefined,
@@ -203,7 +215,7 @@ export class RecordPlacer {
     for (const one of topic.held.splice(0))
       (isAwaited(one) || (stopOnError && topic.held.length > 0) ? topic.held : held).push(one);
     let skipped: DeliveryError | undefined;
-    for (const { record, timestamp, settled, generation, bytes, deadlineMs, inDoubtTopicIds, ticket } of held) {
+    for (const { record, whole, timestamp, settled, generation, bytes, deadlineMs, inDoubtTopicIds, ticket } of held) {
       const { key = null, value } = record;
       const headers = record.headers && checkedHeaders(record.headers);
       this.#buffer.chargeHeld(-bytes);
@@ -211,7 +223,21 @@ export class RecordPlacer {
         if (skipped !== undefined) throw skipped;
         const partition = topic.partitionOf(record.partition, key, value);
         if (partition === undefined) throw noPartition(topic.name, record.partition);
-        this.#buffer.append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs, ticket);
+        if (whole !== undefined)
+          this.#buffer.appendWhole(topic, partition, timestamp, whole, settled, generation, deadlineMs, ticket);
+        else
+          this.#buffer.append(
+            topic,
+            partition,
+            timestamp,
+            key,
+            value,
+            headers,
+            settled,
+            generation,
+            deadlineMs,
+            ticket,
+          );
         const batch = topic.queues[partition]!.lastBatch!;
         if (inDoubtTopicIds !== undefined)
           batch.inDoubtTopicIds = [...new Set([...(batch.inDoubtTopicIds ?? []), ...inDoubtTopicIds])];
