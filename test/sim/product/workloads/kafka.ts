@@ -20,6 +20,8 @@ interface Send {
   readonly partition: number;
   readonly value: string;
   readonly sequence: number;
+  /** The record's timestamp; by default the current time. A retry keeps it, as real clients resend the same bytes. */
+  readonly timestamp?: number;
   /** The Java client ignores metadata with a lower leader epoch than it has seen. */
   readonly leaderEpochMin?: number;
 }
@@ -51,12 +53,14 @@ function produceAndConsume(context: RunContext): WorkloadRun {
   /** The producer outlasts its processes, like one whose bootstrap name is pointed at another cluster. */
   let producer: (Producer & { sequence: number; ackedMs: number; unsettled: string | undefined }) | undefined;
   let leaderEpochMin = 0;
+  let timestamp = 0;
 
   async function send(client: Client, connections: KafkaConnections, value: string): Promise<void> {
     const own = producer!;
+    if (own.unsettled !== value) timestamp = Math.floor(client.ports.clock.wallMs());
     own.unsettled = value;
     try {
-      const record = { topic: name, partition: 0, value, sequence: own.sequence, leaderEpochMin };
+      const record = { topic: name, partition: 0, value, sequence: own.sequence, timestamp, leaderEpochMin };
       leaderEpochMin = await produce(client, connections, own, record);
       Object.assign(own, { sequence: own.sequence + 1, ackedMs: nowMs(), unsettled: undefined });
     } catch (error) {
@@ -186,10 +190,10 @@ async function produce(
   { ports, address }: Client,
   connections: KafkaConnections,
   { producerId, producerEpoch, transactionalId }: Producer,
-  { topic, partition, value, sequence, leaderEpochMin = 0 }: Send,
+  { topic, partition, value, sequence, timestamp, leaderEpochMin = 0 }: Send,
 ): Promise<number> {
   const builder = new BatchBuilder({ bytesTarget: 1_024, bytesMax: 1_024 }, ports.compression);
-  builder.append(Math.floor(ports.clock.wallMs()), value, value);
+  builder.append(timestamp ?? Math.floor(ports.clock.wallMs()), value, value);
   const batch = builder.finish({
     producer: { id: producerId, epoch: producerEpoch, baseSequence: sequence },
     isTransactional: transactionalId !== undefined,
