@@ -22,6 +22,11 @@ export class TimeSlicer {
     return this.#clock.monotonicMs() >= this.#endMs;
   }
 
+  /** As `shouldYield`, for a caller that has just read the monotonic clock. */
+  shouldYieldAt(nowMs: number): boolean {
+    return nowMs >= this.#endMs;
+  }
+
   /** Runs `steps` to their end, and yields whenever the budget is spent. */
   async finish<Result>(steps: Steps<Result>): Promise<Result> {
     for (;;) {

@@ -136,13 +136,19 @@ class HandlerLanes {
     const worker = this.#worker;
     const { buffer, slicer } = worker;
     const { clock } = worker.context.ports;
+    /** The previous job's end, if no application code has run since. It saves a reading of the clock. */
+    let recentMs: number | undefined;
     while (!lane.isStuck) {
       const next = buffer.take();
       const lease = next instanceof Promise ? await next : next;
       if (lease === undefined) return;
       if (next !== lease) worker.context.tracing.refresh();
-      while (slicer.shouldYield) await slicer.yieldNow();
-      const startMs = clock.monotonicMs();
+      let startMs = next === lease && recentMs !== undefined ? recentMs : clock.monotonicMs();
+      recentMs = undefined;
+      while (slicer.shouldYieldAt(startMs)) {
+        await slicer.yieldNow();
+        startMs = clock.monotonicMs();
+      }
       if (!worker.start(lease, startMs)) continue;
       const job = lease.handOver();
       const hasResult = keepsResult(job);
@@ -152,6 +158,7 @@ class HandlerLanes {
         const returned = await worker.context.tracing.handle(handler, job, worker.options.group, job.deliveryCount);
         endMs = clock.monotonicMs();
         this.#returned(lane, job, hasResult, returned, endMs);
+        if (!hasResult && !lease.isAborted) recentMs = endMs;
       } catch (thrown) {
         this.#threw(lane, job, thrown);
       }

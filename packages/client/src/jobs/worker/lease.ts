@@ -135,6 +135,11 @@ export class Lease implements JobLock {
    * costs more than all of the worker's other bookkeeping for a job.
    */
   #controller: AbortController | undefined;
+  /**
+   * Settles the promise of the application's first ack of this job. Thousands of acks can await their
+   * response, and a callback for each would cost the garbage collector more than this field.
+   */
+  #resolveFirstAck: ((outcome: Promise<never> | undefined) => void) | undefined;
 
   constructor(owner: LeaseOwner, grant: Grant, record: ConsumerRecord, deliveryCount: number) {
     this.#owner = owner;
@@ -238,8 +243,15 @@ export class Lease implements JobLock {
   }
 
   acknowledge(action: JobAction): Promise<void> {
-    return new Promise((resolve, reject) =>
-      this.#owner.finish(this, action, (error) => (error === undefined ? resolve() : reject(error))),
-    );
+    return new Promise((resolve, reject) => {
+      if (this.#resolveFirstAck !== undefined)
+        return this.#owner.finish(this, action, (error) => (error === undefined ? resolve() : reject(error)));
+      this.#resolveFirstAck = resolve;
+      this.#owner.finish(this, action, Lease.#settleFirstAck);
+    });
+  }
+
+  static #settleFirstAck(error: AckError | undefined, lease: Lease): void {
+    lease.#resolveFirstAck!(error && Promise.reject(error));
   }
 }
