@@ -219,8 +219,8 @@ export interface Exchanges {
   /** By default a virtual host needs no creation. Waits until this node knows the declarations. */
   open(caller: BusCaller, virtualHost: string, options: SessionOptions): Promise<HostSession>;
   /**
-   * Whether the virtual host was created, or has an exchange or queue that a client has named. The caller may still
-   * be denied it. Always true for `/`, which is the only host that a caller without any right learns of.
+   * Whether the virtual host was created, or has an exchange or queue that a client has named. Always true for `/`.
+   * A host that the caller may not open counts as absent, and the denial is audited.
    */
   hasVirtualHost(caller: BusCaller, name: string): Promise<boolean>;
   /** The largest body that a protocol reads. A queue's topic may take less. */

@@ -50,8 +50,8 @@ export function parseConnect(headers: Headers): Handshake {
 /**
  * The virtual host that a `host` header selects. Most clients send the server's name, which means `/`.
  *
- * Unless the operator has listed those names, a name counts as a virtual host's if it has declarations. It then counts
- * even if the user is denied it, or the user's messages would go to `/` without an error.
+ * Unless the operator has listed those names, a name counts as a virtual host's if it has declarations and the user
+ * may open it. Another tenant's virtual host thus never changes what a login does.
  */
 export async function virtualHostOf(
   caller: BusCaller,

@@ -103,15 +103,16 @@ test("a new virtual host gets neither a twin's prefix nor another gateway's", as
   ]);
 });
 
-test("STOMP rejects a denied virtual host, and uses the default one for a server's name", async () => {
+test("STOMP rejects a denied virtual host, and uses the default one for what may be a server's name", async () => {
   async function errorsOfConnecting(user: string, host: string) {
     const client = await stage.dial(stomp);
     client.send(`CONNECT\naccept-version:1.2\nhost:${host}\nlogin:${user}\npasscode:${password}\n\n\0`);
     await stage.settle();
     return client.errors;
   }
-  for (const host of ["shop", "vhost:shop", "vhost:absent"])
+  for (const host of ["vhost:shop", "vhost:absent"])
     expect(await errorsOfConnecting(ann, host)).toEqual([expect.stringContaining("not found, or user")]);
-  for (const host of ["cart", "rabbitmq", "mq.example.com"]) expect(await errorsOfConnecting(ann, host)).toEqual([]);
+  for (const host of ["cart", "shop", "rabbitmq", "mq.example.com"])
+    expect(await errorsOfConnecting(ann, host)).toEqual([]);
   expect(await errorsOfConnecting(stranger, "shop")).toEqual(await errorsOfConnecting(stranger, "absent"));
 });

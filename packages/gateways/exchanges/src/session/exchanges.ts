@@ -74,7 +74,7 @@ class NodeExchanges implements Exchanges {
     const { model } = this.#node;
     await model.whenCurrent();
     const { state, hostRights } = model;
-    return state.hasVirtualHost(name) && (!hostRights.isEnforced || hostRights.has(caller, defaultVirtualHost));
+    return state.hasVirtualHost(name) && (!hostRights.isEnforced || hostRights.admits(caller, name));
   }
 
   async close(signal: AbortSignal): Promise<void> {
