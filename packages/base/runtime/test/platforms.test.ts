@@ -1,6 +1,6 @@
 // Platform differences of the Node ports. Windows and macOS are imitated by mocks, not run.
 
-import { closeSync, mkdtempDisposableSync, openSync } from "node:fs";
+import { closeSync, mkdtempDisposableSync, openSync, statfsSync, writeFileSync } from "node:fs";
 import { open, rename, rmdir, statfs, unlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,7 +9,9 @@ import { startBufferCollector } from "../src/node/buffer-collector.ts";
 import { diskError } from "../src/node/disk-error.ts";
 import { tuneHeapGrowth } from "../src/node/heap-growth.ts";
 import { nodeDisk, nodeMetrics, nodeStores } from "../src/node/index.ts";
+import { storeError } from "../src/node/store-error.ts";
 
+vi.mock("node:fs", { spy: true });
 vi.mock("node:fs/promises", { spy: true });
 
 function imitate(platform: NodeJS.Platform): void {
@@ -20,11 +22,43 @@ function imitate(platform: NodeJS.Platform): void {
 
 const temporary = () => mkdtempDisposableSync(join(tmpdir(), "varve-platform-"));
 
-test("on Windows no directory is opened for an fsync", async () => {
+/** Makes the next open return a handle whose fsync fails with `code`, if there is one. */
+function openAsDirectory(code?: string) {
+  const sync = vi.fn(async () => {
+    if (code !== undefined) throw Object.assign(new Error(code), { code });
+  });
+  vi.mocked(open).mockResolvedValueOnce({ sync, async [Symbol.asyncDispose]() {} });
+  return sync;
+}
+
+test("on Windows a directory is flushed through a handle with write access", async () => {
   using directory = temporary();
   imitate("win32");
+  const sync = openAsDirectory();
   await nodeDisk(directory.path).syncDirectory("");
-  expect(open).not.toHaveBeenCalled();
+  expect(open).toHaveBeenCalledExactlyOnceWith(directory.path, "r+");
+  expect(sync).toHaveBeenCalledOnce();
+});
+
+test("on Windows a share that cannot flush directories is usable, but a failed flush is an error", async () => {
+  using directory = temporary();
+  imitate("win32");
+  openAsDirectory("EISDIR");
+  await nodeDisk(directory.path).syncDirectory("");
+  openAsDirectory("EIO");
+  await expect(nodeDisk(directory.path).syncDirectory("")).rejects.toMatchObject({ kind: "io" });
+});
+
+test("on Windows LevelDB's errors are recognised in any language", () => {
+  using directory = temporary();
+  imitate("win32");
+  const cause = Object.assign(new Error("IO error: 000003.log: Fehler.\r\n"), { code: "LEVEL_IO_ERROR" });
+  const translate = () => storeError(cause, { directory: "store", path: directory.path }, "write");
+  expect(translate()).toMatchObject({ kind: "io" });
+  vi.mocked(statfsSync).mockReturnValueOnce({ bsize: 4_096, bavail: 3 });
+  expect(translate()).toMatchObject({ kind: "no-space" });
+  writeFileSync(join(directory.path, "CURRENT"), "MANIFEST-000002\n");
+  expect(translate()).toMatchObject({ name: "CorruptionError" });
 });
 
 function useFakeTimers(): void {

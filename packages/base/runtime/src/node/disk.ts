@@ -1,7 +1,7 @@
 // The disk port over node:fs. Files are 0600, directories are 0700, and no path may escape the data
 // directory.
 
-import { closeSync, constants, fstatSync, fsyncSync, mkdirSync, open, openSync, statSync } from "node:fs";
+import { constants, fstatSync, mkdirSync, open, statSync } from "node:fs";
 import { mkdir, readdir, rename, rmdir, stat, statfs, unlink } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
@@ -14,7 +14,7 @@ import { NodeFile } from "./file.ts";
 import { retryWhileHeld } from "./held-files.ts";
 import { lockDirectory, lockFileName } from "./lock.ts";
 import { MappableFile } from "./mappable-file.ts";
-import { canSyncDirectories, syncDirectory } from "./sync-directory.ts";
+import { syncDirectory, syncDirectorySync } from "./sync-directory.ts";
 
 const openDescriptor = promisify(open);
 
@@ -148,13 +148,7 @@ function tryCreateDirectory(path: string): boolean {
     if (code === "ENOENT") return false;
     throw error;
   }
-  if (!canSyncDirectories()) return true;
-  const parent = openSync(dirname(path), constants.O_RDONLY);
-  try {
-    fsyncSync(parent);
-  } finally {
-    closeSync(parent);
-  }
+  syncDirectorySync(dirname(path));
   return true;
 }
 

@@ -8,19 +8,28 @@ const backoffMsMax = 500;
 /** Node's codes for ERROR_ACCESS_DENIED, ERROR_SHARING_VIOLATION and ERROR_LOCK_VIOLATION. */
 const heldCodes: readonly string[] = ["EPERM", "EACCES", "EBUSY"];
 
-/** Runs a file operation. On Windows, repeats it for up to 30 s while another program may be holding the file. */
-export function retryWhileHeld<Value>(call: () => Promise<Value>): Promise<Value> {
-  return process.platform === "win32" ? retry(call) : call();
+function hasHeldCode(error: unknown): boolean {
+  return heldCodes.includes((error as NodeJS.ErrnoException).code ?? "");
 }
 
-async function retry<Value>(call: () => Promise<Value>): Promise<Value> {
+/**
+ * Runs a file operation. On Windows, repeats it for up to 30 s while another program may be holding the file.
+ * @param mayBeHeld recognises such a failure, if the operation does not throw Node's errors.
+ */
+export function retryWhileHeld<Value>(
+  call: () => Promise<Value>,
+  mayBeHeld: (error: unknown) => boolean = hasHeldCode,
+): Promise<Value> {
+  return process.platform === "win32" ? retry(call, mayBeHeld) : call();
+}
+
+async function retry<Value>(call: () => Promise<Value>, mayBeHeld: (error: unknown) => boolean): Promise<Value> {
   const deadlineMs = performance.now() + heldMsMax;
   for (let backoffMs = backoffMsMin; ; backoffMs = Math.min(2 * backoffMs, backoffMsMax)) {
     try {
       return await call();
     } catch (error) {
-      if (!heldCodes.includes((error as NodeJS.ErrnoException).code ?? "") || performance.now() >= deadlineMs)
-        throw error;
+      if (!mayBeHeld(error) || performance.now() >= deadlineMs) throw error;
     }
     await new Promise((resolve) => setTimeout(resolve, backoffMs));
   }

@@ -3,30 +3,46 @@
 
 import { mkdir } from "node:fs/promises";
 import { dirname } from "node:path";
-import { CorruptionError, InvariantError } from "@varve/model";
+import { InvariantError } from "@varve/model";
 import type { Level } from "level";
 import { DiskError } from "../disk.ts";
 import type { KeyValueStore, OpenKeyValueStore, StoreOperation } from "../key-value-store.ts";
 import { pathBelow } from "./disk.ts";
 import { diskError } from "./disk-error.ts";
+import { retryWhileHeld } from "./held-files.ts";
+import { type StoreLocation, storeError } from "./store-error.ts";
+import { undoRewrite, withUndoCopy } from "./store-undo.ts";
 import { syncDirectory } from "./sync-directory.ts";
 
 /** LevelDB's read cache is small because stores are read once, at startup. */
 const cacheBytes = 1_048_576;
 /** The iterator's batch size. */
 const pairsPerStepMax = 1_000;
-/** ENOSPC and EDQUOT. LevelDB reports only the strerror text. */
-const noSpace = /(?:no space left on device|quota exceeded)$/i;
+/** The largest write buffer that LevelDB takes. With it, LevelDB starts no compaction by itself. */
+const writeBufferBytesMax = 1_073_741_824;
+/** On macOS, a store is compacted whenever its write buffer holds about this much. */
+const compactionBytes = 16_777_216;
+/** What the write buffer spends on an operation besides its key and value, roughly. */
+const operationBytes = 64;
+
+/** On Node, `Level` is classic-level, which has one more method than its types. */
+type Database = Level<string, Uint8Array> & { compactRange(from: string, to: string): Promise<void> };
+
+/** Whether LevelDB's fsync stops at the drive's cache. Node's own does not, since it uses F_FULLFSYNC. */
+const hasWeakSync = (): boolean => process.platform === "darwin";
+const compactAll = (level: Database): Promise<void> => level.compactRange("", "\uffff");
 
 class LevelStore implements KeyValueStore {
-  readonly #level: Level<string, Uint8Array>;
-  readonly #directory: string;
+  readonly #level: Database;
+  readonly #location: StoreLocation;
   /** Serializes writes, which the thread pool could otherwise reorder. Never rejects. */
   #written: Promise<void> = Promise.resolve();
+  /** The bytes written since the last compaction, on macOS. */
+  #bufferedBytes = 0;
 
-  constructor(level: Level<string, Uint8Array>, directory: string) {
+  constructor(level: Database, location: StoreLocation) {
     this.#level = level;
-    this.#directory = directory;
+    this.#location = location;
   }
 
   async get(key: string): Promise<Uint8Array | undefined> {
@@ -41,9 +57,14 @@ class LevelStore implements KeyValueStore {
         : { type: "del" as const, key: requireOrdered(operation.key) },
     );
     const writing = this.#written.then(async () => {
+      if (this.#bufferedBytes >= compactionBytes) {
+        await withUndoCopy(this.#location.path, () => compactAll(this.#level));
+        this.#bufferedBytes = 0;
+      }
       await this.#level.batch(batch, { sync: true });
-      // On macOS, LevelDB's fsync stops at the drive's cache. Node's uses F_FULLFSYNC, which flushes all of it.
-      if (process.platform === "darwin") await syncDirectory(this.#level.location);
+      if (!hasWeakSync()) return;
+      for (const { key, value } of batch) this.#bufferedBytes += operationBytes + key.length + (value?.length ?? 0);
+      await syncDirectory(this.#location.path);
     });
     this.#written = writing.catch(() => {});
     await this.#withStoreErrors(`write ${operations.length} operations`, () => writing);
@@ -71,7 +92,7 @@ class LevelStore implements KeyValueStore {
     try {
       return await call();
     } catch (error) {
-      throw storeError(error, this.#directory, action);
+      throw storeError(error, this.#location, action);
     }
   }
 }
@@ -87,21 +108,6 @@ function requireOrdered(key: string): string {
       throw new InvariantError(`the key ${JSON.stringify(key)} has a character above U+D7FF`);
   }
   return key;
-}
-
-function storeError(error: unknown, directory: string, action: string): DiskError | CorruptionError {
-  // abstract-level wraps the real error in a generic one.
-  const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
-  const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
-  if (code === "LEVEL_LOCKED")
-    return new DiskError("locked", directory, "the store is open in this process or another one", { cause });
-  if (code === "LEVEL_CORRUPTION" || (code === "LEVEL_IO_ERROR" && String(cause).includes("No such file"))) {
-    return new CorruptionError(directory, 0, `cannot ${action}: ${(cause as Error).message}`, { cause });
-  }
-  if (code === "LEVEL_IO_ERROR" && noSpace.test(String(cause))) {
-    return new DiskError("no-space", directory, `cannot ${action}: ${(cause as Error).message}`, { cause });
-  }
-  return diskError(cause, directory, action);
 }
 
 /** Fsyncs the store's ancestors up to the data directory. LevelDB syncs only its own directory. */
@@ -126,23 +132,44 @@ export function nodeStores(dataFolder: string, whileOpening: () => void = () => 
     } catch (error) {
       throw diskError(error, directory, "make the store's directory");
     }
+    const location = { directory, path };
     const { Level } = await import("level");
-    const level = new Level<string, Uint8Array>(path, {
-      keyEncoding: "utf8",
-      valueEncoding: "view",
-      cacheSize: cacheBytes,
-    });
-    try {
-      const opening = level.open();
-      // Awaited below.
-      opening.catch(() => {});
-      // `open` starts with a mkdir. Repeating it waits until LevelDB is running on its own thread.
-      await mkdir(path, { recursive: true }).catch(() => {});
-      whileOpening();
-      await opening;
-    } catch (error) {
-      throw storeError(error, directory, "open the store");
-    }
-    return new LevelStore(level, directory);
+    // A virus scanner can hold the files that LevelDB replaces when it opens.
+    const level = await retryWhileHeld(
+      () => openDatabase(Level, location, whileOpening),
+      (error) => error instanceof DiskError && error.kind === "io",
+    );
+    return new LevelStore(level, location);
   };
+}
+
+async function openDatabase(
+  LevelClass: typeof Level,
+  location: StoreLocation,
+  whileOpening: () => void,
+): Promise<Database> {
+  const { path } = location;
+  let level: Database | undefined;
+  const open = async (options: { readonly writeBufferSize?: number }): Promise<Database> => {
+    const encodings = { keyEncoding: "utf8", valueEncoding: "view" };
+    level = new LevelClass<string, Uint8Array>(path, { ...encodings, cacheSize: cacheBytes, ...options }) as Database;
+    const opening = level.open();
+    // Awaited below.
+    opening.catch(() => {});
+    // `open` starts with a mkdir. Repeating it waits until LevelDB is running on its own thread.
+    await mkdir(path, { recursive: true }).catch(() => {});
+    whileOpening();
+    await opening;
+    return level;
+  };
+  try {
+    // The data directory may have come from a Mac, so every platform looks for a copy.
+    await undoRewrite(path);
+    if (!hasWeakSync()) return await open({});
+    await withUndoCopy(path, async () => compactAll(await open({ writeBufferSize: writeBufferBytesMax })));
+    return level!;
+  } catch (error) {
+    await level?.close().catch(() => {});
+    throw storeError(error, location, "open the store");
+  }
 }
