@@ -24,6 +24,13 @@ const overdueMs = 3_000;
 const probeTimeoutMs = 1_000;
 /** A broker that resumes after a stall responds on all its connections within this time. */
 const resumeGraceMs = 200;
+/**
+ * A connection that has received nothing for this long is dormant. A NAT gateway may have forgotten it,
+ * as happens while a serverless function is frozen, so its first silence is probed without the usual waits.
+ */
+const dormantMs = 60_000;
+/** A call on a dormant connection is overdue after this time. */
+const dormantOverdueMs = 500;
 
 export type Connection = Pick<
   GrpcCaller,
@@ -61,6 +68,8 @@ interface PooledConnection {
   busySinceMs: number;
   /** When data last arrived (monotonic). */
   receivedMs: number;
+  /** When the connection becomes dormant. This is wall time, since a freeze can stop the monotonic clock. */
+  dormantAtMs: number;
   isProbing: boolean;
 }
 
@@ -126,12 +135,14 @@ export class Connections {
 
   async #run<T>(pooled: PooledConnection, waitMs: number, work: (connection: Connection) => Promise<T>): Promise<T> {
     const sinceMs = this.#clock.monotonicMs();
-    const overdueTimer = this.#clock.setTimer(waitMs + overdueMs, () => this.#probeIfSilent(pooled, sinceMs));
+    const overdueTimer = this.#clock.setTimer(waitMs + this.#overdueMsOf(pooled), () =>
+      this.#probeIfSilent(pooled, sinceMs),
+    );
     if (pooled.calls === 0) pooled.busySinceMs = sinceMs;
     pooled.calls += 1;
     try {
       const response = await work(pooled.connection);
-      pooled.receivedMs = this.#clock.monotonicMs();
+      this.#onReceived(pooled);
       return response;
     } finally {
       overdueTimer.cancel();
@@ -159,7 +170,7 @@ export class Connections {
 
   onResponse(stream: object): void {
     const pooled = this.#byStream.get(stream);
-    if (pooled !== undefined) pooled.receivedMs = this.#clock.monotonicMs();
+    if (pooled !== undefined) this.#onReceived(pooled);
   }
 
   /** Reports that `stream` has been waiting for a response since `sinceMs`. */
@@ -190,14 +201,31 @@ export class Connections {
 
   #probeIfSilent(pooled: PooledConnection, sinceMs: number): void {
     const quietMs = this.#clock.monotonicMs() - Math.max(sinceMs, pooled.receivedMs);
-    if (quietMs < overdueMs || pooled.isProbing || this.#closing.aborted) return;
-    // A broker is silent while it receives a large request.
-    for (const [{ uploadMsMax = 0 }, carrier] of this.#byStream)
-      if (carrier === pooled && quietMs < uploadMsMax) return;
-    pooled.isProbing = true;
-    void this.#probe(pooled).finally(() => {
-      pooled.isProbing = false;
-    });
+    if (quietMs < this.#overdueMsOf(pooled) || pooled.isProbing || this.#closing.aborted) return;
+    if (this.#isUploading(pooled, quietMs)) return;
+    void this.#probe(pooled);
+    if (!this.#isDormant(pooled)) return;
+    // The other dormant connections have probably gone too, and the caller would wait for each in turn.
+    for (const other of [...this.#pools.values()].flat())
+      if (this.#isDormant(other) && !other.isProbing && !this.#isUploading(other, quietMs)) void this.#probe(other);
+  }
+
+  /** Whether a large request explains `quietMs` of silence. A broker is silent while it receives one. */
+  #isUploading(pooled: PooledConnection, quietMs: number): boolean {
+    return [...this.#byStream].some(([{ uploadMsMax = 0 }, carrier]) => carrier === pooled && quietMs < uploadMsMax);
+  }
+
+  #isDormant({ dormantAtMs }: PooledConnection): boolean {
+    return this.#clock.wallMs() >= dormantAtMs;
+  }
+
+  #overdueMsOf(pooled: PooledConnection): number {
+    return this.#isDormant(pooled) ? dormantOverdueMs : overdueMs;
+  }
+
+  #onReceived(pooled: PooledConnection): void {
+    pooled.receivedMs = this.#clock.monotonicMs();
+    pooled.dormantAtMs = this.#clock.wallMs() + dormantMs;
   }
 
   /**
@@ -211,22 +239,23 @@ export class Connections {
     const finished = new AbortController();
     const signal = AbortSignal.any([finished.signal, this.#closing]);
     const response = pooled.connection.admin.describeCluster(signal).then(
-      () => {
-        pooled.receivedMs = this.#clock.monotonicMs();
-      },
+      () => this.#onReceived(pooled),
       () => {},
     );
     const isSilent = async (waitMs: number) => {
       await Promise.race([response, sleep(this.#clock, waitMs, signal)]);
-      if (pooled.connection.receivedBytes() > receivedBytes) pooled.receivedMs = this.#clock.monotonicMs();
+      if (pooled.connection.receivedBytes() > receivedBytes) this.#onReceived(pooled);
       return pooled.receivedMs < sinceMs;
     };
+    const firstWaitMs = this.#isDormant(pooled) ? 0 : probeTimeoutMs;
+    pooled.isProbing = true;
     try {
-      if ((await isSilent(probeTimeoutMs)) && (await this.#isReachable(address)) && (await isSilent(resumeGraceMs)))
+      if ((await isSilent(firstWaitMs)) && (await this.#isReachable(address)) && (await isSilent(resumeGraceMs)))
         this.#keep(address, (other) => other !== pooled);
     } catch (error) {
       if (!this.#closing.aborted) throw error;
     } finally {
+      pooled.isProbing = false;
       finished.abort();
     }
   }
@@ -268,6 +297,7 @@ export class Connections {
       calls: 0,
       busySinceMs: 0,
       receivedMs: 0,
+      dormantAtMs: this.#clock.wallMs() + dormantMs,
       isProbing: false,
     };
     this.#pools.set(address, [...pool, pooled]);
