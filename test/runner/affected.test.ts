@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { repository } from "../tidy/tree.ts";
-import { itemsAffectedBy, packagesOf, partsAffectedBy, testsOfDirectory } from "./affected.ts";
+import { itemsAffectedBy, packagesOf, partsAffectedBy, partsWithin, testsOfDirectory } from "./affected.ts";
 import { allItems } from "./work.ts";
 
 const namesFor = (...changed: string[]) => itemsAffectedBy(changed).map(({ name }) => name);
@@ -62,4 +62,10 @@ test("each row of the table names a directory and tests that exist", () => {
   const itemNames = allItems().map(({ name }) => name);
   expect(unmatched(Object.keys(testsOfDirectory), repository().paths)).toEqual([]);
   expect(unmatched(Object.values(testsOfDirectory).flat(), itemNames)).toEqual([]);
+});
+
+test("a bounded run takes the shortest parts that fit", () => {
+  const parts = [500, 100, 300].map((budgetSeconds) => ({ budgetSeconds }));
+  expect(partsWithin(parts, 400)).toEqual([{ budgetSeconds: 100 }, { budgetSeconds: 300 }]);
+  expect(partsWithin(parts, 900)).toHaveLength(3);
 });

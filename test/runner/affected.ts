@@ -100,6 +100,17 @@ export function partsAffectedBy(changed: readonly string[]): readonly Part[] {
   );
 }
 
+/** As many of the parts as have budgets of `seconds` in all, shortest first. */
+export function partsWithin(candidates: readonly Part[], seconds: number): readonly Part[] {
+  let left = seconds;
+  return candidates
+    .toSorted((one, other) => one.budgetSeconds - other.budgetSeconds)
+    .filter(({ budgetSeconds }) => {
+      left -= budgetSeconds;
+      return left >= 0;
+    });
+}
+
 /** The path of a test file, or of a program's script. */
 function entryOf({ name, program }: Item): string {
   return program?.args[0] ?? name;

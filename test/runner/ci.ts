@@ -1,7 +1,7 @@
 // The tests of `.ci/run`, which installs their tools first. Prints each stage's time against its budget.
 
 import { parseFlags } from "../support/flags.ts";
-import { partsAffectedBy } from "./affected.ts";
+import { partsAffectedBy, partsWithin } from "./affected.ts";
 import { changesOrExit } from "./changes.ts";
 import { runItems, runNpmTest, tallyOf } from "./run-items.ts";
 import { finish } from "./run-program.ts";
@@ -9,6 +9,8 @@ import { formatStageReport } from "./stage-report.ts";
 import { ciBudgetSeconds, type Part, parts, type Stage, stages } from "./stages.ts";
 import { allItems } from "./work.ts";
 
+/** The summed budgets of the parts that fit beside the stages, in the 30 minutes of a run without arguments. */
+const partSecondsMax = 1_800;
 const partNames = parts.map(({ name }) => name);
 const usage = `.ci/run [--base COMMIT] [--list], or .ci/run full [--list] [PART …]\nparts: ${partNames.join(", ")}`;
 const { values, positionals } = parseFlags(usage, {
@@ -26,6 +28,8 @@ interface Plan {
   /** Whether `npm test` and the stages of every run are included. */
   readonly hasStages: boolean;
   readonly parts: readonly Part[];
+  /** The parts with changes that do not fit into this run. */
+  readonly deferred?: readonly Part[];
   readonly reason: string;
 }
 
@@ -34,7 +38,10 @@ function planOf([mode, ...names]: readonly string[], base: string | undefined): 
     const { since, paths } = changesOrExit(".ci/run", (repository) =>
       base === undefined ? repository.changesToVerify() : repository.changesSince(base),
     );
-    return { hasStages: true, parts: partsAffectedBy(paths), reason: `parts with changes since ${since}` };
+    const affected = partsAffectedBy(paths);
+    const fitting = base === undefined ? partsWithin(affected, partSecondsMax) : affected;
+    const deferred = affected.filter((part) => !fitting.includes(part));
+    return { hasStages: true, parts: fitting, deferred, reason: `parts with changes since ${since}` };
   }
   const unknown = mode === "full" ? names.filter((name) => !partNames.includes(name)) : [mode];
   if (unknown.length > 0 || base !== undefined) {
@@ -56,6 +63,7 @@ const selected: readonly Stage[] = [...(plan.hasStages ? stages : []), ...plan.p
 const items = allItems().filter(({ stage }) => selected.includes(stage));
 console.log(`${plan.reason}: ${plan.parts.map(({ name }) => name).join(", ") || "none"}`);
 if (values.list) {
+  reportDeferred();
   for (const { stage, name } of items) console.log(`${stage.name}\t${name}`);
 } else {
   const results = [...(plan.hasStages ? [await runNpmTest()] : []), ...(await runItems(items))];
@@ -63,5 +71,11 @@ if (values.list) {
   const whole = { name: "whole run", seconds: setup.seconds + performance.now() / 1000 };
   const budget = plan.parts.length === 0 ? { budgetSeconds: ciBudgetSeconds } : {};
   console.log(formatStageReport(results, [setup, { ...whole, ...budget }]));
+  reportDeferred();
   finish(tallyOf(results));
+}
+
+function reportDeferred(): void {
+  const names = (plan.deferred ?? []).map(({ name }) => name).join(" ");
+  if (names !== "") console.log(`parts with changes that did not fit, and still need a run: .ci/run full ${names}`);
 }
