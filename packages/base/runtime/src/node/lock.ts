@@ -1,11 +1,13 @@
 // The data directory lock: SQLite's RESERVED (fcntl) lock on an empty file, which the kernel
-// releases on any process exit. See docs/decisions/0004-data-directory-lock.md.
+// releases on any process exit. Windows opens that file exclusively instead.
+// See docs/decisions/0004-data-directory-lock.md.
 
 import { access, constants, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
 import { DiskError, type DiskLock } from "../disk.ts";
 import { lockWithLevelDb } from "./leveldb-lock.ts";
+import { lockByExclusiveOpen } from "./windows-lock.ts";
 
 /** Hidden from `list`. No other code may open it: closing any descriptor for it releases the lock. */
 export const lockFileName = ".lock";
@@ -20,13 +22,21 @@ const held = new Set<DatabaseSync>();
 
 /** @throws {DiskError} locked, when this process or another one holds it; io. */
 export async function lockDirectory(root: string): Promise<DiskLock> {
-  // Node 20 has no node:sqlite, and Node 22 prints a warning when it is loaded.
-  const hasSqlite = Number.parseInt(process.versions.node, 10) >= 24;
-  const lock = hasSqlite ? await lockWithSqlite(root) : await lockWithLevelDb(root, lockFileName).catch(cannotLock);
+  const lock = await tryLock(root);
   if (lock !== undefined) return lock;
   const holder = await lockHolder(root);
   const who = holder === undefined || holder === "hidden" ? "" : ` by process ${holder}`;
   throw new DiskError("locked", lockFileName, `the data directory ${root} is in use${who}`);
+}
+
+function tryLock(root: string): Promise<DiskLock | undefined> {
+  const { node, bun, deno } = process.versions;
+  // The exclusive open needs a flag of libuv, which Bun and Deno might ignore.
+  if (process.platform === "win32" && bun === undefined && deno === undefined)
+    return lockByExclusiveOpen(join(root, lockFileName)).catch(cannotLock);
+  // Node 20 has no node:sqlite, and Node 22 prints a warning when it is loaded.
+  const hasSqlite = Number.parseInt(node, 10) >= 24;
+  return hasSqlite ? lockWithSqlite(root) : lockWithLevelDb(root, lockFileName).catch(cannotLock);
 }
 
 function cannotLock(cause: unknown): never {
@@ -77,6 +87,7 @@ async function lockWithSqlite(root: string): Promise<DiskLock | undefined> {
  * "hidden" if the platform does not list locks.
  */
 export async function lockHolder(root: string): Promise<number | "hidden" | undefined> {
+  if (process.platform !== "linux") return "hidden";
   let locks: string;
   try {
     locks = await readFile("/proc/locks", "utf8");
@@ -86,9 +97,9 @@ export async function lockHolder(root: string): Promise<number | "hidden" | unde
   const found = await stat(join(root, lockFileName)).catch(() => undefined);
   for (const line of locks.split("\n")) {
     // 3: POSIX  ADVISORY  WRITE 4711 fe:00:1835122 1073741825 1073741825
-    const [, , , access, process, file, from] = line.split(/\s+/);
+    const [, , , access, pid, file, from] = line.split(/\s+/);
     if (access === "WRITE" && file?.endsWith(`:${found?.ino}`) && [reservedByte, 0].includes(Number(from)))
-      return Number(process);
+      return Number(pid);
   }
   return undefined;
 }

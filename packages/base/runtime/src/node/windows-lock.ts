@@ -1,0 +1,37 @@
+// Locks a file on Windows by opening it without sharing, which needs no privilege. The open also fails
+// while SQLite or LevelDB has the file open, and theirs fail while this lock is held.
+
+import { closeSync, constants, openSync } from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
+import type { DiskLock } from "../disk.ts";
+
+/** UV_FS_O_EXLOCK, which Node passes on but does not export. Source: libuv's include/uv/win.h. */
+const withoutSharing = 0x1000_0000;
+/** A virus scanner that opens the file looks like a holder for a moment, so the open is repeated. */
+const attemptsMax = 10;
+const backoffMs = 50;
+
+/** @returns undefined if this process or another one holds the lock. */
+export async function lockByExclusiveOpen(path: string): Promise<DiskLock | undefined> {
+  let descriptor = tryOpen(path);
+  for (let attempts = 1; descriptor === undefined; attempts++) {
+    if (attempts === attemptsMax) return undefined;
+    await delay(backoffMs);
+    descriptor = tryOpen(path);
+  }
+  return {
+    async release() {
+      if (descriptor !== undefined) closeSync(descriptor);
+      descriptor = undefined;
+    },
+  };
+}
+
+function tryOpen(path: string): number | undefined {
+  try {
+    return openSync(path, constants.O_RDWR | constants.O_CREAT | withoutSharing);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "EBUSY") return undefined;
+    throw error;
+  }
+}
