@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "../packages/client/src/index.ts";
+import { requestShutdown } from "../packages/tools/local-cluster/src/index.ts";
 import { compileCacheIn, environmentOf } from "./program.mjs";
 
 /** Only catches a server that hangs. */
@@ -42,7 +43,7 @@ export async function serveOnce(root: string, bundle: string): Promise<void> {
     "warn",
   ];
   const server = spawn(process.execPath, [join(bundle, "varve.cjs"), "server", ...settings, "--format", "json"], {
-    stdio: ["ignore", "pipe", "inherit"],
+    stdio: ["ignore", "pipe", "inherit", "ipc"],
     env: environment,
     timeout: serverMsMax,
   });
@@ -50,9 +51,9 @@ export async function serveOnce(root: string, bundle: string): Promise<void> {
   try {
     await roundTrip(await addressOf(server));
   } finally {
-    server.kill("SIGTERM");
+    requestShutdown(server);
     await exit;
-    rmSync(dataDirectory, { recursive: true, force: true });
+    rmSync(dataDirectory, { recursive: true, force: true, maxRetries: 10 });
   }
   if (server.exitCode !== 0) throw new Error(`the bundled server ended with ${server.exitCode ?? server.signalCode}`);
 }

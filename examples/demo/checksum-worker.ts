@@ -2,6 +2,7 @@
 
 import process from "node:process";
 import { type ConnectOptions, connect, type QueueJob } from "../../packages/client/src/index.ts";
+import { shutdownMessage } from "../../packages/tools/local-cluster/src/index.ts";
 import { hashStream } from "./inventory.ts";
 
 /** Sent over the IPC channel, which keeps the password off the command line. */
@@ -22,6 +23,13 @@ export interface JobResult {
   readonly deliveryCount: number;
 }
 
+/** Resolves on the message that stands for SIGTERM on Windows, which may arrive before the worker has connected. */
+const shutdownRequested = new Promise<void>((resolve) => {
+  process.on("message", (message) => {
+    if (message === shutdownMessage) resolve();
+  });
+});
+
 async function work({ name, bootstrap, credentials, queueName, resultTopic, fatalJob }: WorkerSettings): Promise<void> {
   await using varve = await connect(bootstrap, credentials);
   let jobs = 0;
@@ -33,6 +41,7 @@ async function work({ name, bootstrap, credentials, queueName, resultTopic, fata
   };
   const worker = varve.queue(queueName).work({ hash }, { concurrency: 16 });
   process.once("SIGTERM", () => worker.close());
+  void shutdownRequested.then(() => worker.close());
   await worker;
 }
 

@@ -7,6 +7,7 @@ import { setTimeout } from "node:timers/promises";
 import { CommandError } from "../../packages/cli/src/index.ts";
 import { ClusterError, type PartitionOffset, type Varve } from "../../packages/client/src/index.ts";
 import type { Program } from "../../packages/tools/local-cluster/src/index.ts";
+import { requestShutdown } from "../../packages/tools/local-cluster/src/index.ts";
 
 export const groupId = "demo";
 
@@ -78,9 +79,9 @@ export class ConsumerPair {
     await this.victim.closed;
   }
 
-  /** Resolves when both processes have exited; on SIGTERM they leave the group first. */
+  /** Resolves when both processes have left the group and exited. */
   async stop(): Promise<void> {
-    for (const { child } of [this.victim, this.survivor]) child.kill("SIGTERM");
+    for (const { child } of [this.victim, this.survivor]) requestShutdown(child);
     await Promise.all([this.victim.closed, this.survivor.closed]);
   }
 

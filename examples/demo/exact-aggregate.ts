@@ -5,6 +5,7 @@ import { once } from "node:events";
 import process from "node:process";
 import { CommandError, grouped, sized } from "../../packages/cli/src/index.ts";
 import type { Varve } from "../../packages/client/src/index.ts";
+import { wasKilled } from "../../packages/tools/local-cluster/src/index.ts";
 import { programOf } from "../../scripts/program.mjs";
 import { bold, dim, report } from "./demo-report.ts";
 import type { CounterSettings } from "./file-counter.ts";
@@ -58,6 +59,6 @@ async function runCounter(
   });
   child.send({ bootstrap, credentials, id, topic, totalsTopic, fatalRecord } satisfies CounterSettings);
   const [code, endedBy] = await once(child, "exit", { signal }).finally(() => child.kill("SIGKILL"));
-  if (fatalRecord === undefined ? code !== 0 : endedBy !== "SIGKILL")
+  if (fatalRecord === undefined ? code !== 0 : !wasKilled(child))
     throw new CommandError("failed", `counter ${name} exited with ${code ?? endedBy}`);
 }

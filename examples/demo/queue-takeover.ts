@@ -6,6 +6,7 @@ import process from "node:process";
 import { setTimeout } from "node:timers/promises";
 import { CommandError, grouped } from "../../packages/cli/src/index.ts";
 import { ClusterError, type Varve } from "../../packages/client/src/index.ts";
+import { requestShutdown, wasKilled } from "../../packages/tools/local-cluster/src/index.ts";
 import { programOf } from "../../scripts/program.mjs";
 import type { JobResult, WorkerSettings } from "./checksum-worker.ts";
 import { bold, dim, report } from "./demo-report.ts";
@@ -44,7 +45,7 @@ export async function showQueue(varve: Varve, options: QueueDemoOptions): Promis
   await varve.queue(queueGroupId, policy).addBulk(jobs, { signal });
   report("queued", `${jobs.length} jobs in ${queueGroupId}, each to hash one file`);
 
-  await runWorker("A", fatalJob, options, async (child) => child.signalCode === "SIGKILL");
+  await runWorker("A", fatalJob, options, async (child) => wasKilled(child));
   report("killed", "worker A by SIGKILL in the middle of its jobs, then started worker B");
   await runWorker("B", undefined, options, async () => {
     const { partitions } = await varve.admin.queues.describe(queueGroupId, { signal });
@@ -98,7 +99,7 @@ async function runWorker(
       await setTimeout(pollMs, undefined, { signal });
     }
   } finally {
-    child.kill("SIGTERM");
+    requestShutdown(child);
     await exited;
   }
 }

@@ -4,6 +4,7 @@
 // In a terminal the cluster stays up until Ctrl-C and keeps its data in .data; elsewhere it uses a
 // temporary directory and exits.
 
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -29,7 +30,12 @@ import {
   type Varve,
 } from "../../packages/client/src/index.ts";
 import { diffTopics, runReplay } from "../../packages/replay/src/index.ts";
-import { adminFlags, LocalCluster, protocolAddressesOf } from "../../packages/tools/local-cluster/src/index.ts";
+import {
+  adminFlags,
+  killCommand,
+  LocalCluster,
+  protocolAddressesOf,
+} from "../../packages/tools/local-cluster/src/index.ts";
 import { programOf } from "../../scripts/program.mjs";
 import { ConsumerPair, groupId } from "./consumer-pair.ts";
 import { bold, dim, isTerminal, partitionList, report, say, watch } from "./demo-report.ts";
@@ -57,7 +63,7 @@ class Nodes {
   #lines: NodeLines | undefined;
   showsAllEvents = false;
 
-  async start(folder: string, signal: AbortSignal): Promise<LocalCluster> {
+  async start(folder: string, shutdown: AbortController): Promise<LocalCluster> {
     const startedMs = performance.now();
     const { args, environment } = programOf(root, "varve");
     const cluster = await LocalCluster.open({
@@ -87,9 +93,13 @@ class Nodes {
     const { layout, supervisor, bootstrap, kafkaBootstrap, gatewayUrl } = cluster;
     this.#lines = new NodeLines(layout, isTerminal, (line) => process.stderr.write(`${line}\n`));
     process.once("exit", () => supervisor.killAll());
+    const { stopRequested } = cluster;
+    const stop = () => shutdown.abort(stopRequested.reason);
+    if (stopRequested.aborted) stop();
+    stopRequested.addEventListener("abort", stop);
     supervisor.start();
     try {
-      await supervisor.whenServing(signal);
+      await supervisor.whenServing(shutdown.signal);
     } catch (error) {
       await cluster.stop(stopMsMax);
       throw error;
@@ -301,23 +311,21 @@ function printNextSteps({ bootstrap, kafkaBootstrap, gatewayUrl, supervisor, sec
   say(`    npm run -s varve -- topic create notes${to} && echo hello | npm run -s varve -- produce notes${to}`);
   if (kafkaBootstrap !== undefined) say(`    ${kcat} -C -t ${topic} -c 3    # or any Kafka client`);
   if (gatewayUrl !== undefined) say(`    ${curlExample(gatewayUrl, topic, security)}`);
-  say(`    kill -9 ${supervisor.pidOf(supervisor.nodeIds[0]!)}    # kill a node and watch it restart`);
+  say(`    ${killCommand(supervisor.pidOf(supervisor.nodeIds[0]!)!)}    # kill a node and watch it restart`);
   if (gatewayUrl !== undefined) say(`\n  The console is at ${bold(gatewayUrl)}`);
   say("\n  Press Ctrl-C to stop.");
 }
 
 async function main(): Promise<number> {
   const shutdown = new AbortController();
-  const ended = new Promise<void>((resolve) => {
-    const end = (reason: string) => {
-      if (shutdown.signal.aborted) process.exit(exitCodes.interrupted.code);
-      shutdown.abort(new Error(reason));
-      resolve();
-    };
-    for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => end(signal));
-    // The launcher was killed.
-    process.on("disconnect", () => end("disconnect"));
-  });
+  const ended = once(shutdown.signal, "abort");
+  const end = (reason: string) => {
+    if (shutdown.signal.aborted) process.exit(exitCodes.interrupted.code);
+    shutdown.abort(new Error(reason));
+  };
+  for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => end(signal));
+  // The launcher was killed.
+  process.on("disconnect", () => end("disconnect"));
   say(
     `\n  ${bold("Varve")} · an append-only log; every write is fsynced on its in-sync replicas before it is acknowledged\n`,
   );
@@ -326,7 +334,7 @@ async function main(): Promise<number> {
   const nodes = new Nodes();
   let cluster: LocalCluster | undefined;
   try {
-    cluster = await nodes.start(folder, shutdown.signal);
+    cluster = await nodes.start(folder, shutdown);
     const isSame = await demonstrate(cluster, shutdown.signal);
     if (isTerminal && isSame) {
       printNextSteps(cluster);
@@ -343,7 +351,7 @@ async function main(): Promise<number> {
   } finally {
     nodes.showsAllEvents = false;
     await cluster?.stop(stopMsMax);
-    if (isTemporary) rmSync(folder, { recursive: true, force: true });
+    if (isTemporary) rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
     say(`\n  stopped; everything is synced${isTemporary ? " (temporary directory removed)" : ""}`);
   }
 }

@@ -6,6 +6,7 @@
 import { setMaxListeners } from "node:events";
 import { statSync } from "node:fs";
 import process from "node:process";
+import type { shutdownMessage } from "@varve/local-cluster";
 import { packageVersion } from "./package-version.ts";
 
 /** fdatasync, cold reads, zlib and DNS share the pool; libuv's four would let one slow disk starve the rest. */
@@ -44,6 +45,11 @@ async function main(): Promise<void> {
   }
   // Shut down if the parent (`varve up` or the launcher) is killed, which closes the IPC channel.
   process.on("disconnect", () => interruption.abort(new Error("the parent process exited")));
+  // Windows has no SIGTERM, so a parent asks over the IPC channel.
+  process.on("message", (message) => {
+    if (message === ("shutdown" satisfies typeof shutdownMessage))
+      interruption.abort(new Error("interrupted by the parent process"));
+  });
   const output = new Output(
     process.stdout,
     // A closed pipe, as in `varve consume … | head`, is not a failure.

@@ -1,9 +1,10 @@
 // `varve reset`: stops the local cluster and deletes its data, leaving unrelated files alone.
 
-import { rmSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import process from "node:process";
 import { nodeFolder, readLayout, remoteDirectory, removeLayout, securityFilesOf, takeDown } from "@varve/local-cluster";
+import { retryWhileHeld } from "@varve/runtime/node";
 import type { Invocation } from "../definition/command.ts";
 import type { formatFlags } from "../definition/flag-tables.ts";
 import type { dataDirFlags, resetFlags } from "../definition/local-cluster-flags.ts";
@@ -34,18 +35,22 @@ export async function run({ flags, output, say, environment, signal }: Invocatio
   const { layout, lock } = await takeDown(folder, say);
   const { clusterId, nodes } = layout;
   // Delete the layout last, so that an interrupted reset can be repeated.
-  for (const { nodeId } of nodes) rmSync(nodeFolder(folder, nodeId), { recursive: true, force: true });
-  if (layout.isTiered) rmSync(remoteDirectory(folder), { recursive: true, force: true });
+  for (const { nodeId } of nodes) await remove(nodeFolder(folder, nodeId));
+  if (layout.isTiered) await remove(remoteDirectory(folder));
   if (layout.isSecure) {
-    rmSync(securityFilesOf(folder).directory, { recursive: true, force: true });
+    await remove(securityFilesOf(folder).directory);
     await removeLocalProfile(folder, environment).catch(({ message }: Error) =>
       say(`varve: warning: no profile was removed: ${message}`),
     );
   }
-  rmSync(join(folder, logFile), { force: true });
-  removeLayout(folder);
+  await remove(join(folder, logFile));
+  await retryWhileHeld(async () => removeLayout(folder));
   await lock.release();
   if (flags.format === "json") output.json({ folder, clusterId, nodes: nodes.length, deleted: true });
   else output.print(`the cluster in ${folder} is deleted (id ${clusterId})`);
   return exitCodes.ok.code;
+}
+
+function remove(path: string): Promise<void> {
+  return retryWhileHeld(() => rm(path, { recursive: true, force: true }));
 }

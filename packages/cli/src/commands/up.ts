@@ -22,7 +22,7 @@ const stopMsMax = 60_000;
 const shutdownGrace = "5s";
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
-  const { flags, output, say, signal } = invocation;
+  const { flags, output, say } = invocation;
   const folder = flags["data-dir"];
   const kafkaPort = parsePortChoice("kafka", flags["kafka-port"]);
   const gatewayPort = parsePortChoice("gateway", flags["gateway-port"]);
@@ -41,7 +41,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   };
   if (flags.detach) {
     await printReport(
-      await startInBackground(folder, say, signal),
+      await startInBackground(folder, say, invocation.signal),
       `\`varve down${dataDirFlag}\` stops it, and \`varve up${dataDirFlag}\` restarts it with the same data.`,
     );
     return 0;
@@ -75,6 +75,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     say,
   });
   const { supervisor, layout } = cluster;
+  const signal = AbortSignal.any([invocation.signal, cluster.stopRequested]);
   lines = new NodeLines(
     layout,
     isTerminal && process.env.NO_COLOR === undefined,

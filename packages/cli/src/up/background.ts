@@ -1,10 +1,11 @@
 // `varve up --detach`: reruns the command as a detached supervisor that logs to a file.
 
 import { spawn } from "node:child_process";
-import { closeSync, fstatSync, ftruncateSync, mkdirSync, openSync, readFileSync, statSync } from "node:fs";
+import { closeSync, fstatSync, mkdirSync, openSync, readFileSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
-import { claimDirectory } from "@varve/local-cluster";
+import { claimDirectory, interruptSupervisor } from "@varve/local-cluster";
+import { retryWhileHeld } from "@varve/runtime/node";
 import { CommandError } from "../process/failure.ts";
 import type { ClusterReport } from "./report.ts";
 
@@ -29,9 +30,10 @@ export async function startInBackground(
   // Fail before truncating the log of a running cluster.
   await (await claimDirectory(directory)).release();
   const path = join(directory, logFile);
-  // Truncate in place: a concurrent start may have the same file open.
-  const log = openSync(path, "a", 0o600);
-  ftruncateSync(log);
+  const log = await retryWhileHeld(async () => openSync(path, "a", 0o600));
+  // Truncate in place, since a concurrent start may have the same file open, and by path, since
+  // Windows cannot truncate through a descriptor that appends.
+  truncateSync(path);
   const words = process.argv.slice(2).filter((word) => word !== "--detach");
   const environment = { ...process.env };
   delete environment.VARVE_UP_DETACH;
@@ -45,7 +47,8 @@ export async function startInBackground(
   closeSync(log);
   child.unref();
   say(`varve: starting; its log is ${path}`);
-  const end = () => void child.kill("SIGTERM");
+  const end = () => interruptSupervisor(directory, child);
+  if (signal.aborted) end();
   signal.addEventListener("abort", end, { once: true });
   let progressAtMs = performance.now() + progressIntervalMs;
   try {
@@ -90,12 +93,17 @@ function startFailure(log: string, path: string): CommandError {
 export function withLogSizeLimit(directory: string, say: (line: string) => void): (line: string) => void {
   // A bigint stat does not disturb `require` on Node 20; see main.ts.
   const { ino } = fstatSync(2, { bigint: true });
-  const log = statSync(join(directory, logFile), { bigint: true, throwIfNoEntry: false });
+  const path = join(directory, logFile);
+  const log = statSync(path, { bigint: true, throwIfNoEntry: false });
   if (log === undefined || ino !== log.ino) return say;
   let written = 0;
   return (line) => {
     if (written > logBytesMax) {
-      ftruncateSync(2);
+      try {
+        truncateSync(path);
+      } catch {
+        // A log that was removed, or that another program holds, must not stop the cluster.
+      }
       written = 0;
     }
     written += line.length;

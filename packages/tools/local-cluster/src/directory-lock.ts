@@ -7,6 +7,7 @@ import { lockHolder, nodeDisk } from "@varve/runtime/node";
 import { LocalClusterError } from "./error.ts";
 import type { LocalLayout } from "./layout.ts";
 import { nodeFolder } from "./layout.ts";
+import { holdsLock } from "./process-identity.ts";
 import { readProcesses } from "./state-files.ts";
 
 const pollIntervalMs = 50;
@@ -46,7 +47,7 @@ export async function claimDirectory(directory: string): Promise<DiskLock> {
   const lock = await tryLockDirectory(directory);
   if (lock !== undefined) return lock;
   const pid = readProcesses(directory)?.supervisor;
-  const reason = (await isHolder(directory, pid))
+  const reason = (await mayBeHolder(directory, pid))
     ? `the cluster in it is up (process ${pid})`
     : "another process uses it";
   throw new LocalClusterError(
@@ -107,7 +108,15 @@ export async function signalHolder(
   pid: number | undefined,
   signal: NodeJS.Signals,
 ): Promise<boolean> {
-  if (pid === undefined || !(await isHolder(directory, pid))) return false;
+  return pid !== undefined && (await holdsLock(directory, pid)) && signalProcess(directory, pid, signal);
+}
+
+/**
+ * Signals a process that the caller has identified as the user of `directory`.
+ * @returns false if it has exited.
+ * @throws {LocalClusterError} if permission is denied.
+ */
+export function signalProcess(directory: string, pid: number, signal: NodeJS.Signals): boolean {
   try {
     process.kill(pid, signal);
     return true;
@@ -123,7 +132,7 @@ export async function signalHolder(
 }
 
 /** True for any pid if the operating system does not reveal the lock's holder. */
-async function isHolder(directory: string, pid: number | undefined): Promise<boolean> {
+async function mayBeHolder(directory: string, pid: number | undefined): Promise<boolean> {
   const holder = await lockHolder(directory);
   return pid !== undefined && (holder === pid || holder === "hidden");
 }

@@ -4,6 +4,7 @@
 import { mkdirSync } from "node:fs";
 import { loopbackHosts, type NodeId } from "@varve/model";
 import type { DiskLock } from "@varve/runtime";
+import { retryWhileHeld } from "@varve/runtime/node";
 import { generateClusterId } from "./cluster-id.ts";
 import { claimDirectory, stopOrphans } from "./directory-lock.ts";
 import { LocalClusterError } from "./error.ts";
@@ -31,6 +32,7 @@ import {
   writeLayout,
   writeProcesses,
 } from "./state-files.ts";
+import { removeStopRequest, StopRequestWatcher } from "./stop-request.ts";
 import type { Program } from "./supervisor/node-process.ts";
 import type { NodeEvent } from "./supervisor/supervised-node.ts";
 import { Supervisor } from "./supervisor/supervisor.ts";
@@ -82,12 +84,16 @@ export class LocalCluster {
   readonly security: LocalSecurity | undefined;
   readonly #lock: DiskLock;
   readonly #reservations: PortReservations;
+  readonly #stopRequests: StopRequestWatcher;
+  /** Settles when no update of the state files is waiting for a file that another program holds. */
+  #updates: Promise<unknown> = Promise.resolve();
 
   private constructor(
     { folder, program, isPretty, tell }: LocalClusterOptions,
     layout: LocalLayout,
     lock: DiskLock,
     reservations: PortReservations,
+    stopRequests: StopRequestWatcher,
     security?: LocalSecurity,
   ) {
     this.folder = folder;
@@ -95,6 +101,7 @@ export class LocalCluster {
     this.security = security;
     this.#lock = lock;
     this.#reservations = reservations;
+    this.#stopRequests = stopRequests;
     const extra = isPretty ? ["--pretty"] : [];
     const nodes = layout.nodes.map((node) => ({
       nodeId: node.nodeId,
@@ -105,8 +112,8 @@ export class LocalCluster {
     const mirrorSources = { VARVE_MIRROR_ALLOWED_HOSTS: loopbackHosts.join(",") };
     const environment = { ...autoCreation, ...mirrorSources, ...program.environment };
     this.supervisor = new Supervisor({ ...program, environment }, nodes, (nodeId, event) => {
-      if (event.kind === "started" || event.kind === "serving") this.#writeProcesses();
-      if (event.kind === "serving") unmarkNewCluster(folder);
+      if (event.kind === "started" || event.kind === "serving") this.#updateFile(() => this.#writeProcesses());
+      if (event.kind === "serving") this.#updateFile(() => unmarkNewCluster(folder));
       tell(nodeId, event);
     });
   }
@@ -120,9 +127,13 @@ export class LocalCluster {
     mkdirSync(folder, { recursive: true });
     const lock = await claimDirectory(folder);
     const reservations = new PortReservations();
+    let stopRequests: StopRequestWatcher | undefined;
     try {
+      // A leftover request was meant for an earlier process, even if that had the same pid.
+      await removeStopRequest(folder);
+      stopRequests = new StopRequestWatcher(folder);
       // Record this pid for `varve down`, keeping the old node pids so that orphans can be stopped.
-      writeProcesses(folder, { supervisor: process.pid, nodes: readProcesses(folder)?.nodes ?? [] });
+      await retryWhileHeld(async () => writeProcesses(folder, readProcesses(folder)?.nodes ?? []));
       const existing = readLayout(folder);
       if (existing !== undefined) await stopOrphans(folder, existing, say);
       const base =
@@ -140,17 +151,23 @@ export class LocalCluster {
       for (const { ports } of isRandom ? layout.nodes : [])
         for (const port of Object.values(ports)) await reservations.reserve(port);
       if (layout.isTiered && !existing?.isTiered) mkdirSync(remoteDirectory(folder), { recursive: true, mode: 0o700 });
-      writeLayout(folder, layout);
+      await retryWhileHeld(async () => writeLayout(folder, layout));
       if (existing === undefined) markNewCluster(folder);
       const security =
         layout.isSecure &&
         (await options.openSecurity?.(folder, layout, new Map(Object.entries(options.program.environment))));
-      return new LocalCluster(options, layout, lock, reservations, security);
+      return new LocalCluster(options, layout, lock, reservations, stopRequests, security);
     } catch (error) {
+      stopRequests?.close();
       await reservations.releaseAll();
       await lock.release();
       throw error;
     }
+  }
+
+  /** Aborts when `varve down` asks for a stop without SIGTERM. The cluster's owner must then call `stop`. */
+  get stopRequested(): AbortSignal {
+    return this.#stopRequests.signal;
   }
 
   /** The addresses to pass to `connect`. */
@@ -174,9 +191,17 @@ export class LocalCluster {
     const { nodes } = this.layout;
     await this.supervisor.stop(idsOf(nodes.filter(isBroker)), graceMs);
     await this.supervisor.stop(idsOf(nodes.filter((node) => !isBroker(node))), graceMs);
-    removeProcesses(this.folder);
+    await this.#updates;
+    await retryWhileHeld(async () => removeProcesses(this.folder));
+    this.#stopRequests.close();
     await this.#reservations.releaseAll();
     await this.#lock.release();
+  }
+
+  /** Runs `update` at once, and repeats it in the background while Windows reports its file as held. */
+  #updateFile(update: () => void): void {
+    const updated = retryWhileHeld(async () => update());
+    this.#updates = this.#updates.then(() => updated);
   }
 
   #writeProcesses(): void {
@@ -185,7 +210,7 @@ export class LocalCluster {
       return pid === undefined ? [] : [{ nodeId, pid }];
     });
     try {
-      writeProcesses(this.folder, { supervisor: process.pid, nodes });
+      writeProcesses(this.folder, nodes);
     } catch (error) {
       // On a full disk, keep the old file: it has this supervisor's pid and is rewritten once a
       // node serves.

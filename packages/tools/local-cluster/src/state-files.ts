@@ -1,9 +1,10 @@
 // A local cluster's state files: `cluster.json` holds its layout, and `processes.json` its pids
 // while it runs.
 
-import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { NodeId } from "@varve/model";
+import { syncDirectorySync } from "@varve/runtime/node";
 import { LocalClusterError } from "./error.ts";
 import type { LocalLayout } from "./layout.ts";
 
@@ -16,6 +17,8 @@ const versionOf = ({ isSecure }: LocalLayout) => (isSecure ? 2 : 1);
 
 export interface Processes {
   readonly supervisor: number;
+  /** Absent if the supervisor is of an older release, which stops only on a signal. */
+  readonly watchesStopRequests?: true;
   readonly nodes: readonly { readonly nodeId: NodeId; readonly pid: number }[];
 }
 
@@ -57,14 +60,7 @@ export function writeLayout(directory: string, layout: LocalLayout): void {
     flush: true,
   });
   renameSync(`${path}.new`, path);
-  // Windows rejects fsync on a directory with EPERM.
-  if (process.platform === "win32") return;
-  const descriptor = openSync(directory, "r");
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
+  syncDirectorySync(directory);
 }
 
 /** The pids are stale unless the directory is locked. */
@@ -73,7 +69,14 @@ export function readProcesses(directory: string): Processes | undefined {
   return text === undefined ? undefined : (tryParseJson(text) as Processes | undefined);
 }
 
-export function writeProcesses(directory: string, processes: Processes): void {
+/** When the pids were recorded, in Unix time; 0 if there are none. */
+export function processesWrittenAtMs(directory: string): number {
+  return statSync(join(directory, processesFile), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+}
+
+/** Records this process as the supervisor of `nodes`. */
+export function writeProcesses(directory: string, nodes: Processes["nodes"]): void {
+  const processes: Processes = { supervisor: process.pid, watchesStopRequests: true, nodes };
   const path = join(directory, processesFile);
   writeFileSync(`${path}.new`, JSON.stringify(processes));
   renameSync(`${path}.new`, path);

@@ -2,13 +2,18 @@
 
 import { existsSync } from "node:fs";
 import type { DiskLock } from "@varve/runtime";
-import { lockWhenFree, signalHolder, stopOrphans, tryLockDirectory } from "./directory-lock.ts";
+import { lockHolder, retryWhileHeld } from "@varve/runtime/node";
+import { lockWhenFree, signalHolder, signalProcess, stopOrphans, tryLockDirectory } from "./directory-lock.ts";
 import { LocalClusterError } from "./error.ts";
 import type { LocalLayout } from "./layout.ts";
-import { readLayout, readProcesses, removeProcesses } from "./state-files.ts";
+import { hasRunOnWindowsSince } from "./process-identity.ts";
+import { processesWrittenAtMs, readLayout, readProcesses, removeProcesses } from "./state-files.ts";
+import { isStopRequestPending, removeStopRequest, writeStopRequest } from "./stop-request.ts";
 
 /** Longer than the supervisor waits before it kills its nodes. */
 const stopMsMax = 90_000;
+/** A stop request that is not acknowledged within this time has no live recipient. */
+const acknowledgeMsMax = 15_000;
 
 export interface TakenDown {
   readonly layout: LocalLayout;
@@ -25,27 +30,68 @@ export async function takeDown(directory: string, say: (line: string) => void): 
       "notFound",
       `there is no cluster in ${directory}; \`varve up\` creates one, --data-dir names another directory`,
     );
-  let lock = await tryLockDirectory(directory);
-  const wasUp = lock === undefined;
-  if (lock === undefined) {
-    // A supervisor records its pid as soon as it has the lock.
-    const pid = readProcesses(directory)?.supervisor;
-    const wasSignalled = await signalHolder(directory, pid, "SIGTERM");
-    lock = await lockWhenFree(directory, wasSignalled ? stopMsMax : 0);
-    if (lock === undefined) {
-      const reason = wasSignalled
-        ? `process ${pid} did not stop; run \`kill -9 ${pid}\`, and its nodes will shut down`
-        : "another process uses it";
-      throw new LocalClusterError("failed", `the cluster in ${directory} is still up: ${reason}`);
-    }
-  }
+  const free = await tryLockDirectory(directory);
+  const wasUp = free === undefined;
+  const lock = free ?? (await stopSupervisor(directory));
   try {
     await stopOrphans(directory, layout, say);
     // A killed supervisor leaves this file behind.
-    removeProcesses(directory);
+    await retryWhileHeld(async () => removeProcesses(directory));
     return { layout, wasUp, lock };
   } catch (error) {
     await lock.release();
     throw error;
   }
+}
+
+/** The command with which a user kills a process on this platform. */
+export function killCommand(pid: number): string {
+  return process.platform === "win32" ? `taskkill /F /PID ${pid}` : `kill -9 ${pid}`;
+}
+
+/** Stops the supervisor of a locked directory, and takes over its lock. */
+async function stopSupervisor(directory: string): Promise<DiskLock> {
+  // This is read before the pid, so that it cannot be the time of a later supervisor's record.
+  const recordedAtMs = processesWrittenAtMs(directory);
+  // A supervisor records its pid as soon as it has the lock.
+  const processes = readProcesses(directory);
+  if (processes === undefined) return lockOrFail(directory);
+  const pid = processes.supervisor;
+  // Signals come first, because they also work on a full disk.
+  if (await signalHolder(directory, pid, "SIGTERM")) return lockOnceStopped(directory, pid);
+  if ((await lockHolder(directory)) !== "hidden") return lockOrFail(directory);
+  if (processes.watchesStopRequests) return stopByRequest(directory, pid);
+  // On Windows, an older release's supervisor can only be killed. Its nodes then shut down gracefully.
+  const isKilled = (await hasRunOnWindowsSince(pid, recordedAtMs)) && signalProcess(directory, pid, "SIGKILL");
+  return isKilled ? lockOnceStopped(directory, pid) : lockOrFail(directory, pid);
+}
+
+async function stopByRequest(directory: string, pid: number): Promise<DiskLock> {
+  try {
+    await writeStopRequest(directory, pid);
+    const lock = await lockWhenFree(directory, acknowledgeMsMax);
+    return lock ?? (await (isStopRequestPending(directory) ? lockOrFail : lockOnceStopped)(directory, pid));
+  } finally {
+    await removeStopRequest(directory);
+  }
+}
+
+/** Waits for the lock of a supervisor that has been told to stop. */
+async function lockOnceStopped(directory: string, pid: number): Promise<DiskLock> {
+  const lock = await lockWhenFree(directory, stopMsMax);
+  if (lock !== undefined) return lock;
+  throw stillUp(directory, `process ${pid} did not stop; run \`${killCommand(pid)}\`, and its nodes will shut down`);
+}
+
+/** Takes the lock if its unidentified holder has exited meanwhile. @param recordedPid may be that holder's. */
+async function lockOrFail(directory: string, recordedPid?: number): Promise<DiskLock> {
+  const lock = await tryLockDirectory(directory);
+  if (lock !== undefined) return lock;
+  const advice =
+    recordedPid === undefined ? "" : `; if process ${recordedPid} is \`varve up\`, run \`${killCommand(recordedPid)}\``;
+  throw stillUp(directory, `another process uses it${advice}`);
+}
+
+function stillUp(directory: string, reason: string): LocalClusterError {
+  return new LocalClusterError("failed", `the cluster in ${directory} is still up: ${reason}`);
 }

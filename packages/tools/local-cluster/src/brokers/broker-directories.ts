@@ -4,7 +4,7 @@ import { readdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { brokersPerNodeMax, extraBrokersDirectory } from "@varve/model";
 import type { DiskLock } from "@varve/runtime";
-import { nodeDisk, syncDirectory } from "@varve/runtime/node";
+import { nodeDisk, retryWhileHeld, syncDirectory } from "@varve/runtime/node";
 
 const removedSuffix = ".removed";
 /** A file with records, in a partition's directory or in quarantine. */
@@ -26,7 +26,7 @@ export class BrokerDirectories {
   async lock(): Promise<DiskLock> {
     const lock = await nodeDisk(this.#root).lock();
     for (const name of await readdir(this.#root))
-      if (name.endsWith(removedSuffix)) await rm(join(this.#root, name), { recursive: true });
+      if (name.endsWith(removedSuffix)) await retryWhileHeld(() => rm(join(this.#root, name), { recursive: true }));
     return lock;
   }
 
@@ -52,10 +52,10 @@ export class BrokerDirectories {
     const isKept = (await readdir(directory, { recursive: true })).some((path) => segmentFile.test(path));
     const target = isKept ? join(this.#root, `kept-${position}-${Date.now()}`) : `${directory}${removedSuffix}`;
     // A half-deleted directory must never be opened again.
-    await rename(directory, target);
+    await retryWhileHeld(() => rename(directory, target));
     await syncDirectory(this.#root);
     if (isKept) return target;
-    await rm(target, { recursive: true });
+    await retryWhileHeld(() => rm(target, { recursive: true }));
     return undefined;
   }
 }

@@ -2,6 +2,7 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Readable } from "node:stream";
+import { requestShutdown } from "./child-shutdown.ts";
 import type { ProcessExit } from "./restart-policy.ts";
 
 /** The command that runs a node; the node's own arguments are appended. */
@@ -68,6 +69,11 @@ export class NodeProcess {
   /** Sends JSON over the IPC channel. The message is lost if the process is exiting. */
   send(message: object): void {
     this.#child.send(message, () => {});
+  }
+
+  /** Asks the process to shut down gracefully. */
+  requestShutdown(): void {
+    requestShutdown(this.#child);
   }
 
   /** Does nothing after the exit, when the pid may have been reused. */

@@ -56,17 +56,16 @@ export class SupervisedNode {
     this.#spawn();
   }
 
-  /** Signals the process and disables restarts. */
-  stop(signal: NodeJS.Signals): void {
+  /** Ends the process and disables restarts. */
+  stop(how: "graceful" | "kill"): void {
     this.#shouldRun = false;
     if (this.#state.kind === "waiting") {
       clearTimeout(this.#state.timer);
       this.#state = { kind: "down", why: "It was stopped." };
       return;
     }
-    this.signal(signal);
-    // A suspended process handles the signal only after it resumes.
-    this.signal("SIGCONT");
+    if (how === "kill") this.signal("SIGKILL");
+    else this.#process?.requestShutdown();
   }
 
   /** Signals the process. If it exits as a result, it is restarted. */

@@ -1,5 +1,5 @@
 // Keeps one process per node running, and lets tests kill, pause and restart them. A process must
-// print a line when it is ready, and exit when its IPC channel closes.
+// print a line when it is ready, obey `requestShutdown`, and exit when its IPC channel closes.
 
 import type { NodeId } from "@varve/model";
 import type { Program } from "./node-process.ts";
@@ -78,9 +78,9 @@ export class Supervisor {
     }
   }
 
-  /** Sends SIGTERM, then SIGKILL after `graceMs`. Resolves when the processes have exited. */
+  /** Requests a shutdown, and sends SIGKILL after `graceMs`. Resolves when the processes have exited. */
   async stop(nodeIds: readonly NodeId[], graceMs: number): Promise<void> {
-    for (const nodeId of nodeIds) this.#node(nodeId).stop("SIGTERM");
+    for (const nodeId of nodeIds) this.#node(nodeId).stop("graceful");
     const killTimer = setTimeout(() => this.#killAll(nodeIds), graceMs);
     await this.#whenExited(nodeIds).finally(() => clearTimeout(killTimer));
   }
@@ -96,7 +96,7 @@ export class Supervisor {
     this.#node(nodeId).signal("SIGKILL");
   }
 
-  /** Suspends the process until `resume`. Its sockets and files stay open. */
+  /** Suspends the process until `resume`. Its sockets and files stay open. Throws on Windows. */
   pause(nodeId: NodeId): void {
     this.#node(nodeId).signal("SIGSTOP");
   }
@@ -116,7 +116,7 @@ export class Supervisor {
   }
 
   #killAll(nodeIds: readonly NodeId[]): void {
-    for (const nodeId of nodeIds) this.#node(nodeId).stop("SIGKILL");
+    for (const nodeId of nodeIds) this.#node(nodeId).stop("kill");
   }
 
   async #whenExited(nodeIds: readonly NodeId[]): Promise<void> {

@@ -3,6 +3,7 @@
 import process from "node:process";
 import { featureLevels, nodeOfBroker, type ServerConfig } from "@varve/model";
 import type { Observed, ServingBroker, Siblings } from "@varve/server";
+import { shutdownMessage } from "../../supervisor/child-shutdown.ts";
 import { Channel } from "../channel.ts";
 import type { Assignment, BrokerCalls, Probe, ProbeResults, SupervisorCalls } from "../protocol.ts";
 import { observeNode } from "./node-probes.ts";
@@ -22,7 +23,10 @@ export async function joinSupervisor(interrupted: AbortSignal): Promise<Supervis
   const probes: { observed?: Observed } = {};
   const calls: BrokerCalls = { probe: async (name) => probes.observed && probe(probes.observed, name) };
   const channel = new Channel<SupervisorCalls>(calls, (message) => void process.send!(message, () => {}));
-  process.on("message", (message) => channel.receive(message));
+  process.on("message", (message) => {
+    // The caller turns a shutdown message into `interrupted`.
+    if (message !== shutdownMessage) channel.receive(message);
+  });
   const assignment = await channel.remote.join();
   const { config, pretty } = assignment;
   return { config, pretty, signal, siblings: siblingsOf(assignment, channel.remote, probes, signal) };
