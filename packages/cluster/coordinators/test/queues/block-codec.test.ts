@@ -1,7 +1,8 @@
 // The bytes of version 1 of a partition's stored state. Version 0 is in job-queue.test.ts.
 
 import { expect, test } from "vitest";
-import { decodeHead, decodeJobs, emptyBookkeeping, encodeHead } from "../../src/queues/partition/block-codec.ts";
+import { decodeJobs } from "../../src/queues/partition/block-codec.ts";
+import { decodeHead, emptyBookkeeping, encodeHead } from "../../src/queues/partition/head-codec.ts";
 import { StoredQueue } from "./stored-queue.ts";
 
 const hex = (bytes) => Buffer.from(bytes).toString("hex");

@@ -1,8 +1,9 @@
 // Reads from a partition's stored blocks how far its group has come, without asking the leader.
 
 import { failureOf } from "@varve/model";
-import { decodeHead, decodeJobs, headIndex } from "../partition/block-codec.ts";
+import { decodeJobs } from "../partition/block-codec.ts";
 import { blockIndexesPerLog } from "../partition/block-log.ts";
+import { decodeHead, headIndex } from "../partition/head-codec.ts";
 import type { StoredPartition } from "./state.ts";
 
 /**

@@ -6,7 +6,7 @@ import type { ReplicatedState } from "../../shard/index.ts";
 import { requireEpoch } from "../coordinator/decisions.ts";
 import type { PartitionKey, QueueRecord } from "../coordinator/records.ts";
 import type { ShardState, StoredPartition } from "../coordinator/state.ts";
-import { type Head, headIndex } from "../partition/block-codec.ts";
+import { type Head, headIndex } from "../partition/head-codec.ts";
 import { type Cleanup, endDropped, forgetFrom } from "./cleanup.ts";
 import { changeJobs, claimJobs } from "./decisions.ts";
 import { LedgerView } from "./descriptions.ts";

@@ -5,7 +5,8 @@ import { failureOf, parseQueueConfig } from "@varve/model";
 import { configOf } from "../coordinator/decisions.ts";
 import type { PartitionKey } from "../coordinator/records.ts";
 import type { ShardState, StoredPartition } from "../coordinator/state.ts";
-import { decodeHead, decodeJobs, type Head, headIndex } from "../partition/block-codec.ts";
+import { decodeJobs } from "../partition/block-codec.ts";
+import { decodeHead, type Head, headIndex } from "../partition/head-codec.ts";
 import { blockOf } from "../partition/job-table.ts";
 import type { Located } from "./ledger-state.ts";
 

@@ -5,10 +5,10 @@ import type { Acknowledgement, FinishedJob, JobSummary, QueueStateBlock } from "
 import { type Failure, invariant, type Offset, type QueueSettings } from "@varve/model";
 import { Acknowledgements, type FailureStreak } from "./acknowledgements.ts";
 import { Admission } from "./admission.ts";
-import type { Bookkeeping, Head } from "./block-codec.ts";
 import { DeadJobs } from "./dead-jobs.ts";
 import { Flows } from "./flows.ts";
 import { hashText } from "./hash.ts";
+import type { Bookkeeping, Head } from "./head-codec.ts";
 import type { Instant } from "./instant.ts";
 import { JobEdits } from "./job-edits.ts";
 import { JobEndings, type JobQueueObserver } from "./job-endings.ts";

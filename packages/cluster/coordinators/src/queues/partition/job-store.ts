@@ -2,18 +2,8 @@
 
 import type { QueueStateBlock } from "@varve/api";
 import { reservationLeaseMs } from "../limits.ts";
-import {
-  type Bookkeeping,
-  decodeHead,
-  decodeJobs,
-  emptyBookkeeping,
-  encodeHead,
-  encodeJobs,
-  type Head,
-  headIndex,
-  type JobDetails,
-  type StoredJob,
-} from "./block-codec.ts";
+import { decodeJobs, encodeJobs, type JobDetails, type StoredJob } from "./block-codec.ts";
+import { type Bookkeeping, decodeHead, emptyBookkeeping, encodeHead, type Head, headIndex } from "./head-codec.ts";
 import type { Instant } from "./instant.ts";
 import { JobHistory } from "./job-history.ts";
 import { JobIndex } from "./job-index.ts";

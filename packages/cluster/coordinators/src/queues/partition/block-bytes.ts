@@ -1,0 +1,25 @@
+// What the codecs of a queue's head block and of its job blocks share.
+
+import type { QueueStateBlock } from "@varve/api";
+import { ByteWriter, ClusterError } from "@varve/model";
+
+/**
+ * The writer that all encoders of queue state share. The bytes that they return are views into its
+ * buffers, not copies.
+ */
+export const writer: ByteWriter = new ByteWriter(16_384);
+
+/**
+ * Checks a block's format version, and calls `decode` with its bytes.
+ * @throws {ClusterError} INVALID_RECORD if the version is above `versionMax`, or `decode` throws a RangeError.
+ */
+export function decoding<T>({ index, bytes }: QueueStateBlock, versionMax: number, decode: (view: DataView) => T): T {
+  try {
+    if (!(bytes[0]! <= versionMax))
+      throw new RangeError(`its version is ${bytes[0]}; was it written by a newer release?`);
+    return decode(new DataView(bytes.buffer, bytes.byteOffset, bytes.length));
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    throw new ClusterError("INVALID_RECORD", `block ${index} of the queue's state is malformed: ${error.message}`);
+  }
+}
