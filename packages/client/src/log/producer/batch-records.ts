@@ -1,7 +1,7 @@
 // Turns a sealed batch back into its records, for splitting it or placing them again.
 
 import type { Compression } from "@varve/model";
-import { type LogRecord, readRecords, recordBytesBound } from "@varve/record";
+import { type LogRecord, readRecords } from "@varve/record";
 import type { Settled } from "../../base/records/receipt.ts";
 import type { PendingBatch } from "./pending-batch.ts";
 
@@ -33,11 +33,6 @@ export function unitsOf(batch: PendingBatch, compression: Compression): Unit[] {
     else units.push([record]);
   }
   return units;
-}
-
-/** An upper bound on the encoded size of these records. */
-export function bytesBoundOf(records: Unit): number {
-  return records.reduce((sum, { key, value, headers }) => sum + recordBytesBound(key, value, headers), 0);
 }
 
 function recordsOf(batch: PendingBatch, compression: Compression): BatchRecord[] {

@@ -3,10 +3,11 @@
 
 import type { Failure } from "@varve/model";
 import { attributesOf, BatchBuilder, codecOf } from "@varve/record";
-import { bytesBoundOf, type Unit, unitsOf } from "./batch-records.ts";
+import { type Unit, unitsOf } from "./batch-records.ts";
 import { PendingBatch } from "./pending-batch.ts";
 import type { QueueOptions } from "./queue-owner.ts";
 import { oversizedRecord, recordRuleOf, type SizeLimit, sizeLimitOf } from "./rejections.ts";
+import { bytesBoundOf } from "./whole-batch.ts";
 
 /** A size limit is forgotten after this long, since it may have been raised. */
 const limitAgeMsMax = 300_000;

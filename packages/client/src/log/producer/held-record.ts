@@ -3,9 +3,10 @@
 import type { Compression, TopicId } from "@varve/model";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import type { Settled } from "../../base/records/receipt.ts";
-import { bytesBoundOf, namesPartition, unitsOf } from "./batch-records.ts";
+import { namesPartition, unitsOf } from "./batch-records.ts";
 import type { PendingBatch } from "./pending-batch.ts";
 import type { WholeBatch } from "./whole-batch.ts";
+import { bytesBoundOf } from "./whole-batch.ts";
 
 /** A record that is waiting for metadata. */
 export interface HeldRecord {

@@ -19,10 +19,12 @@ export function wholeBatchOf(given: readonly ProducerRecord[]): WholeBatch {
     checkFields(key, value);
     return { key, value, headers: checkedHeaders(headers) };
   });
-  return {
-    records,
-    bytes: records.reduce((sum, { key, value, headers }) => sum + recordBytesBound(key, value, headers), 0),
-  };
+  return { records, bytes: bytesBoundOf(records) };
+}
+
+/** An upper bound on the encoded size of these records. */
+export function bytesBoundOf(records: WholeBatch["records"]): number {
+  return records.reduce((sum, { key, value, headers }) => sum + recordBytesBound(key, value, headers), 0);
 }
 
 /** Calls `send` within one span, whose trace all the records continue. */
