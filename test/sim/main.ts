@@ -49,7 +49,7 @@ async function main(): Promise<number> {
   const features = values.with?.split(",");
   const unknown = features?.find((name) => !featureNames.includes(name));
   if (unknown !== undefined) return misuse(`there is no feature ${unknown}; choose from ${featureNames.join(", ")}`);
-  if (values.reduce) return reduce(first, planSeed(first, preset, features).features!);
+  if (values.reduce) return reduce(first, preset, planSeed(first, preset, features).features!);
   if (values.trace) return trace(first, preset, features);
   const jobs = Math.max(1, countOf("jobs", values.jobs));
   const [result] = await runBatches([{ preset, seeds, features }], jobs);
@@ -81,15 +81,15 @@ async function trace(seed: number, preset: Preset, features: readonly string[] |
   return outcome.violations.length === 0 ? 0 : 1;
 }
 
-async function reduce(seed: number, features: readonly string[]): Promise<number> {
+async function reduce(seed: number, preset: Preset, features: readonly string[]): Promise<number> {
   const fails = async (some: readonly string[]) => {
-    const [violation] = (await runSeed(seed, "product", some)).outcome.violations;
+    const [violation] = (await runSeed(seed, preset, some)).outcome.violations;
     process.stdout.write(`${some.join() || "nothing"}: ${violation?.split("\n")[0] ?? "clean"}\n`);
     return violation !== undefined;
   };
   if (!(await fails(features))) return 0;
   const fewest = await reduceFeatures(features, fails);
-  process.stdout.write(`again: npm run sim -- --product --with ${fewest.join()} --first-seed ${seed} --trace\n`);
+  process.stdout.write(`again: npm run sim -- --${preset} --with ${fewest.join()} --first-seed ${seed} --trace\n`);
   return 1;
 }
 

@@ -1,6 +1,6 @@
 // The presets of `npm run sim`, which say what a seed may draw. Each is also a flag of that command.
 
-import { Random } from "@varve/sim";
+import { type FileSystem, Random } from "@varve/sim";
 import { drawPlainClusterConfiguration } from "./cluster-configuration.ts";
 import { drawConfiguration } from "./configuration.ts";
 import { deepSeed } from "./deep-seed.ts";
@@ -30,10 +30,14 @@ const copied: Chances = {
   "queue-object": 0.3,
 };
 
+/** Faults meet every other event, which matters more than any other pair of events. */
+const product: Chances = { ...each(allWorkloads, 0.1), ...each(allEvents, 0.22), faults: 0.45 };
+
 /** A mixed preset draws workloads and events. A feature without a chance is never drawn. */
 export const mixedPresets = {
-  // Faults meet every other event, which matters more than any other pair of events.
-  product: { ...each(allWorkloads, 0.1), ...each(allEvents, 0.22), faults: 0.45 },
+  product,
+  windows: { ...product, faults: 0.8 },
+  "case-insensitive": product,
   backups: { ...copied, restore: 1, "heavy-load": 1, faults: 0.6 },
   mirrors: { ...copied, "long-transaction": 0.3, return: 1, "heavy-load": 0.5, faults: 0.7 },
   state: { ...each(statefulPipelines, 0.15), table: 0.3, faults: 1, "heavy-load": 1, "changed-settings": 0.7 },
@@ -65,5 +69,10 @@ export function isMixed(preset: Preset): preset is MixedPreset {
 /** @param features of a mixed preset, in place of those that the seed draws. */
 export function planSeed(seed: number, preset: Preset, features?: readonly string[]): SeedPlan {
   if (!isMixed(preset)) return deepSeed(deepPresets[preset](new Random(seed, "configuration")));
-  return productSeed(features === undefined ? drawPlan(seed, mixedPresets[preset]) : planOf(features));
+  const plan = features === undefined ? drawPlan(seed, mixedPresets[preset]) : planOf(features);
+  return { ...productSeed(plan), fileSystem: fileSystemOf(preset) };
+}
+
+function fileSystemOf(preset: MixedPreset): FileSystem {
+  return preset === "windows" || preset === "case-insensitive" ? preset : "posix";
 }

@@ -1,7 +1,7 @@
 // The runner: runs and checks one seed of any preset. The same seed always gives the same trace hash.
 
 import { nodeCompression } from "@varve/runtime/node";
-import { createWorld, SimulationError } from "@varve/sim";
+import { createWorld, heldTooLongCounter, SimulationError } from "@varve/sim";
 import type { HistoryEvent } from "../support/workload/history.ts";
 import type { Configuration } from "./configuration.ts";
 import { loadTables } from "./load-tables.ts";
@@ -31,13 +31,14 @@ export function runSeed(seed: number, preset: Preset, features?: readonly string
 }
 
 export async function runPlan(seed: number, plan: SeedPlan): Promise<SeedRecord> {
-  const { faults, features, configuration } = plan;
+  const { faults, fileSystem, features, configuration } = plan;
   using _frames = hideFramesFromClients();
   using world = createWorld({
     seed,
     turn,
     compression: nodeCompression,
     faults,
+    fileSystem,
     unhandledRejections: (listener) => {
       process.on("unhandledRejection", listener);
       return () => process.off("unhandledRejection", listener);
@@ -55,6 +56,7 @@ export async function runPlan(seed: number, plan: SeedPlan): Promise<SeedRecord>
     );
   }
   const { trace } = world;
+  if (trace.counts.has(heldTooLongCounter)) violations.push("a process renamed or removed a file that it held open");
   const lines = world.nodes
     .flatMap(({ name, logBook }) => logBook.lines.map((line) => [name, line] as const))
     .sort(([, one], [, other]) => one.timeMs - other.timeMs);

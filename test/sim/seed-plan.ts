@@ -1,6 +1,6 @@
 // What a preset gives the runner for one seed.
 
-import type { SimNode, World, WorldFaults } from "@varve/sim";
+import type { FileSystem, SimNode, World, WorldFaults } from "@varve/sim";
 import type { HistoryEvent } from "../support/workload/history.ts";
 import type { Configuration } from "./configuration.ts";
 
@@ -9,6 +9,8 @@ export type LogLine = SimNode["logBook"]["lines"][number];
 export interface SeedPlan {
   /** The faults of the world from its start. */
   readonly faults: WorldFaults;
+  /** The file system of every machine. Default: posix. */
+  readonly fileSystem?: FileSystem | undefined;
   /** The workloads and events, if the preset mixes features. */
   readonly features?: readonly string[];
   /** The cluster, its clients and their faults, if the preset is a deep one. */

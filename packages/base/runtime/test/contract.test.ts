@@ -30,10 +30,11 @@ function inDirectory<Port>(make: (directory: string) => Port): Rig<Port> {
 clockContract("node", (script) => script(nodeClock, nodeClock));
 entropyContract("node", nodeEntropy);
 compressionContract("node", () => nodeCompression);
-diskContract("node", inDirectory(nodeDisk));
+diskContract("node", inDirectory(nodeDisk), process.platform === "win32");
 diskContract(
   "node, on the native data path if available",
   inDirectory((directory) => nodeDisk(directory, new DataPath("auto", console))),
+  process.platform === "win32",
 );
 keyValueStoreContract("node", inDirectory(nodeStores));
 tcpContract("node", (script) => script({ server: nodeTcp, client: nodeTcp, listenAddress: "127.0.0.1:0" }, nodeClock));

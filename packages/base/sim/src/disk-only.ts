@@ -3,6 +3,7 @@
 
 import type { PowerCut } from "./disk/content.ts";
 import type { DiskFaults } from "./disk/faults.ts";
+import type { FileSystem } from "./disk/file-system.ts";
 import type { SimDisk } from "./disk/sim-disk.ts";
 import type { Death, Incarnation } from "./incarnation.ts";
 import { Machine, type MachinePorts } from "./machine.ts";
@@ -17,6 +18,7 @@ export interface DiskOnlyOptions {
   readonly seed: number;
   readonly turn: Turn;
   readonly faults?: DiskFaults;
+  readonly fileSystem?: FileSystem | undefined;
   readonly capacityBytes?: number;
   readonly openFilesMax?: number;
   readonly eventsMax?: number;
@@ -48,6 +50,7 @@ export function diskOnly(options: DiskOnlyOptions): DiskOnly {
     name: "n1",
     random: random.stream("n1"),
     scheduler,
+    fileSystem: options.fileSystem,
     events: {
       entered: () => {},
       failed: (_: Incarnation, error: unknown) => {

@@ -36,6 +36,8 @@ export { busyClock } from "./busy-clock.ts";
 export * from "./clock.ts";
 export { type PowerCut, sectorBytes, unsyncedChangesMax } from "./disk/content.ts";
 export * from "./disk/faults.ts";
+export * from "./disk/file-system.ts";
+export { heldTooLongCounter } from "./disk/held-files.ts";
 export * from "./disk/sim-disk.ts";
 export * from "./disk-only.ts";
 export type { Death, Incarnation } from "./incarnation.ts";

@@ -4,6 +4,7 @@ import type { Clock, Disk, Entropy, Logger, OpenKeyValueStore } from "@varve/run
 import { MachineClock, SimClock } from "./clock.ts";
 import type { PowerCut } from "./disk/content.ts";
 import type { DiskFaults } from "./disk/faults.ts";
+import type { FileSystem } from "./disk/file-system.ts";
 import { DiskPort } from "./disk/port.ts";
 import { SimDisk } from "./disk/sim-disk.ts";
 import { SimEntropy } from "./entropy.ts";
@@ -23,6 +24,7 @@ export interface MachineOptions {
   readonly scheduler: Scheduler;
   readonly events: IncarnationEvents;
   readonly diskFaults?: DiskFaults;
+  readonly fileSystem?: FileSystem | undefined;
   readonly capacityBytes?: number;
   readonly openFilesMax?: number;
   /** Called after a crash, before the next process can start. */
@@ -63,6 +65,7 @@ export class Machine {
       random: options.random.stream("disk"),
       scheduler: options.scheduler,
       name: options.name,
+      fileSystem: options.fileSystem,
       die: (death) => this.kill(death),
       ...(options.diskFaults === undefined ? {} : { faults: options.diskFaults }),
       ...(options.capacityBytes === undefined ? {} : { capacityBytes: options.capacityBytes }),

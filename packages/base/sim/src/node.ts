@@ -5,6 +5,7 @@ import type { ObjectStore, Ports, TcpNetwork } from "@varve/runtime";
 import type { MachineClock } from "./clock.ts";
 import type { PowerCut } from "./disk/content.ts";
 import type { DiskFaults } from "./disk/faults.ts";
+import type { FileSystem } from "./disk/file-system.ts";
 import type { SimDisk } from "./disk/sim-disk.ts";
 import type { Death, IncarnationEvents } from "./incarnation.ts";
 import type { LogBook } from "./logger.ts";
@@ -17,6 +18,7 @@ import type { Scheduler } from "./scheduler.ts";
 import type { SimStores } from "./store.ts";
 
 export interface NodeOptions {
+  readonly fileSystem?: FileSystem | undefined;
   readonly capacityBytes?: number;
   readonly openFilesMax?: number;
 }

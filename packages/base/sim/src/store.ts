@@ -15,12 +15,17 @@ type Batch = readonly StoreOperation[];
 
 /** A store's data, which outlives processes. */
 class StoreContent {
+  readonly directory: Directory;
   view: Map<string, Uint8Array> = new Map();
   openedBy: Incarnation | undefined;
   isCorrupt = false;
   readonly #settled: Map<string, Uint8Array> = new Map();
   readonly #batches: Batch[] = [];
   #hasForgotten = false;
+
+  constructor(directory: Directory) {
+    this.directory = directory;
+  }
 
   add(batch: Batch): void {
     apply(this.view, batch);
@@ -68,12 +73,15 @@ export class SimStores {
         if (!(entry instanceof Directory)) throw new DiskError("io", path, "is a file");
         // The directory must be durable before the first batch is.
         if (directory.get(name) === undefined) directory.set(disk.nextSequence(), name, entry);
-        directory.sync(disk.nextSequence());
-        const content = this.#stores.get(entry) ?? new StoreContent();
+        const sequence = disk.nextSequence();
+        disk.metadataJournal?.commit(sequence);
+        directory.sync(sequence);
+        const content = this.#stores.get(entry) ?? new StoreContent(entry);
         this.#stores.set(entry, content);
         if (content.openedBy?.alive) throw new DiskError("locked", path, "the store is open already");
         if (content.isCorrupt) throw new CorruptionError(path, 0, "the store cannot be opened");
         content.openedBy = incarnation;
+        disk.heldFiles?.opened(entry);
         content.reopen();
         return new StorePort(disk, incarnation, path, content);
       },
@@ -151,6 +159,7 @@ class StorePort implements KeyValueStore {
     await this.#last;
     await this.#disk.query(this.#incarnation, this.#disk.faults.nameMs, "", () => {
       this.#content.openedBy = undefined;
+      this.#disk.heldFiles?.closed(this.#content.directory);
     });
   }
 
@@ -174,6 +183,7 @@ class StorePort implements KeyValueStore {
           throw new DiskError("io", this.#path, "the sync of a batch failed");
         }
         this.#content.add(batch);
+        this.#disk.metadataJournal?.commit(Number.POSITIVE_INFINITY);
       },
     });
   }

@@ -4,6 +4,7 @@
 // - process crashes and power losses at any disk effect, including during recovery
 // - unsynced writes, resizes and directory changes that are kept, dropped, torn or reordered
 // - a full, slow or stalled disk, descriptor exhaustion, read errors and bad sectors
+// - the file systems of Windows and macOS, and programs that briefly hold a file
 // - delayed, lost, duplicated or reordered packets, clogs, and one-way or two-way partitions
 // - connections that are refused or break mid-message; peers that never read, stall or vanish
 // - an object store that is down, slow or silent, applies requests late, or garbles responses
@@ -16,6 +17,7 @@ import type { Compression } from "@varve/model";
 import { type Ports, slabs } from "@varve/runtime";
 import { MachineClock } from "./clock.ts";
 import { type DiskFaults, drawDiskFaults, healthyDisk } from "./disk/faults.ts";
+import type { FileSystem } from "./disk/file-system.ts";
 import type { Incarnation } from "./incarnation.ts";
 import { drawNetworkFaults, healthyNetwork, type NetworkFaults } from "./network/faults.ts";
 import { Links } from "./network/links.ts";
@@ -62,6 +64,8 @@ export interface WorldOptions {
   readonly turn: Turn;
   readonly compression: Compression;
   readonly faults?: WorldFaults;
+  /** The file system of each node that does not name its own. Default: posix. */
+  readonly fileSystem?: FileSystem | undefined;
   /**
    * Subscribes to the platform's `unhandledRejection` event.
    * @returns a function that unsubscribes.
@@ -149,16 +153,21 @@ export class World {
   node(name: string, options: NodeOptions = {}): SimNode {
     let node = this.#nodes.get(name);
     if (node === undefined) {
-      node = new SimNode(name, this, options, {
-        entered: (incarnation) => {
-          this.#running = incarnation;
-          this.#ran = incarnation.node;
+      node = new SimNode(
+        name,
+        this,
+        { fileSystem: this.#options.fileSystem, ...options },
+        {
+          entered: (incarnation) => {
+            this.#running = incarnation;
+            this.#ran = incarnation.node;
+          },
+          failed: (incarnation, error) => {
+            if (this.#options.failed !== undefined) this.#options.failed(incarnation.node, error);
+            else this.#fail(`node ${incarnation.node} threw: ${describeError(error)}`, error);
+          },
         },
-        failed: (incarnation, error) => {
-          if (this.#options.failed !== undefined) this.#options.failed(incarnation.node, error);
-          else this.#fail(`node ${incarnation.node} threw: ${describeError(error)}`, error);
-        },
-      });
+      );
       this.#nodes.set(name, node);
     }
     return node;

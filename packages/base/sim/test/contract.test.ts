@@ -12,13 +12,22 @@ import {
   type Rig,
   tcpContract,
 } from "@varve/runtime/contract";
-import { createWorld, diskOnly, healthyObjectStore, type MachinePorts, noFaults, type WorldFaults } from "@varve/sim";
+import {
+  createWorld,
+  diskOnly,
+  type FileSystem,
+  fileSystems,
+  healthyObjectStore,
+  type MachinePorts,
+  noFaults,
+  type WorldFaults,
+} from "@varve/sim";
 import { noCompression, turn } from "./platform.ts";
 
 /** Runs a script on a machine of its own. */
-function onMachine<Port>(portOf: (ports: MachinePorts) => Port): Rig<Port> {
+function onMachine<Port>(portOf: (ports: MachinePorts) => Port, fileSystem?: FileSystem): Rig<Port> {
   return async (script) => {
-    const outcome = await diskOnly({ seed: 11, turn }).run((ports) => script(portOf(ports), ports.clock));
+    const outcome = await diskOnly({ seed: 11, turn, fileSystem }).run((ports) => script(portOf(ports), ports.clock));
     if (outcome.kind !== "finished") throw new Error("the machine died");
   };
 }
@@ -28,10 +37,10 @@ clockContract(
   onMachine((ports): Clock => ports.clock),
 );
 entropyContract("sim", () => diskOnly({ seed: 11, turn }).machine.boot().entropy);
-diskContract(
-  "sim",
-  onMachine((ports) => ports.disk),
-);
+for (const fileSystem of fileSystems) {
+  const rig = onMachine((ports) => ports.disk, fileSystem);
+  diskContract(`sim, ${fileSystem}`, rig, fileSystem.startsWith("windows"));
+}
 keyValueStoreContract(
   "sim",
   onMachine((ports) => ports.openStore),

@@ -4,8 +4,11 @@ import { describe, expect, test } from "vitest";
 import { type Disk, DiskError, syncWriteBytesMax } from "../../src/disk.ts";
 import { pattern, type Rig, sameBytes } from "./rig.ts";
 
-/** @param run gives its script an empty data directory. */
-export function diskContract(name: string, run: Rig<Disk>): void {
+/**
+ * @param run gives its script an empty data directory.
+ * @param locksOpenFiles whether an open file may resist a rename or removal, as on Windows.
+ */
+export function diskContract(name: string, run: Rig<Disk>, locksOpenFiles = false): void {
   describe(`disk contract: ${name}`, () => {
     describe("a file", () => {
       test("is empty when created, and gives back what was written at each position", () =>
@@ -153,8 +156,8 @@ export function diskContract(name: string, run: Rig<Disk>): void {
         run(async (disk) => {
           expect(await disk.list("")).toEqual([]);
           await disk.makeDirectory("b");
-          for (const path of ["a10", "a2", "B", "b/x", "b/é", "b/z"]) await (await disk.open(path, "create")).close();
-          expect(await disk.list("")).toEqual(["B", "a10", "a2", "b"]);
+          for (const path of ["a10", "a2", "C", "b/x", "b/é", "b/z"]) await (await disk.open(path, "create")).close();
+          expect(await disk.list("")).toEqual(["C", "a10", "a2", "b"]);
           expect(await disk.list("b")).toEqual(["x", "z", "é"]);
           await fails(disk.list("c"), "not-found", "c");
         }));
@@ -183,42 +186,65 @@ export function diskContract(name: string, run: Rig<Disk>): void {
       test("takes its content along when it is renamed", () =>
         run(async (disk) => {
           await disk.makeDirectory("f");
-          const file = await disk.open("f/a", "create");
+          await (await disk.open("f/a", "create")).close();
           await disk.rename("f", "g");
-          file.writeSync(Uint8Array.of(5), 0);
-          expect(await contents(disk, "g/a")).toEqual(Uint8Array.of(5));
-          await fails(disk.list("f"), "not-found", "f");
-          await file.close();
+          expect(await disk.list("g")).toEqual(["a"]);
         }));
+
+      if (!locksOpenFiles)
+        test("takes its open files along when it is renamed", () =>
+          run(async (disk) => {
+            await disk.makeDirectory("f");
+            const file = await disk.open("f/a", "create");
+            await disk.rename("f", "g");
+            file.writeSync(Uint8Array.of(5), 0);
+            expect(await contents(disk, "g/a")).toEqual(Uint8Array.of(5));
+            await fails(disk.list("f"), "not-found", "f");
+            await file.close();
+          }));
     });
 
     describe("a name", () => {
-      test("moves to another one, which it replaces, and open files follow", () =>
+      test("replaces a closed file", () =>
         run(async (disk) => {
-          await disk.makeDirectory("f");
-          const moved = await disk.open("new", "create");
-          moved.writeSync(Uint8Array.of(1), 0);
-          const replaced = await disk.open("f/old", "create");
-          replaced.writeSync(Uint8Array.of(2), 0);
-          await disk.rename("new", "f/old");
-          moved.writeSync(Uint8Array.of(3), 1);
-          expect(await contents(disk, "f/old")).toEqual(Uint8Array.of(1, 3));
-          expect(await disk.list("")).toEqual(["f"]);
-          await fails(disk.rename("new", "other"), "not-found", "new");
-          await moved.close();
-          await replaced.close();
+          for (const byte of [1, 2]) {
+            const file = await disk.open("new", "create");
+            file.writeSync(Uint8Array.of(byte), 0);
+            await file.close();
+            await disk.rename("new", "old");
+          }
+          expect(await contents(disk, "old")).toEqual(Uint8Array.of(2));
+          expect(await disk.list("")).toEqual(["old"]);
         }));
 
-      test("can be removed, and what is open under it stays readable", () =>
-        run(async (disk) => {
-          const file = await disk.open("a", "create");
-          file.writeSync(Uint8Array.of(4), 0);
-          await disk.unlink("a");
-          expect(await disk.list("")).toEqual([]);
-          expect(await file.read(new Uint8Array(1), 0)).toBe(1);
-          await fails(disk.unlink("a"), "not-found", "a");
-          await file.close();
-        }));
+      if (!locksOpenFiles)
+        test("moves to another one, which it replaces, and open files follow", () =>
+          run(async (disk) => {
+            await disk.makeDirectory("f");
+            const moved = await disk.open("new", "create");
+            moved.writeSync(Uint8Array.of(1), 0);
+            const replaced = await disk.open("f/old", "create");
+            replaced.writeSync(Uint8Array.of(2), 0);
+            await disk.rename("new", "f/old");
+            moved.writeSync(Uint8Array.of(3), 1);
+            expect(await contents(disk, "f/old")).toEqual(Uint8Array.of(1, 3));
+            expect(await disk.list("")).toEqual(["f"]);
+            await fails(disk.rename("new", "other"), "not-found", "new");
+            await moved.close();
+            await replaced.close();
+          }));
+
+      if (!locksOpenFiles)
+        test("can be removed, and what is open under it stays readable", () =>
+          run(async (disk) => {
+            const file = await disk.open("a", "create");
+            file.writeSync(Uint8Array.of(4), 0);
+            await disk.unlink("a");
+            expect(await disk.list("")).toEqual([]);
+            expect(await file.read(new Uint8Array(1), 0)).toBe(1);
+            await fails(disk.unlink("a"), "not-found", "a");
+            await file.close();
+          }));
 
       test.each(["../a", "a/../../b", "/etc/passwd", "a//b", "a/.", "", "a\0b"])(
         "%j is rejected as not a path under the data directory",

@@ -109,6 +109,7 @@ export class FilePort implements DiskFile {
           throw new DiskError("io", this.path, "the sync ran out of space", { wantsRoom: true });
         }
         this.#content.sync(upTo);
+        disk.metadataJournal?.commit(upTo);
       },
       tear: (random) => this.#content.syncPartly(upTo, random, (fault) => disk.count(fault)),
     });

@@ -36,6 +36,8 @@ export class DiskPort implements Disk {
 
   async open(path: string, mode: "read" | "write" | "create"): Promise<DiskFile> {
     const opened = (content: FileContent) => {
+      this.#disk.heldFiles?.requireOpenable(path, content);
+      if (this.#incarnation.alive) this.#disk.heldFiles?.opened(content);
       this.#disk.openFiles++;
       return new FilePort(path, content, mode !== "read", {
         disk: this.#disk,
@@ -44,6 +46,7 @@ export class DiskPort implements Disk {
         pages: this.#pages,
         closed: () => {
           this.#disk.openFiles--;
+          this.#disk.heldFiles?.closed(content);
         },
       });
     };
@@ -63,7 +66,7 @@ export class DiskPort implements Disk {
       this.#disk.requireSpace(path, entryBytes);
       const content = new FileContent();
       content.modifiedMs = this.#wallMs();
-      directory.set(this.#disk.nextSequence(), name, content);
+      directory.set(this.#beginChange(directory), name, content);
       return opened(content);
     });
   }
@@ -78,8 +81,15 @@ export class DiskPort implements Disk {
       if (replaced === entry) return;
       this.#disk.maybeFail("no-space", from);
       if (replaced !== undefined) this.#checkReplaceable(to, entry, replaced);
+      this.#disk.heldFiles?.requireClosed(from, entry);
+      if (replaced !== undefined) this.#disk.heldFiles?.requireClosed(to, replaced);
       if (replaced instanceof FileContent) this.#free(replaced);
-      source.directory.move(this.#disk.nextSequence(), source.name, target.directory, target.name);
+      source.directory.move(
+        this.#beginChange(source.directory, target.directory),
+        source.name,
+        target.directory,
+        target.name,
+      );
     });
   }
 
@@ -88,8 +98,9 @@ export class DiskPort implements Disk {
       const content = this.#disk.file(path);
       const { directory, name } = this.#disk.resolve(path);
       this.#disk.maybeFail("no-space", path);
+      this.#disk.heldFiles?.requireClosed(path, content);
       this.#free(content);
-      directory.set(this.#disk.nextSequence(), name, undefined);
+      directory.set(this.#beginChange(directory), name, undefined);
     });
   }
 
@@ -107,21 +118,23 @@ export class DiskPort implements Disk {
       if (directory.get(name) !== undefined) throw new DiskError("exists", path, "already exists");
       this.#disk.maybeFail("no-space", path);
       this.#disk.requireSpace(path, entryBytes);
-      directory.set(this.#disk.nextSequence(), name, new Directory());
+      directory.set(this.#beginChange(directory), name, new Directory());
     });
   }
 
   async removeDirectory(path: string): Promise<void> {
     await this.#change("disk.remove-folder", path, () => {
       if (!this.#disk.directory(path).isEmpty) throw new DiskError("not-empty", path, "the directory is not empty");
+      this.#disk.heldFiles?.requireClosed(path, this.#disk.directory(path));
       this.#disk.maybeFail("no-space", path);
       const { directory, name } = this.#disk.resolve(path);
-      directory.set(this.#disk.nextSequence(), name, undefined);
+      directory.set(this.#beginChange(directory), name, undefined);
     });
   }
 
   async syncDirectory(path: string): Promise<void> {
     if (!this.#incarnation.alive) return never();
+    if (this.#disk.metadataJournal !== undefined) return this.#query(() => void this.#disk.directory(path));
     const upTo = this.#disk.nextSequence();
     await this.#disk.schedule(this.#incarnation, this.#disk.faults.syncMs, {
       kind: "disk.sync-folder",
@@ -157,13 +170,23 @@ export class DiskPort implements Disk {
   }
 
   #query<Value>(read: () => Value): Promise<Value> {
-    return this.#incarnation.alive ? this.#disk.query(this.#incarnation, this.#disk.faults.nameMs, "", read) : never();
+    return this.#run(() => this.#disk.query(this.#incarnation, this.#disk.faults.nameMs, "", read));
   }
 
   #change<Value>(kind: string, path: string, apply: () => Value): Promise<Value> {
-    return this.#incarnation.alive
-      ? this.#disk.schedule(this.#incarnation, this.#disk.faults.nameMs, { kind, path, apply })
-      : never();
+    return this.#run(() => this.#disk.schedule(this.#incarnation, this.#disk.faults.nameMs, { kind, path, apply }));
+  }
+
+  #run<Value>(operation: () => Promise<Value>): Promise<Value> {
+    const attempt = (): Promise<Value> => (this.#incarnation.alive ? operation() : never());
+    return this.#disk.heldFiles?.retry(attempt) ?? attempt();
+  }
+
+  /** @returns the sequence number for one atomic change to these directories. */
+  #beginChange(...directories: Directory[]): number {
+    const sequence = this.#disk.nextSequence();
+    this.#disk.metadataJournal?.append(sequence, directories);
+    return sequence;
   }
 
   #free(content: FileContent): void {
@@ -180,6 +203,8 @@ export class DiskPort implements Disk {
   #checkReplaceable(path: string, entry: FileContent | Directory, replaced: FileContent | Directory): void {
     if (entry instanceof Directory !== replaced instanceof Directory)
       throw new DiskError("io", path, "a file and a directory cannot replace each other");
+    if (replaced instanceof Directory && this.#disk.heldFiles !== undefined)
+      throw new DiskError("io", path, "Windows cannot replace a directory");
     if (replaced instanceof Directory && !replaced.isEmpty)
       throw new DiskError("not-empty", path, "the directory is not empty");
   }

@@ -1,7 +1,6 @@
 // One machine's disk: the file tree, a numbered sequence of effects (mutations), and fault
 // injection. A process crash keeps the page cache; a power loss discards it.
 
-import { InvariantError } from "@varve/model";
 import { DiskError, type DiskErrorKind } from "@varve/runtime";
 import type { Death, Incarnation } from "../incarnation.ts";
 import type { Random } from "../random.ts";
@@ -9,6 +8,10 @@ import { quiet, type Scheduler } from "../scheduler.ts";
 import type { FileContent, PowerCut } from "./content.ts";
 import { Directory } from "./directory.ts";
 import { type DiskFaults, healthyDisk } from "./faults.ts";
+import type { FileSystem } from "./file-system.ts";
+import { HeldFiles } from "./held-files.ts";
+import { MetadataJournal } from "./metadata-journal.ts";
+import { type ResolvedPath, resolvePath } from "./paths.ts";
 
 /** When a crash hits an effect: before it, halfway, or after it but before the caller is notified. */
 export type Moment = "before" | "torn" | "after";
@@ -21,6 +24,8 @@ export interface SimDiskOptions {
   /** Crashes the machine at the effect chosen by `dieAt`. For a power loss it must call `cutPower`. */
   readonly die?: (death: Death) => void;
   readonly faults?: DiskFaults;
+  /** Default: posix. */
+  readonly fileSystem?: FileSystem | undefined;
   /** Default: 1 TiB. */
   readonly capacityBytes?: number;
   readonly openFilesMax?: number;
@@ -54,6 +59,11 @@ export class SimDisk {
   readonly random: Random;
   readonly scheduler: Scheduler;
   readonly name: string;
+  readonly fileSystem: FileSystem;
+  /** Who holds which file open. Undefined except on Windows. */
+  readonly heldFiles: HeldFiles | undefined;
+  /** Decides which names survive a power loss. Undefined if directories can be fsynced. */
+  readonly metadataJournal: MetadataJournal | undefined;
   faults: DiskFaults;
   /** May be set below `usedBytes`; files then cannot grow until space is freed. */
   capacityBytes: number;
@@ -88,6 +98,10 @@ export class SimDisk {
     this.#faultDraws = options.random.stream("faults");
     this.scheduler = options.scheduler;
     this.name = options.name ?? "";
+    this.fileSystem = options.fileSystem ?? "posix";
+    if (this.fileSystem.startsWith("windows"))
+      this.heldFiles = new HeldFiles(options.random.stream("held"), this.scheduler);
+    if (this.fileSystem === "windows-no-flush") this.metadataJournal = new MetadataJournal();
     this.faults = options.faults ?? healthyDisk;
     this.capacityBytes = options.capacityBytes ?? tebibyte;
     this.openFilesMax = options.openFilesMax ?? 65_536;
@@ -156,12 +170,14 @@ export class SimDisk {
     }
     this.#inFlight.clear();
     this.openFiles = 0;
+    this.heldFiles?.processDied();
   }
 
   /** Simulates a power loss: only synced data is sure to survive. The process must be dead. */
   cutPower(cut: PowerCut = "draw"): void {
     this.count("disk.fault.power-cut");
     this.#hasStopped = false;
+    if (this.metadataJournal?.cutPower(cut, this.random)) this.count("disk.fault.entry-dropped");
     this.root.cutPower(cut, this.random, (fault) => this.count(fault));
     this.usedBytes = this.root.bytes();
   }
@@ -221,16 +237,19 @@ export class SimDisk {
 
   /** @param path "" is the root. @throws {DiskError} not-found. */
   directory(path: string): Directory {
-    return path === "" ? this.root : this.#descend(path, namesOf(path));
+    if (path === "") return this.root;
+    const { directory, name } = this.resolve(path);
+    const entry = directory.get(name);
+    if (!(entry instanceof Directory)) throw new DiskError("not-found", path, "no such directory");
+    return entry;
   }
 
   /**
    * Splits a path into parent and base name.
    * @throws {DiskError} not-found if the parent is missing.
    */
-  resolve(path: string): { readonly directory: Directory; readonly name: string } {
-    const names = namesOf(path);
-    return { directory: this.#descend(path, names.slice(0, -1)), name: names.at(-1) as string };
+  resolve(path: string): ResolvedPath {
+    return resolvePath(this.root, path, this.fileSystem);
   }
 
   /** @throws {DiskError} no-space when `bytes` more do not fit. */
@@ -354,16 +373,6 @@ export class SimDisk {
     return true;
   }
 
-  #descend(path: string, names: readonly string[]): Directory {
-    let directory = this.root;
-    for (const name of names) {
-      const entry = directory.get(name);
-      if (!(entry instanceof Directory)) throw new DiskError("not-found", path, "no such directory");
-      directory = entry;
-    }
-    return directory;
-  }
-
   #afterLatency<Value>(
     incarnation: Incarnation,
     meanMs: number,
@@ -405,14 +414,4 @@ export class SimDisk {
     }
     return meanMs / 4 + this.#latencies.exponential(meanMs * 0.75);
   }
-}
-
-function namesOf(path: string): readonly string[] {
-  const names = path.split("/");
-  for (const name of names) {
-    if (name === "" || name === "." || name === ".." || name.includes("\0")) {
-      throw new InvariantError(`${JSON.stringify(path)} is not a path below the data directory`);
-    }
-  }
-  return names;
 }
