@@ -208,6 +208,8 @@ test("a log that replaces a lost one survives power loss", async () => {
 test("commits do not wait for the first syncs of many new logs", async () => {
   const under = machine(1, { eventsMax: 5_000_000 });
   under.disk.faults = { ...under.disk.faults, syncMs: 5 };
+  // A held checkpoint would delay the commits of this small journal.
+  if (under.disk.heldFiles !== undefined) under.disk.heldFiles.scanChance = 0;
   const outcome = await under.run(async (ports) => {
     const { clock } = ports;
     const store = await openRaised(ports, { journalFiles: 4, journalFileBytes: 65_536, openFilesMax: 1_000 });

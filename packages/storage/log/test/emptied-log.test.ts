@@ -44,6 +44,8 @@ test("a log that loses power at any step of being emptied keeps its next offset 
       isFinished = true;
       await ports.disk.syncDirectory("");
     });
+    // The last round ends before its crash, which must not hit the recovery.
+    world.disk.dieAt(Number.POSITIVE_INFINITY, "after", "power");
     const recovery = await world.run(async (ports) => {
       const store = await open(ports);
       const log = store.get(partition(0))!;

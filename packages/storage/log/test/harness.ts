@@ -6,6 +6,7 @@ import { type DiskOnly, diskOnly, type MachinePorts } from "@varve/sim";
 import type { LogStore, LogStoreOptions, PartitionLog } from "../src/log.ts";
 import { openLogStore } from "../src/store/open-store.ts";
 import type { LogPorts } from "../src/store/opened-directory.ts";
+import { fileSystem } from "./file-system.ts";
 import { clientBatch, joined, type StoredBatch, scriptCompression, takeApart } from "./history/batches.ts";
 import { turn } from "./history/crash.ts";
 
@@ -34,7 +35,7 @@ export function partition(number: number, topic = "AAAAAAAAAAAAAAAAAAAAAA"): Par
 }
 
 export function machine(seed = 1, options: Partial<Parameters<typeof diskOnly>[0]> = {}): DiskOnly {
-  return diskOnly({ seed, turn, eventsMax: 200_000, ...options });
+  return diskOnly({ seed, turn, fileSystem, eventsMax: 200_000, ...options });
 }
 
 export function logPorts(ports: MachinePorts): LogPorts {

@@ -15,7 +15,8 @@ const copy = `${segment}.truncated`;
 const options = { tailBytesMax: 0, diskFreeBytesMin: 0, tuning: { directBytesPerPartitionMin: 100 } };
 
 function mappingMachine(): DiskOnly {
-  const under = machine();
+  // Only Linux has the native data path.
+  const under = machine(1, { fileSystem: "posix" });
   under.disk.pageCache = { evictions: 0 };
   return under;
 }

@@ -46,6 +46,7 @@ export function replaceSegmentFile(
       await unlinkIfExists(disk, path);
     }
     await disk.syncDirectory(state.directory);
+    using _unpooled = files.bypass(copy.path);
     await files.forget(copy.path);
     await disk.rename(temporary, copy.path);
     onRenamed();

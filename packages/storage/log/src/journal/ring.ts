@@ -57,6 +57,7 @@ export class Ring {
   commitBytesMax: number;
   /** The size to which `grow` brings every file but the first. */
   #targetBytes: number;
+  #isClosed = false;
   #lapBytes = 0;
   #lapStartedMs: number;
 
@@ -226,6 +227,8 @@ export class Ring {
   }
 
   async close(): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     for (const { file } of [...this.#free, ...this.#used]) await file.close();
   }
 }

@@ -11,7 +11,7 @@ import { isCorruption, readWithRetries } from "../io/read-retries.ts";
 import { Fold, type RecoveryPlan } from "../journal/fold.ts";
 import { journalDirectory } from "../journal/ring.ts";
 import { replayRuns, type Scan, type ScanPorts, scanJournal } from "../journal/scan.ts";
-import type { SegmentContext } from "../segments/context.ts";
+import { releaseHandles, type SegmentContext } from "../segments/context.ts";
 import { openSegmentedLog } from "../segments/disk-segmented-log.ts";
 import { segmentPath } from "../segments/names.ts";
 import type { Trusted } from "../segments/position.ts";
@@ -142,7 +142,12 @@ async function openEach<Partition extends FoundPartition, Log>(
   const corrupt = new Set<string>();
   const opened = await mapConcurrently(partitions, async (partition) => {
     try {
-      return await readWithRetries(options.ports.clock, () => open(partition));
+      return await readWithRetries(options.ports.clock, () =>
+        open(partition).catch(async (error: unknown) => {
+          if (isCorruption(error)) await releaseHandles(options.context, partition.key);
+          throw error;
+        }),
+      );
     } catch (error) {
       if (!options.hasPeers || !isCorruption(error)) throw error;
       options.logger.error("a log cannot be opened", { partition: partition.key, reason: String(error) });

@@ -52,8 +52,10 @@ export async function dropLog(state: LogState, dispose?: (directory: string) => 
   }
 }
 
-function pathsOf(state: LogState): readonly string[] {
-  return state.segments.map(({ path }) => path);
+/** The files that may have a read handle: the segments, and those whose deletion is still due. */
+function pathsOf({ segments, residue, cleaner, directory }: LogState): readonly string[] {
+  const bases = [...segments, ...(residue?.segments ?? [])].map(({ base }) => base);
+  return [...bases, ...cleaner.obsolete].map((base) => segmentPath(directory, base, "log"));
 }
 
 function dropIndexes(state: LogState): void {

@@ -67,3 +67,14 @@ export function createSegmentContext(
     onCorruption: () => {},
   };
 }
+
+/**
+ * Closes the pooled handles that a failed open or close has left behind. On Windows they would keep
+ * the files from being quarantined or deleted. Never rejects.
+ * @param directory of one log; all logs if omitted.
+ */
+export async function releaseHandles({ files, writeFiles }: SegmentContext, directory?: string): Promise<void> {
+  const prefix = directory === undefined ? "" : `${directory}/`;
+  await writeFiles.closeIdle(prefix);
+  await files.close(prefix);
+}

@@ -20,6 +20,8 @@ export class OpenFiles {
   /** Least recently used first. */
   readonly #entries = new Map<string, Entry>();
   readonly #closing = new Set<Promise<void>>();
+  /** Paths whose handles close as soon as they are idle; see `bypass`. */
+  readonly #bypassed = new Set<string>();
 
   /** @param filesMax at least 1; exceeded only while more files are being read concurrently. */
   constructor(disk: Disk, filesMax: number, verified?: VerifiedRanges) {
@@ -82,9 +84,18 @@ export class OpenFiles {
     await Promise.all(this.#closing);
   }
 
-  /** Closes all handles. */
-  async close(): Promise<void> {
-    for (const entry of [...this.#entries.values()]) this.#drop(entry);
+  /**
+   * Keeps no idle handle of a file that is read until the result is disposed. Windows cannot delete or
+   * replace an open file, so a read that reopened it after `forget` would block that for ever.
+   */
+  bypass(path: string): Disposable {
+    this.#bypassed.add(path);
+    return { [Symbol.dispose]: () => void this.#bypassed.delete(path) };
+  }
+
+  /** Closes the handles of all paths that start with `prefix`. */
+  async close(prefix = ""): Promise<void> {
+    for (const entry of [...this.#entries.values()]) if (entry.path.startsWith(prefix)) this.#drop(entry);
     await Promise.all(this.#closing);
   }
 
@@ -124,6 +135,7 @@ export class OpenFiles {
     entry.users -= 1;
     if (entry.users > 0) return;
     if (entry.isForgotten) this.#close(entry);
+    else if (this.#bypassed.has(entry.path)) this.#drop(entry);
     else this.#evict(this.#filesMax);
   }
 

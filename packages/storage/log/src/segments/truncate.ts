@@ -86,6 +86,7 @@ export async function deleteSegment(state: Pick<LogState, "context" | "directory
   const { files, indexes, ports } = state.context;
   for (const suffix of ["timeindex", "index", "txnindex", "log"] as const) {
     const path = segmentPath(state.directory, base, suffix);
+    using _unpooled = files.bypass(path);
     indexes.drop(path);
     await files.forget(path);
     await unlinkIfExists(ports.disk, path);

@@ -122,6 +122,12 @@ export class WriteFiles {
     }
   }
 
+  /** Closes, one at a time, the idle files whose path starts with `prefix`. */
+  async closeIdle(prefix: string): Promise<void> {
+    for (const file of [...this.#open])
+      if (file.path.startsWith(prefix) && this.#open.has(file) && file.isIdle) await this.#evict(file);
+  }
+
   #evict(victim: WriteFile): Promise<void> {
     this.#open.delete(victim);
     this.#evictions += 1;

@@ -16,7 +16,7 @@ import { listPartitionDirectories } from "../directory/partition-directory.ts";
 import type { LogStore, LogStoreOptions } from "../log.ts";
 import { quarantineDataDirectory } from "../recovery/lost-logs.ts";
 import { openClean, type Recovery, type RecoveryOptions, recover } from "../recovery/recovery.ts";
-import { createSegmentContext } from "../segments/context.ts";
+import { createSegmentContext, releaseHandles } from "../segments/context.ts";
 import type { LogPorts } from "./opened-directory.ts";
 import { JournaledLogStore } from "./store.ts";
 
@@ -68,12 +68,15 @@ async function open(ports: LogPorts, options: LogStoreOptions, lock: DiskLock, s
     starts,
     ...directories,
   };
-  const recovery =
-    storedIdentity === undefined
-      ? emptyRecovery
-      : startedClean
-        ? await openClean(recoveryOptions, marker.lastLsn)
-        : await recover(recoveryOptions);
+  let recovery = emptyRecovery;
+  try {
+    if (storedIdentity !== undefined)
+      recovery = await (startedClean ? openClean(recoveryOptions, marker.lastLsn) : recover(recoveryOptions));
+  } catch (error) {
+    // The caller may go on to quarantine the logs that are already open.
+    if (error instanceof CorruptionError) await releaseHandles(context);
+    throw error;
+  }
   signal.throwIfAborted();
   const identity = storedIdentity ?? generateIdentity(entropy, options);
   const generation = { number: points.generation.number + 1, salt: entropy.u32() };

@@ -8,6 +8,7 @@ import type { Journal } from "../journal/journal.ts";
 import type { LogStore } from "../log.ts";
 import type { JournaledLog } from "../partition-log/journaled-log.ts";
 import { clearLostLogs } from "../recovery/lost-logs.ts";
+import { releaseHandles } from "../segments/context.ts";
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
 import type { LogCreator } from "./log-creator.ts";
 import type { Maintenance } from "./maintenance.ts";
@@ -73,7 +74,7 @@ export class StoreShutdown {
    * owner.
    */
   async uncleanly(cause: DiskError): Promise<void> {
-    const { opened, changing, maintenance, checkpoints } = this.#options;
+    const { opened, changing, journal, maintenance, checkpoints } = this.#options;
     // No acked data is lost; the next startup just has to run recovery.
     opened.ports.logger.warn("closed without a clean-shutdown marker; the next startup will run recovery", {
       error: cause,
@@ -85,6 +86,7 @@ export class StoreShutdown {
     // Includes logs whose creation has only just finished.
     for (const log of logs) log.takeOffline(failure);
     await Promise.allSettled([checkpoints.latest, ...logs.map((log) => log.quiesce())]);
+    await Promise.allSettled([releaseHandles(opened.context), journal.close()]);
   }
 
   /** Takes all logs offline and rejects waiters. Resolves when the journal's I/O has finished. */

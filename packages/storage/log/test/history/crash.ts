@@ -8,6 +8,8 @@ import {
   type Death,
   type DiskOnly,
   diskOnly,
+  type FileSystem,
+  heldTooLongCounter,
   type MachinePorts,
   type Moment,
   Random,
@@ -17,6 +19,7 @@ import { isTransient } from "../../src/io/disk-errors.ts";
 import type { JournalTuning } from "../../src/journal/tuning.ts";
 import type { LogStore, LogStoreOptions } from "../../src/log.ts";
 import { openLogStore } from "../../src/store/open-store.ts";
+import { fileSystem } from "../file-system.ts";
 import { drawLooks } from "./background-reads.ts";
 import { scriptCompression } from "./batches.ts";
 import { Driver } from "./driver.ts";
@@ -57,6 +60,7 @@ export interface Crashing {
   readonly raisesFormat?: boolean;
   /** Maps a log before each truncation and reset. Batches in the tail cache are not mapped. */
   readonly mapsFiles?: boolean;
+  readonly fileSystem?: FileSystem;
 }
 
 export interface Crashed {
@@ -113,7 +117,9 @@ const tuningDefaults = {
 
 /** @throws {Violation} if a guarantee is broken, or any unexpected error from the log. */
 export async function crash(plan: Crashing): Promise<Crashed> {
-  const machine = diskOnly({ seed: plan.seed, turn, eventsMax });
+  // Only Linux maps files.
+  const usual = plan.mapsFiles === true ? "posix" : fileSystem;
+  const machine = diskOnly({ seed: plan.seed, turn, eventsMax, fileSystem: plan.fileSystem ?? usual });
   if (plan.mapsFiles === true) machine.disk.pageCache = { evictions: 0 };
   const state = new DriverState(plan.partitions, plan.segmentBytes ?? 2_000);
   const effects: number[] = [];
@@ -138,6 +144,7 @@ export async function crash(plan: Crashing): Promise<Crashed> {
       metrics = ports.metrics;
       return live(plan, machine, state, ports, incarnation);
     });
+    if (machine.trace.counts.has(heldTooLongCounter)) throw new Violation("an open file was renamed or removed");
     found.push(state.found);
     for (const name of journalCounters) counts.set(name, (counts.get(name) ?? 0) + (metrics?.value(name) ?? 0));
     effects.push(machine.disk.effects - before);

@@ -9,6 +9,7 @@ import type { ReadResult } from "../../src/log.ts";
 import { createSegmentContext, type SegmentContext } from "../../src/segments/context.ts";
 import { createSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
+import { fileSystem } from "../file-system.ts";
 
 export const logDirectory = "p";
 export const compression: Compression = nodeCompression;
@@ -18,7 +19,7 @@ export function topicConfig(changes: Partial<TopicConfig> = {}): TopicConfig {
 }
 
 export function machine(seed = 1): DiskOnly {
-  return diskOnly({ seed, turn: batchedTurn(setImmediate) });
+  return diskOnly({ seed, fileSystem, turn: batchedTurn(setImmediate) });
 }
 
 /** Wraps a disk to observe each read's size and position. */

@@ -135,6 +135,7 @@ test("a log with arbitrary side files opens in bounded memory and serves every b
         await file.read(before, 0);
         await file.truncate(0);
         await file.write(content, 0);
+        await file.close();
         const again = await openSegmentedLog(
           contextOf(ports, { tailBytesMax: 0 }),
           logDirectory,
@@ -150,7 +151,6 @@ test("a log with arbitrary side files opens in bounded memory and serves every b
         await restored.truncate(0);
         await restored.write(before, 0);
         await restored.close();
-        await file.close();
       }),
       { numRuns: 100 },
     );

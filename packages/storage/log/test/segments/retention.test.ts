@@ -59,7 +59,9 @@ test("a segment whose file is missing counts as expired", async () => {
       first.appendStamped(batchAt(base, { timestampMs: startMs }));
     }
     await first.close();
-    const log = await openSegmentedLog(contextOf(ports), logDirectory, config, { kind: "all" }, zero);
+    const context = contextOf(ports);
+    const log = await openSegmentedLog(context, logDirectory, config, { kind: "all" }, zero);
+    await context.files.close();
     for (const suffix of ["log", "timeindex"])
       await ports.disk.unlink(`${logDirectory}/00000000000000000000.${suffix}`);
     expect(await log.retentionStart(startMs + 10_000, toOffset(3))).toBe(2);
