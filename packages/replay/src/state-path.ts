@@ -11,6 +11,9 @@ import type { ReplaySpec } from "./spec.ts";
 import type { Target } from "./targets/target.ts";
 import type { TopicState } from "./targets/topic-sink.ts";
 
+/** Windows takes a name such as `aux.events` for a device, whatever follows the dot. */
+const windowsDevice = /^(con|prn|aux|nul|com\d|lpt\d)\./i;
+
 export interface StateLocation {
   /** The directory of the replay's checkpoint, if it keeps one. */
   readonly statePath: string | undefined;
@@ -37,7 +40,10 @@ export async function locateState(replay: StateLookup, id: string): Promise<Stat
   const { stateDirectory, topic, to } = spec;
   if (stateDirectory === undefined || "output" in to) return { statePath: undefined };
   const prefix = `${topic.slice(0, 100)}-`;
-  const statePath = `${stateDirectory}/${prefix}${id}`;
+  const plainPath = `${stateDirectory}/${prefix}${id}`;
+  // Older versions did not escape a device's name, and their directories stay in use.
+  const isEscaped = windowsDevice.test(prefix) && (await peek(replay, plainPath)) === undefined;
+  const statePath = isEscaped ? `${stateDirectory}/_${prefix}${id}` : plainPath;
   const fitsCluster = async ({ range, step }: Checkpoint) =>
     range.topicId === source.topicId && !(await target.isGone?.(step));
   const own = await peek(replay, statePath);
@@ -46,7 +52,7 @@ export async function locateState(replay: StateLookup, id: string): Promise<Stat
   let candidate: StateLocation["candidate"];
   for (const name of (await ports.listDirectory?.(stateDirectory).catch(ignoreUnusable)) ?? []) {
     const path = `${stateDirectory}/${name}`;
-    const saved = name.startsWith(prefix) ? await peek(replay, path) : undefined;
+    const saved = name.startsWith(prefix) || name.startsWith(`_${prefix}`) ? await peek(replay, path) : undefined;
     if (saved === undefined) continue;
     if (saved.specId === specId && (await fitsCluster(saved))) return { statePath: path };
     const isIntoTopic = "topic" in to && (saved.step.state as Partial<TopicState> | null)?.topicId !== undefined;

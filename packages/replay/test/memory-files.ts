@@ -6,6 +6,7 @@ import type { Directory, ReplayPorts } from "../src/context.ts";
 interface Inode {
   bytes: Buffer;
   synced: Buffer;
+  handleCount?: number;
 }
 
 export class MemoryFiles implements ReplayPorts {
@@ -44,9 +45,11 @@ export class MemoryFiles implements ReplayPorts {
         return this.#open(path);
       },
       rename: (from, to) =>
-        this.#change(() =>
-          this.files.set(`${root}/${to}`, this.files.get(`${root}/${from}`)!).delete(`${root}/${from}`),
-        ),
+        this.#change(() => {
+          if ([from, to].some((name) => this.files.get(`${root}/${name}`)?.handleCount))
+            throw new Error("Windows cannot rename or replace an open file");
+          this.files.set(`${root}/${to}`, this.files.get(`${root}/${from}`)!).delete(`${root}/${from}`);
+        }),
       syncDirectory: () =>
         this.#change(() => {
           for (const path of this.#syncedNames.keys()) if (path.startsWith(root)) this.#syncedNames.delete(path);
@@ -63,6 +66,7 @@ export class MemoryFiles implements ReplayPorts {
   #open(path: string): DiskFile {
     const inode = this.files.get(path);
     if (inode === undefined) throw new DiskError("not-found", path, "no such file");
+    inode.handleCount = (inode.handleCount ?? 0) + 1;
     const put = (bytes: Uint8Array, position: number) => {
       inode.bytes = Buffer.concat([inode.bytes], Math.max(inode.bytes.length, position + bytes.length));
       inode.bytes.set(bytes, position);
@@ -83,7 +87,7 @@ export class MemoryFiles implements ReplayPorts {
       read: async (into, position) => inode.bytes.copy(into, 0, position),
       truncate: (length) => this.#change(() => Object.assign(inode, { bytes: inode.bytes.subarray(0, length) })),
       sync: () => this.#change(() => Object.assign(inode, { synced: inode.bytes })),
-      close: async () => {},
+      close: async () => void inode.handleCount!--,
     };
   }
 
