@@ -20,7 +20,7 @@ import {
   slabs,
   untilAborted,
 } from "@varve/runtime";
-import { syncDirectory } from "@varve/runtime/node";
+import { retryWhileHeld, syncDirectory } from "@varve/runtime/node";
 
 export interface DirectoryStoreOptions {
   /** An absolute path. It must exist. */
@@ -72,7 +72,7 @@ export class DirectoryStore implements ObjectStore {
         await io(() => this.#install(temporary, key));
         return { isConfirmed: false };
       } catch (error) {
-        await this.#threads.run(() => rm(temporary, { force: true })).catch(() => {});
+        await this.#threads.run(() => retryWhileHeld(() => rm(temporary, { force: true }))).catch(() => {});
         throw error;
       }
     });
@@ -114,7 +114,7 @@ export class DirectoryStore implements ObjectStore {
     checkObjectKey(key);
     return this.#operate(key, signal, (io) =>
       io(async () => {
-        await unlessMissing(unlink(this.#path(key)));
+        await unlessMissing(retryWhileHeld(() => unlink(this.#path(key))));
         await unlessMissing(syncDirectory(dirname(this.#path(key))));
         await this.#checkRoot();
         // Fails at the first directory that still has entries.
@@ -177,7 +177,7 @@ export class DirectoryStore implements ObjectStore {
     for (const name of await readdir(directory)) {
       const status = await unlessMissing(stat(join(directory, name)));
       if (status !== undefined && Date.now() - status.mtimeMs > abandonedMs)
-        await unlessMissing(unlink(join(directory, name)));
+        await unlessMissing(retryWhileHeld(() => unlink(join(directory, name))));
     }
   }
 
@@ -206,7 +206,7 @@ export class DirectoryStore implements ObjectStore {
       try {
         // One level at a time, so that a vanished root is not created again.
         for (const parent of parents) await makeDirectory(parent, modes.directory);
-        await rename(temporary, this.#path(key));
+        await retryWhileHeld(() => rename(temporary, this.#path(key)));
         break;
       } catch (error) {
         if (!isMissing(error) || attempt === renameAttemptsMax) throw error;
@@ -250,20 +250,20 @@ function unlessMissing<Value>(call: Promise<Value>): Promise<Value | undefined> 
 }
 
 async function makeDirectory(path: string, mode: number): Promise<void> {
-  await mkdir(path, { mode }).catch((error: NodeJS.ErrnoException) => {
+  await retryWhileHeld(() => mkdir(path, { mode })).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "EEXIST") throw error;
   });
 }
 
 async function writeDurably(path: string, text: string, mode: number): Promise<void> {
-  await using file = await open(path, "w", mode);
+  await using file = await retryWhileHeld(() => open(path, "w", mode));
   await file.writeFile(text);
   await file.sync();
   await syncDirectory(dirname(path));
 }
 
 async function readRange(path: string, position: number, length: number): Promise<Uint8Array> {
-  await using file = await open(path, "r");
+  await using file = await retryWhileHeld(() => open(path, "r"));
   const { size } = await file.stat();
   const bytes = slabs.take(Math.max(0, Math.min(length, size - position)));
   let filled = 0;
