@@ -35,6 +35,7 @@ export function withPortsOf(node: TestCluster, text: string): string {
 export function environmentOf(node: TestCluster | undefined): NodeJS.ProcessEnv {
   return {
     NO_COLOR: "1",
+    NODE_OPTIONS: process.env.NODE_OPTIONS,
     NODE_COMPILE_CACHE: join(root, "node_modules/.cache/varve-test/compiled"),
     VARVE_BOOTSTRAP: node?.bootstrap[0],
     AWS_ACCESS_KEY_ID: "test",

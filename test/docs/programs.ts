@@ -7,7 +7,7 @@
 // - A code span such as `varve.work(…)` is compiled alone. Names that it does not define have any type.
 
 import { globSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, sep } from "node:path";
 import { type Block, blocksOf, clientPages, readPage, selfContainedPages } from "../support/examples.ts";
 
 export const root = join(import.meta.dirname, "../..");
@@ -24,7 +24,9 @@ const pagesTestedElsewhere = ["docs/recipes/nestjs.md", "docs/recipes/outbox.md"
 
 export const pages: readonly string[] = [
   "README.md",
-  ...globSync("docs/**/*.md", { cwd: root, exclude: ["docs/decisions", "docs/formats"] }).sort(),
+  ...globSync("docs/**/*.md", { cwd: root, exclude: ["docs/decisions", "docs/formats"] })
+    .map((path) => path.replaceAll(sep, "/"))
+    .sort(),
   ...[...clientPages, ...selfContainedPages].filter((page) => page.startsWith("packages/")),
 ];
 

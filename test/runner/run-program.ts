@@ -8,6 +8,7 @@ import { childrenCpuSeconds, type Duration } from "./cpu-time.ts";
 import { failureLogsDirectory, keepFailureLogs } from "./failure-logs.ts";
 import {
   formatTally,
+  mustRunEveryTest,
   type Tally,
   tallyOfExit,
   tallyOfLastLine,
@@ -23,6 +24,8 @@ export interface Program {
   readonly group?: string;
   /** Runs npm in place of Node. */
   readonly isNpm?: boolean;
+  /** The soft and hard `ulimit -n` of the program. It needs `sh`. */
+  readonly descriptorLimit?: number;
   /** The command's arguments. Paths are relative to the repository root. */
   readonly args: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
@@ -115,10 +118,10 @@ export async function runProgram(program: Program): Promise<Outcome> {
   }
 }
 
-/** Prints `N passed, N failed, N skipped` and sets the exit code. With CI=true a skip is a failure. */
+/** Prints `N passed, N failed, N skipped` and sets the exit code. */
 export function finish(tally: Tally): void {
   for (const line of new Set(tally.skipReasons)) console.log(`skipped: ${line}`);
-  const total = process.env.CI === "true" ? withoutSkips(tally) : tally;
+  const total = mustRunEveryTest(process) ? withoutSkips(tally) : tally;
   if (total.skipped < tally.skipped) console.log("CI=true: skipped tests count as failures");
   const logs = failureLogsDirectory();
   if (logs !== undefined) console.log(`the logs of the failed tests are in ${logs}`);
@@ -137,13 +140,16 @@ interface Exit extends Duration {
 }
 
 function run(
-  { isNpm, args, env, isShown, isBackground }: Program,
+  { isNpm, args, env, isShown, isBackground, descriptorLimit }: Program,
   moreEnv: NodeJS.ProcessEnv,
   onInterrupt: (output: string) => void,
 ): Promise<Exit> {
   return new Promise((resolve) => {
     const startedAtMs = performance.now();
-    const child = spawn(isNpm ? "npm" : process.execPath, args, {
+    const limiter =
+      descriptorLimit === undefined ? [] : ["sh", "-c", `ulimit -n ${descriptorLimit} && exec "$@"`, "sh"];
+    const [command, ...rest] = [...limiter, isNpm ? "npm" : process.execPath, ...args];
+    const child = spawn(command!, rest, {
       env: { ...process.env, ...moreEnv, ...env },
       stdio: ["ignore", "pipe", "pipe"],
       // On Windows, npm is a .cmd file and needs a shell.

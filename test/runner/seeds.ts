@@ -21,17 +21,21 @@ const samples: readonly (readonly [name: string, preset: Preset, inEveryRun: num
   ["sim kafka", "kafka", 1, 3],
   ["sim secure", "secure", 1, 2],
   ["sim product", "product", 6, 20],
+  ["sim windows", "windows", 1, 6],
+  ["sim case-insensitive", "case-insensitive", 0, 2],
   ["sim backups", "backups", 2, 4],
   ["sim mirrors", "mirrors", 2, 4],
   ["sim state", "state", 2, 4],
 ];
 
-export const firstSeeds: readonly SeedSample[] = samples.map(([name, preset, last]) => ({
-  name,
-  preset,
-  first: 1,
-  last,
-}));
+export const firstSeeds: readonly SeedSample[] = samples
+  .filter(([, , inEveryRun]) => inEveryRun > 0)
+  .map(([name, preset, last]) => ({
+    name,
+    preset,
+    first: 1,
+    last,
+  }));
 
 export const laterSeeds: readonly SeedSample[] = samples.map(([name, preset, inEveryRun, last]) => ({
   name: `${name} from ${inEveryRun + 1}`,

@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import {
   formatTally,
+  mustRunEveryTest,
   nothing,
   sum,
   tallyOfExit,
@@ -53,6 +54,15 @@ test("skips count as failures when they are not allowed", () => {
   expect(formatTally(tally)).toBe("1 passed, 0 failed, 1 skipped");
   expect(formatTally(withoutSkips(tally))).toBe("1 passed, 1 failed, 0 skipped");
   expect(formatTally(nothing)).toBe("0 passed, 0 failed, 0 skipped");
+});
+
+test.each([
+  ["linux", "true", true],
+  ["linux", undefined, false],
+  ["darwin", "true", false],
+  ["win32", "true", false],
+] as const)("on %s with CI=%s, a skip is a failure: %s", (platform, CI, expected) => {
+  expect(mustRunEveryTest({ platform, env: { CI } })).toBe(expected);
 });
 
 test("a nested run is counted by its last line, and as one failure without it", () => {

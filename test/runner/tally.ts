@@ -29,6 +29,11 @@ export function tallyOfSkip(name: string, reason: string): Tally {
   return { ...nothing, skipped: 1, skipReasons: [`${name}: ${reason}`] };
 }
 
+/** Whether a skip is a failure. Only Linux can run every test, so its CI catches a test that never runs. */
+export function mustRunEveryTest({ env, platform }: Pick<NodeJS.Process, "env" | "platform">): boolean {
+  return env.CI === "true" && platform === "linux";
+}
+
 /** Counts skips as failures. */
 export function withoutSkips(tally: Tally): Tally {
   return { ...tally, failed: tally.failed + tally.skipped, skipped: 0 };

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { json } from "../../support/processes/command.ts";
 import { bareEnvironment, varve } from "../../support/processes/server-process.ts";
+import { sendSignal, shutdownChannel } from "../../support/processes/signals.ts";
 import { stage } from "../../support/processes/stage.ts";
 
 const { directory, server, run } = stage();
@@ -39,7 +40,7 @@ describe("server", () => {
       out: "",
       err: expect.stringContaining("another process uses this data directory"),
     });
-    const impossible = await run(["server", ...flags, "--data-dir", "/dev/null/data"]);
+    const impossible = await run(["server", ...flags, "--data-dir", join(import.meta.filename, "data")]);
     expect(impossible).toMatchObject({
       code: 73,
       out: "",
@@ -78,33 +79,36 @@ describe("server", () => {
     expect(chosen).toMatchObject({ code: 0, err: expect.stringContaining("using the portable data path") });
   });
 
-  test("ends with 74 when the disk fails a write or a read before anything is served", async () => {
-    // A file size limit of zero makes every write fail.
-    const child = spawn(
-      "sh",
-      [
-        "-c",
-        `trap "" XFSZ; ulimit -f 0; exec "$@"`,
+  test.skipIf(process.platform === "win32")(
+    "ends with 74 when the disk fails a write or a read before anything is served",
+    async () => {
+      // A file size limit of zero makes every write fail.
+      const child = spawn(
         "sh",
-        process.execPath,
-        varve,
-        "server",
-        ...flags,
-        "--data-dir",
-        join(directory, "small"),
-      ],
-      { stdio: ["ignore", "ignore", "pipe"], env: bareEnvironment() },
-    );
-    let stderrText = "";
-    child.stderr.on("data", (piece: Buffer) => {
-      stderrText += piece.toString();
-    });
-    expect(await once(child, "close")).toEqual([74, null]);
-    expect(stderrText).toMatch(/EFBIG.*\n.*\(exit code 74\)/);
-    mkdirSync(join(directory, "unreadable", "meta.properties"), { recursive: true });
-    const unreadable = await run(["server", ...flags, "--data-dir", join(directory, "unreadable")]);
-    expect(unreadable).toMatchObject({ code: 74, err: expect.stringContaining("EISDIR") });
-  });
+        [
+          "-c",
+          `trap "" XFSZ; ulimit -f 0; exec "$@"`,
+          "sh",
+          process.execPath,
+          varve,
+          "server",
+          ...flags,
+          "--data-dir",
+          join(directory, "small"),
+        ],
+        { stdio: ["ignore", "ignore", "pipe"], env: bareEnvironment() },
+      );
+      let stderrText = "";
+      child.stderr.on("data", (piece: Buffer) => {
+        stderrText += piece.toString();
+      });
+      expect(await once(child, "close")).toEqual([74, null]);
+      expect(stderrText).toMatch(/EFBIG.*\n.*\(exit code 74\)/);
+      mkdirSync(join(directory, "unreadable", "meta.properties"), { recursive: true });
+      const unreadable = await run(["server", ...flags, "--data-dir", join(directory, "unreadable")]);
+      expect(unreadable).toMatchObject({ code: 74, err: expect.stringContaining("EISDIR") });
+    },
+  );
 
   test("ignores the variables of other commands, says where it listens, and drains on SIGTERM", async () => {
     const environment = { VARVE_FORMAT: "json", VARVE_PRODUCE_ACKS: "all", VARVE_DATA_DIR: join(directory, "own") };
@@ -125,11 +129,11 @@ describe("server", () => {
       process.execPath,
       [varve, "server", "--listener", "127.0.0.1:0", "--http-listener", "127.0.0.1:0", "--format", "json"],
       {
-        stdio: ["ignore", "pipe", "ignore"],
+        stdio: ["ignore", "pipe", "ignore", ...shutdownChannel],
         env: { ...bareEnvironment(), VARVE_DATA_DIR: join(directory, "observed") },
       },
     );
-    const [line] = (await once(child.stdout, "data")) as [Buffer];
+    const [line] = (await once(child.stdout!, "data")) as [Buffer];
     const { httpAddress } = json(line.toString()) as { httpAddress: string };
     const get = async (path: string) => {
       const response = await fetch(`http://${httpAddress}${path}`);
@@ -148,7 +152,7 @@ describe("server", () => {
     );
     expect(documented).toEqual(expect.arrayContaining(scraped));
     expect(scraped).toContain("varve_partitions Partitions on this broker.");
-    child.kill("SIGTERM");
+    sendSignal(child, "SIGTERM");
     expect(await once(child, "close")).toEqual([0, null]);
   });
 });

@@ -1,8 +1,9 @@
 // One call of `varve` as a process: its arguments, its streams, its exit code.
 
-import { spawn } from "node:child_process";
+import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { once } from "node:events";
 import { bareEnvironment, varve } from "./server-process.ts";
+import { sendSignal, shutdownChannel } from "./signals.ts";
 
 export interface Ended {
   readonly code: number | null;
@@ -23,14 +24,17 @@ export async function runCommand(
   { input, environment = {}, interrupt }: Options = {},
 ): Promise<Ended> {
   const env = { ...bareEnvironment(), ...environment };
-  const child = spawn(process.execPath, [varve, ...args], { stdio: ["pipe", "pipe", "pipe"], env });
+  const child = spawn(process.execPath, [varve, ...args], {
+    stdio: ["pipe", "pipe", "pipe", ...shutdownChannel],
+    env,
+  }) as ChildProcessWithoutNullStreams;
   let [out, err] = ["", ""];
   let isInterrupted = false;
   const look = () => {
     const signal = isInterrupted ? undefined : interrupt?.(out, err);
     if (signal === undefined) return;
     isInterrupted = true;
-    child.kill(signal);
+    sendSignal(child, signal);
   };
   child.stdout.on("data", (piece: Buffer) => {
     out += piece.toString("latin1");

@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freshProgramOf } from "../../../scripts/program.mjs";
+import { sendSignal, shutdownChannel } from "./signals.ts";
 
 const program = freshProgramOf(join(import.meta.dirname, "../../.."), "varve");
 /** The script that `npm run varve` runs. */
@@ -62,16 +63,19 @@ export class ServerProcess {
     const wrapper =
       this.descriptorLimit === undefined ? [] : ["sh", "-c", `ulimit -n ${this.descriptorLimit} && exec "$@"`, "sh"];
     const [command, ...rest] = [...wrapper, process.execPath, ...args, "--format", "json"];
-    const child = spawn(command!, rest, { stdio: ["ignore", "pipe", "pipe"], env: bareEnvironment() });
+    const child = spawn(command!, rest, {
+      stdio: ["ignore", "pipe", "pipe", ...shutdownChannel],
+      env: bareEnvironment(),
+    });
     this.#child = child;
     let stderrText = "";
-    child.stderr.on("data", (piece: Buffer) => {
+    child.stderr!.on("data", (piece: Buffer) => {
       stderrText += piece.toString();
     });
     const line = await new Promise<string>((resolve, reject) => {
       let text = "";
       const late = setTimeout(() => reject(new Error(`no server after ${startMsMax} ms: ${stderrText}`)), startMsMax);
-      child.stdout.on("data", (piece: Buffer) => {
+      child.stdout!.on("data", (piece: Buffer) => {
         text += piece.toString();
         if (!text.includes("\n")) return;
         clearTimeout(late);
@@ -103,7 +107,7 @@ export class ServerProcess {
     const child = this.#child;
     this.#child = undefined;
     if (child === undefined || child.exitCode !== null) return child?.exitCode ?? null;
-    child.kill(signal);
+    sendSignal(child, signal);
     await once(child, "exit");
     return child.exitCode;
   }

@@ -16,7 +16,7 @@ const indented = (text: string) =>
     ?.map((token) => token.text)
     .join("");
 
-test("a shell passes each word of a command on unchanged", () => {
+test.skipIf(process.platform === "win32")("a POSIX shell passes each word of a command on unchanged", () => {
   const args = ["a b", "it's", '"', "$HOME", "`x`", "a\nb", "*", "~", "#", "a;b", "\\", "", "=x", "{a,b}", "é"];
   const script = `varve() { printf '%s\\0' "$@"; }; ${commandLine({ path: "group", args })}`;
   expect(execFileSync("sh", ["-c", script], { encoding: "utf8" }).split("\0")).toEqual(["group", ...args, ""]);
