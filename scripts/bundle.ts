@@ -6,7 +6,7 @@ import { dirname, join, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import { type Plugin, RolldownMagicString, rolldown } from "rolldown";
 import { prebuiltConsole } from "./packaging/prebuilt-console.mjs";
-import { bundledSources, bundlesDirectory } from "./program.mjs";
+import { bundledSources, bundlesDirectory, canRunSources } from "./program.mjs";
 
 /** Recent bundles are kept because a running process may still load their chunks. */
 const bundlesKept = 4;
@@ -40,7 +40,13 @@ const chunks = [
     test: (id: string) => /\/packages\/cli\/src\/(?!commands\/|main\.ts)/.test(id) && !occasionalModules.test(id),
     priority: 1,
   },
-];
+].map(({ test, ...chunk }) => ({
+  ...chunk,
+  test(id: string) {
+    const path = id.replaceAll(sep, "/");
+    return test instanceof RegExp ? test.test(path) : test(path);
+  },
+}));
 
 /** Points `import.meta` at the source file, so that relative reads and requires still resolve. */
 const sourceLocations: Plugin = {
@@ -97,6 +103,7 @@ export async function makeBundle(root: string, name: string): Promise<string> {
     cwd: root,
     input: Object.fromEntries(Object.entries(bundledSources).map(([command, source]) => [command, join(root, source)])),
     platform: "node",
+    ...(!canRunSources && { transform: { target: "es2024" } }),
     // The demo imports eagerly what the command imports lazily.
     checks: { ineffectiveDynamicImport: false },
     makeAbsoluteExternalsRelative: false,

@@ -1,23 +1,15 @@
 // The entry point of every npm script; runs on Node 20 or newer. It installs dependencies and
-// rebuilds the bundle when they are stale, then runs the command on the pinned Node 26.
+// rebuilds the bundle when they are stale, then runs the command on the pinned Node 26, or on
+// the machine's Node where the pinned one cannot run.
 // Usage: node scripts/launch.mjs start|test|check|ci|soak|sim|bench|varve|pack|lint|format|generate [ARGUMENTS]
 
 import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import {
-  closeSync,
-  existsSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { constants } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { INSTALL_MS_MAX, installDependencies, probePinnedNode, unlinkPinnedNode } from "./install.mjs";
 import { bundledSources, environmentOf, programOf, sourcesFingerprint, stampBundle } from "./program.mjs";
 import { packageDirectories } from "./workspace.mjs";
 
@@ -46,9 +38,12 @@ const ENTRIES = {
 // Builds the bundle and fills the compile cache.
 const WARM_UP = "scripts/warm.ts";
 
-const INSTALL = ["install", "--frozen-lockfile", "--reporter=append-only", "--config.confirmModulesPurge=false"];
-const INSTALL_MS_MAX = 15 * 60_000;
-const WARM_UP_MS_MAX = 60_000;
+/** The oldest Node that runs all the sources, which use `await using`. */
+const SOURCES_NODE = "24";
+/** The oldest Node that strips types, which is enough to build the bundle and the tarballs. */
+const BUNDLING_NODE = "22.18";
+
+const WARM_UP_MS_MAX = 5 * 60_000;
 const LOCK_POLL_MS = 200;
 // One Ctrl-C arrives twice, from the terminal and from npm. Repeats this close are dropped.
 const REPEATED_SIGNAL_MS = 500;
@@ -69,9 +64,17 @@ function manifests() {
   return [...files, ...packageDirectories(ROOT).map((directory) => `${directory}/package.json`)];
 }
 
+function isMusl() {
+  try {
+    return process.platform === "linux" && readFileSync("/proc/self/maps", "utf8").includes("/ld-musl-");
+  } catch {
+    return false;
+  }
+}
+
 /** Hashes the manifests and the platform, since native modules are platform-specific. */
 function fingerprint() {
-  const hash = createHash("sha256").update(`${process.platform} ${process.arch}`);
+  const hash = createHash("sha256").update(`${process.platform} ${process.arch}${isMusl() ? " musl" : ""}`);
   for (const file of manifests()) {
     const path = join(ROOT, file);
     hash.update(`\0${file}\0`);
@@ -80,14 +83,32 @@ function fingerprint() {
   return hash.digest("hex");
 }
 
-/** The path of the installed Node, if the install matches the fingerprint `wanted`. */
-function installedNode(wanted) {
+/**
+ * The Node that the install chose, if the install matches the fingerprint `wanted`.
+ * @returns its path as `node`. If that is the machine's Node, `problem` says why the pinned one cannot run.
+ */
+function installedRuntime(wanted) {
   try {
-    const stamp = JSON.parse(readFileSync(STAMP, "utf8"));
-    return stamp.fingerprint === wanted && existsSync(stamp.node) ? stamp.node : undefined;
+    const { fingerprint, node, problem, launchedBy } = JSON.parse(readFileSync(STAMP, "utf8"));
+    // The bundle is built for the version of the machine's Node.
+    const isCurrent = problem === undefined || (node === process.execPath && launchedBy === process.versions.node);
+    return fingerprint === wanted && isCurrent && existsSync(node) ? { node, problem } : undefined;
   } catch {
     return undefined;
   }
+}
+
+/** Whether the chosen Node is `version` or newer. The pinned one always is. */
+function isAtLeast({ problem }, version) {
+  const [major, minor] = process.versions.node.split(".").map(Number);
+  const [majorMin, minorMin = 0] = version.split(".").map(Number);
+  return problem === undefined || major > majorMin || (major === majorMin && minor >= minorMin);
+}
+
+function tooOldError({ problem }) {
+  return new LaunchError(
+    `the pinned Node cannot run here (${problem}), and Node ${process.versions.node} is too old to run the sources; install Node ${SOURCES_NODE} or newer`,
+  );
 }
 
 function pnpmVersion() {
@@ -161,39 +182,29 @@ function lockHolder() {
   }
 }
 
-/** Installs dependencies and returns the path of the pinned Node. Shows pnpm's output on failure. */
+/** Installs dependencies and chooses a Node, as `installedRuntime` returns it. Shows pnpm's output on failure. */
 function install(wanted) {
   const pnpm = pnpmVersion();
   const startedAt = Date.now();
   // Remove the stamp first, so that an interrupted install is not taken as complete.
   rmSync(STAMP, { force: true });
   log(`varve: installing dependencies with ${pnpm} …`);
-  const run = spawnSync("npx", ["-y", pnpm, ...INSTALL], {
-    cwd: ROOT,
-    // On Windows, npx is a .cmd file and needs a shell.
-    shell: IS_WINDOWS,
-    encoding: "utf8",
-    maxBuffer: 64 * 1024 * 1024,
-    timeout: INSTALL_MS_MAX,
-    stdio: ["ignore", "pipe", "pipe"],
-  });
-  if (run.status !== 0) {
-    log(" failed\n");
-    log(`${run.stdout ?? ""}${run.stderr ?? ""}`);
-    const how = run.error?.message ?? (run.signal === null ? `exit code ${run.status}` : `ended by ${run.signal}`);
-    throw new LaunchError(`\`npx -y ${pnpm} ${INSTALL.join(" ")}\` in ${ROOT}: ${how}`);
-  }
-  let node;
-  try {
-    node = realpathSync(IS_WINDOWS ? join(MODULES, "node", "bin", "node.exe") : join(MODULES, ".bin", "node"));
-  } catch (error) {
-    log(" failed\n");
-    throw new LaunchError(`the install did not provide Node: ${error.message}`);
+  const failure = installDependencies(ROOT, pnpm);
+  const { path: node = process.execPath, problem } = probePinnedNode(ROOT);
+  const runtime = { node, problem };
+  if (problem !== undefined) unlinkPinnedNode(ROOT);
+  if (failure !== undefined || !isAtLeast(runtime, BUNDLING_NODE)) {
+    log(` failed\n${failure?.output ?? ""}`);
+    throw failure === undefined ? tooOldError(runtime) : new LaunchError(failure.message);
   }
   if (existsSync(join(ROOT, WARM_UP))) warmUp(node);
-  writeFileSync(STAMP, `${JSON.stringify({ fingerprint: wanted, node })}\n`);
+  writeFileSync(STAMP, `${JSON.stringify({ fingerprint: wanted, ...runtime, launchedBy: process.versions.node })}\n`);
   log(` done in ${((Date.now() - startedAt) / 1000).toFixed(1)} s\n`);
-  return node;
+  if (problem !== undefined)
+    log(
+      `varve: using this machine's Node ${process.versions.node}, since the pinned one cannot run here (${problem})\n`,
+    );
+  return runtime;
 }
 
 /**
@@ -257,8 +268,11 @@ function workingDirectory(command) {
 }
 
 /** Runs the command, forwarding stdio, signals and the exit code. */
-function runCommand(node, command, args) {
+function runCommand(runtime, command, args) {
+  const { node } = runtime;
   const program = programFor(node, command);
+  const runsSources = program.args[0].endsWith(".ts") && command !== "pack";
+  if (runsSources && !isAtLeast(runtime, SOURCES_NODE)) throw tooOldError(runtime);
   const child = spawn(node, [...program.args, ...args], {
     cwd: workingDirectory(command),
     env: { ...program.environment, ...process.env },
@@ -289,10 +303,10 @@ function main(command, args) {
   if (Number.parseInt(process.versions.node, 10) < 20)
     throw new LaunchError(`Node ${process.versions.node} is too old; use 20 or newer`);
   const wanted = fingerprint();
-  const node = installedNode(wanted) ?? underLock(() => installedNode(wanted) ?? install(wanted));
+  const runtime = installedRuntime(wanted) ?? underLock(() => installedRuntime(wanted) ?? install(wanted));
   const [script] = ENTRIES[command];
   if (!existsSync(join(ROOT, script))) throw new LaunchError(`${script} is not in this clone`);
-  runCommand(node, command, args);
+  runCommand(runtime, command, args);
 }
 
 function exitWithError(error) {

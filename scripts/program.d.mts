@@ -1,5 +1,7 @@
 // Types of program.mjs, which is plain JavaScript because the launcher runs it on the machine's own Node.
 
+export const canRunSources: boolean;
+
 export type BundledCommand = "start" | "demo-worker" | "demo-counter" | "varve";
 
 export interface Program {

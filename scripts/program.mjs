@@ -15,6 +15,9 @@ export const bundledSources = {
   varve: "packages/cli/src/main.ts",
 };
 
+/** Whether this Node parses `await using`, as the sources need. An older one can still build and run the bundle. */
+export const canRunSources = Number.parseInt(process.versions.node, 10) >= 24;
+
 /** fdatasync, reads of cold segments, zlib and DNS share this pool; libuv's four let one slow disk starve the rest. */
 const threadpoolThreads = 8;
 /** By default glibc gives each pool thread an arena, and each arena retains freed memory. */

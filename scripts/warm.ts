@@ -3,16 +3,15 @@
 
 import { flushCompileCache } from "node:module";
 import { join } from "node:path";
-import { tree } from "../packages/cli/src/index.ts";
-import { sourcesFingerprint, stampBundle } from "./program.mjs";
-import { serveOnce } from "./serve-once.ts";
+import { canRunSources, sourcesFingerprint, stampBundle } from "./program.mjs";
 
 const root = join(import.meta.dirname, "..");
 
 async function bundle(): Promise<void> {
   const fingerprint = sourcesFingerprint(root);
   const { directory, name, removeOldBundles } = await bundleOf(fingerprint);
-  await serveOnce(root, directory);
+  // The smoke test uses the SDK from its sources.
+  if (canRunSources) await (await import("./serve-once.ts")).serveOnce(root, directory);
   stampBundle(root, fingerprint, name);
   removeOldBundles(root);
 }
@@ -31,6 +30,7 @@ async function bundleOf(fingerprint: string) {
 
 /** Tests and the simulator run from the sources, as do the commands if there is no bundle. */
 async function warmSources(): Promise<void> {
+  const { tree } = await import("../packages/cli/src/index.ts");
   for (const command of tree) await command.load();
   await Promise.all([import("../packages/server/src/node.ts"), import("../examples/demo/inventory.ts")]);
   const { loadGrpcNetwork } = await import("../packages/transports/grpc/src/index.ts");
@@ -38,5 +38,5 @@ async function warmSources(): Promise<void> {
   flushCompileCache();
 }
 
-await warmSources();
+if (canRunSources) await warmSources();
 await bundle();
