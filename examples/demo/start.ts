@@ -19,6 +19,7 @@ import {
   NodeLines,
   openSecurity,
   reachingFlags,
+  remarkedCommand,
   shellWord,
   sized,
 } from "../../packages/cli/src/index.ts";
@@ -303,15 +304,20 @@ function printNextSteps({ bootstrap, kafkaBootstrap, gatewayUrl, supervisor, sec
     security === undefined
       ? `kcat -b ${kafkaBootstrap?.split(",")[0]}`
       : `kcat -F ${shellWord(security.kcatConfigFile)}`;
+  // In PowerShell, plain `npm` is a script that may not receive the `--`.
+  const varve = `${process.platform === "win32" ? "npm.cmd" : "npm"} run -s varve --`;
   say("\n  In a second terminal:");
-  say(`    npm run -s varve -- topic desc ${topic}${to}`);
-  say(`    npm run -s varve -- consume ${topic} --count 3 --format json${to}`);
-  say(`    npm run -s varve -- group why ${groupId}${to}`);
-  say(`    npm run -s varve -- queue desc ${queueGroupId}${to}`);
-  say(`    npm run -s varve -- topic create notes${to} && echo hello | npm run -s varve -- produce notes${to}`);
-  if (kafkaBootstrap !== undefined) say(`    ${kcat} -C -t ${topic} -c 3    # or any Kafka client`);
+  say(`    ${varve} topic desc ${topic}${to}`);
+  say(`    ${varve} consume ${topic} --count 3 --format json${to}`);
+  say(`    ${varve} group why ${groupId}${to}`);
+  say(`    ${varve} queue desc ${queueGroupId}${to}`);
+  say(`    ${varve} topic create notes${to}`);
+  say(`    echo hello | ${varve} produce notes${to}`);
+  if (kafkaBootstrap !== undefined) say(remarkedCommand("    ", `${kcat} -C -t ${topic} -c 3`, "or any Kafka client"));
   if (gatewayUrl !== undefined) say(`    ${curlExample(gatewayUrl, topic, security)}`);
-  say(`    ${killCommand(supervisor.pidOf(supervisor.nodeIds[0]!)!)}    # kill a node and watch it restart`);
+  say(
+    remarkedCommand("    ", killCommand(supervisor.pidOf(supervisor.nodeIds[0]!)!), "kill a node and watch it restart"),
+  );
   if (gatewayUrl !== undefined) say(`\n  The console is at ${bold(gatewayUrl)}`);
   say("\n  Press Ctrl-C to stop.");
 }

@@ -6,6 +6,7 @@ export { groups, tree } from "./definition/tree.ts";
 export { readSettingsFile } from "./parsing/settings-file.ts";
 export { exitCodes } from "./process/exit-codes.ts";
 export { CommandError, failureOf, failureText } from "./process/failure.ts";
+export { remarkedCommand } from "./terminal/shell-examples.ts";
 export { shellWord } from "./terminal/shell-word.ts";
 export { grouped, sized } from "./terminal/table.ts";
 export { adminCredentials, openSecurity } from "./up/local-security.ts";

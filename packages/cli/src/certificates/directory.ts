@@ -60,7 +60,7 @@ export async function writeAuthority(directory: string, days: number): Promise<W
   const validity = validityOf(days);
   // A trust bundle with the old and the new CA is unambiguous only if their names differ.
   const pair = await createAuthority(`Varve CA ${crypto.randomUUID().slice(0, 8)}`, validity);
-  return { ...writePair(authorityFiles(directory), pair), expires: validity.notAfter, isCapped: false };
+  return { ...(await writePair(authorityFiles(directory), pair)), expires: validity.notAfter, isCapped: false };
 }
 
 /**
@@ -101,7 +101,7 @@ export async function writeCertificate(
     throw unusable((error as Error).message);
   }
   const files = request.kind === "node" ? nodeFiles(directory, request.nodeId) : clientFiles(directory, request.user);
-  return { ...writePair(files, pair), expires, isCapped: expires < wanted.notAfter };
+  return { ...(await writePair(files, pair)), expires, isCapped: expires < wanted.notAfter };
 }
 
 /** As in `2027-05-01`, in UTC. */
@@ -116,8 +116,8 @@ function validityOf(days: number): Validity {
 }
 
 /** A server that reloads between the two renames sees a mismatched pair, and keeps its current one. */
-function writePair(files: PairFiles, { cert, key }: CertificatePair): PairFiles {
-  writeFiles([
+async function writePair(files: PairFiles, { cert, key }: CertificatePair): Promise<PairFiles> {
+  await writeFiles([
     { path: files.keyFile, text: key, keepsReaders: true },
     { path: files.certFile, text: cert, isPublic: true, keepsReaders: true },
   ]);

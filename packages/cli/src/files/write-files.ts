@@ -14,6 +14,7 @@ import {
 } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import process from "node:process";
+import { retryWhileHeld } from "@varve/runtime/node";
 import { CommandError } from "../process/failure.ts";
 
 export interface NewFile {
@@ -27,10 +28,11 @@ export interface NewFile {
 
 /**
  * Writes all files under temporary names, then renames them in order, so a full disk replaces
- * none. Missing directories are created with mode 0700.
+ * none. Missing directories are created with mode 0700. Windows ignores these modes, and
+ * gives each file its directory's access list.
  * @throws {CommandError}
  */
-export function writeFiles(files: readonly NewFile[]): void {
+export async function writeFiles(files: readonly NewFile[]): Promise<void> {
   const staged: (readonly [temporary: string, target: string])[] = [];
   let current = "";
   try {
@@ -45,7 +47,7 @@ export function writeFiles(files: readonly NewFile[]): void {
       writeFileSync(temporary, text, { flag: "wx", mode: isPublic ? 0o644 : 0o600, flush: true });
       if (isReplaced && keepsReaders) copyReaders(target, temporary);
     }
-    for (const [temporary, target] of staged) renameSync(temporary, target);
+    for (const [temporary, target] of staged) await retryWhileHeld(async () => renameSync(temporary, target));
   } catch (error) {
     for (const [temporary] of staged) rmSync(temporary, { force: true });
     const { code, message } = error as NodeJS.ErrnoException;

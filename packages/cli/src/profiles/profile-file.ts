@@ -66,7 +66,7 @@ export function readProfiles(environment: Environment): Profiles {
 export async function writeProfiles({ path, current, byName }: Profiles): Promise<void> {
   if (path === undefined) throw new UsageError(["there is no home directory for profiles; set VARVE_PROFILES_FILE"]);
   const { writeFiles } = await import("../files/write-files.ts");
-  writeFiles([
+  await writeFiles([
     { path, text: `${JSON.stringify({ version, current, profiles: Object.fromEntries(byName) }, undefined, 2)}\n` },
   ]);
 }

@@ -7,12 +7,14 @@ import {
   bootstrapOf,
   gatewayUrlOf,
   kafkaBootstrapOf,
+  killCommand,
   type LocalLayout,
   protocolAddressesOf,
   remoteDirectory,
 } from "@varve/local-cluster";
 import { type NodeId, type ProtocolName, protocolNames, protocols } from "@varve/model";
 import { connectionFlags } from "../definition/flag-tables.ts";
+import { remarkedCommand, sampleLinesCommand } from "../terminal/shell-examples.ts";
 import { shellWord } from "../terminal/shell-word.ts";
 import { clientSettings } from "./client-settings.ts";
 import { hasDefaultProfile } from "./local-profile.ts";
@@ -101,13 +103,19 @@ export function reportText(report: ClusterReport, environment: ReadonlyMap<strin
     ...(gatewayUrl === null ? [] : [`The console and the HTTP API are at ${gatewayUrl}`]),
     "",
     `  varve topic create orders --partitions 6${to}`,
-    `  seq 1000 | varve produce orders${to}`,
+    `  ${sampleLinesCommand()} | varve produce orders${to}`,
     `  varve topic desc orders${to}`,
     ...(gatewayUrl === null ? [] : [`  ${curlExample(gatewayUrl, "orders", security)}`]),
   ];
   const victim = up.findLast(({ address }) => address !== null);
   if (nodes.length > 1 && victim !== undefined)
-    lines.push(`  kill -9 ${victim.pid}    # node ${victim.nodeId}: its partitions fail over, and it restarts`);
+    lines.push(
+      remarkedCommand(
+        "  ",
+        killCommand(victim.pid!),
+        `node ${victim.nodeId}: its partitions fail over, and it restarts`,
+      ),
+    );
   if (security !== undefined) lines.push(...securityLines(report, security, to));
   return [...lines, `\n${footer}`].join("\n");
 }
@@ -131,6 +139,8 @@ function protocolLines(
 /** A command that produces one record. In a secure cluster, curl asks for the password. */
 export function curlExample(gatewayUrl: string, topic: string, security: LocalSecurity | undefined): string {
   const login = security === undefined ? "" : ` --cacert ${shellWord(security.caFile)} -u ${security.user}`;
+  // No quoting of JSON suits both cmd and PowerShell, in which `curl` may also name another command.
+  if (process.platform === "win32") return `curl.exe${login} "${gatewayUrl}/v1/topics/${topic}/records?from=start"`;
   return `curl${login} ${gatewayUrl}/v1/topics/${topic}/records -d '{"key":"c42","value":{"total":19.90}}'`;
 }
 

@@ -45,8 +45,8 @@ export async function prepareSecurity(files: SecurityFiles, layout: LocalLayout)
     if (current === undefined || !isSignedBy(current, authorities))
       await writeCertificate(directory, request, certificateDays, signal);
   }
-  if (!existsSync(passwordFile)) writeFiles([{ path: passwordFile, text: generatePassword() }]);
-  writeKafkaSettings(files, kafkaBootstrapOf(layout), await readSecretFile(passwordFile, signal));
+  if (!existsSync(passwordFile)) await writeFiles([{ path: passwordFile, text: generatePassword() }]);
+  await writeKafkaSettings(files, kafkaBootstrapOf(layout), await readSecretFile(passwordFile, signal));
   return warnings;
 }
 
@@ -69,7 +69,11 @@ async function usableCertificate(
 }
 
 /** Rewritten at each start, since the ports can change. */
-function writeKafkaSettings(files: SecurityFiles, bootstrap: string | undefined, password: string): void {
+async function writeKafkaSettings(
+  files: SecurityFiles,
+  bootstrap: string | undefined,
+  password: string,
+): Promise<void> {
   const { caFile, user, kcatConfigFile, javaPropertiesFile } = files;
   if (bootstrap === undefined) {
     for (const path of [kcatConfigFile, javaPropertiesFile]) rmSync(path, { force: true });
@@ -88,7 +92,7 @@ function writeKafkaSettings(files: SecurityFiles, bootstrap: string | undefined,
     Object.entries(settings)
       .map(([key, value]) => `${key}=${value}\n`)
       .join("");
-  writeFiles([
+  await writeFiles([
     { path: kcatConfigFile, text: lines(kcat) },
     { path: javaPropertiesFile, text: escapeProperties(lines(java)) },
   ]);
