@@ -11,6 +11,11 @@ process.on("SIGTERM", () => {
   console.error("told to end");
   process.exit(0);
 });
+process.on("message", (message) => {
+  if (message !== "shutdown" || what === "deaf") return;
+  console.error("got the shutdown message");
+  process.exit(0);
+});
 process.on("disconnect", () => process.exit(0));
 console.log(JSON.stringify({ arguments: process.argv.slice(1) }));
 `;
