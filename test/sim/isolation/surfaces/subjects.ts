@@ -169,7 +169,8 @@ export const stompFrames: Surface = surfaceOf({
     stomp(
       row === "STOMP" ? row : "CONNECT",
       "accept-version:1.2",
-      `host:${names.host}`,
+      // A plain name that the user may not open means the default host, so only `vhost:` is rejected.
+      `host:${row === "STOMP" || row === "SEND" ? "" : "vhost:"}${names.host}`,
       "login:shop",
       "passcode:shop-password",
     ),
