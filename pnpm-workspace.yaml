@@ -78,7 +78,7 @@ catalog:
   rhea: 3.0.5
   rolldown: 1.2.19
   rolldown-plugin-dts: 0.30.2
-  snappy: 7.4.3
+  snappy: 7.4.4
   socket.io: 4.8.4
   socket.io-adapter: 2.5.9
   socket.io-client: 4.8.4
