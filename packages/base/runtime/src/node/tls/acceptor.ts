@@ -114,11 +114,12 @@ class Acceptor implements TlsAcceptor {
   }
 
   #createServer(material: TlsMaterial): Server {
+    const requestCert = this.#tls.clientCertificate !== "none";
     const server = loadTls().createServer({
-      // Node's default CAs must never vouch for a client.
-      ...contextOptions({ ...material, ca: material.ca ?? "" }),
+      // Node's default CAs must never vouch for a client. Bun rejects an empty CA, so it is set only if needed.
+      ...contextOptions(requestCert ? { ...material, ca: material.ca ?? "" } : material),
       ALPNProtocols: this.#options.alpn,
-      requestCert: this.#tls.clientCertificate !== "none",
+      requestCert,
       // `#verify` rejects instead, because Node would not say why.
       rejectUnauthorized: false,
     });

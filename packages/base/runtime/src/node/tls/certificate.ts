@@ -33,6 +33,11 @@ export function toPeerCertificate({ subject, subjectaltname = "", valid_to }: No
   return { commonName: typeof commonName === "string" ? commonName : undefined, uris, expiresMs: Date.parse(valid_to) };
 }
 
+/** Whether an error's code says that the peer's certificate failed verification. */
+export function isVerifyError(code: unknown): boolean {
+  return Object.hasOwn(verifyErrors, String(code));
+}
+
 /** @param error a socket's `authorizationError`, which is a code despite its declared type. */
 export function describeVerifyError(owner: "client" | "server", error: unknown): string {
   return `the ${owner}'s certificate ${verifyErrors[String(error)] ?? `is invalid (${String(error)})`}`;

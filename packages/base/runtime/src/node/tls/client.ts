@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { connect, isIP, type Socket } from "node:net";
 import type { PeerCertificate as NodeCertificate, SecureContext, TLSSocket } from "node:tls";
 import type { ClientTls, TlsMaterial } from "../../tls.ts";
-import { describeVerifyError, toPeerCertificate } from "./certificate.ts";
+import { describeVerifyError, isVerifyError, toPeerCertificate } from "./certificate.ts";
 import { contextOptions, loadTls, opensslReason } from "./context.ts";
 
 /** A failure of TLS itself, as opposed to one of the network. */
@@ -115,6 +115,9 @@ function checkName(name: string, certificate: NodeCertificate): string | undefin
 /** @returns undefined for a network error. */
 function describeFailure(socket: TLSSocket, error: Error): string | undefined {
   if (socket.authorizationError) return describeVerifyError("server", socket.authorizationError);
+  // Deno does not set `authorizationError`.
+  const { code } = error as NodeJS.ErrnoException;
+  if (isVerifyError(code)) return describeVerifyError("server", code);
   const reason = opensslReason(error);
   if (reason === undefined) return undefined;
   return plaintextReasons.test(reason) ? noTls : `the TLS handshake failed: ${reason}`;

@@ -24,9 +24,12 @@ export function contextOptions({ ca, cert, key, passphrase }: TlsMaterial): Secu
   };
 }
 
-/** `createServer` drops `allowPartialTrustChain`, and takes no ready-made context. */
+/**
+ * Lets a server trust an intermediate CA on its own. Node's `createServer` drops `allowPartialTrustChain`,
+ * and takes no ready-made context. Bun and Deno lack this private method.
+ */
 export function allowPartialTrustChain(server: Server): void {
-  (server as Server & { readonly _sharedCreds: SecureContext })._sharedCreds.context.setAllowPartialTrustChain();
+  (server as Server & { readonly _sharedCreds?: SecureContext })._sharedCreds?.context?.setAllowPartialTrustChain?.();
 }
 
 /** The TCP socket under a TLS socket, or the socket itself. */
