@@ -7,6 +7,7 @@ import { CorruptionError, enabledProtocols, type ServerConfig } from "@varve/mod
 import type { MessageNetwork, ObjectStore } from "@varve/runtime";
 import {
   LoopDelay,
+  loadLevel,
   loopDelayWindowMs,
   nodeCompression,
   nodeHashing,
@@ -14,6 +15,7 @@ import {
   nodeLogger,
   nodeMetrics,
   nodePorts,
+  onUncaughtError,
   startBufferCollector,
   startMallocTrim,
   stopPretenuring,
@@ -21,6 +23,7 @@ import {
 } from "@varve/runtime/node";
 import { loadGrpcNetwork, loadHttp2Network } from "@varve/transport-grpc";
 import { type RunningServer, startServer } from "./compose.ts";
+import { ConfigError } from "./config/config-error.ts";
 import { type ExitReason, exitCodes } from "./exit-codes.ts";
 import type { ServeGateway } from "./gateways.ts";
 import { serveHttp } from "./http/listener.ts";
@@ -52,12 +55,15 @@ export async function loadObjectStore(config: ServerConfig, environment: Environ
 /**
  * Resolves once the server is serving. A disk failure, violated invariant or uncaught error ends
  * the process with the matching exit code.
- * @throws {ConfigError} if a file that a setting names, or `data.path`, is unusable; otherwise as `startServer`.
+ * @throws {ConfigError} if a file that a setting names, `data.path` or LevelDB is unusable; otherwise as `startServer`.
  */
 export async function startNodeServer(
   { config, pretty, version, siblings }: NodeServerOptions,
   signal: AbortSignal,
 ): Promise<RunningServer> {
+  await loadLevel().catch((cause: Error) => {
+    throw new ConfigError(cause.message, { cause });
+  });
   const level = config["log.level"];
   const output = nodeLogger({ level, descriptor: 2, pretty });
   const logger = siblings === undefined ? output : output.with({ loggedBy: config["node.id"] });
@@ -67,7 +73,7 @@ export async function startNodeServer(
     logger.flush();
     process.exit(exitCodes[reason].code);
   };
-  process.on("uncaughtException", (error) => fatal(error instanceof CorruptionError ? "corrupt" : "failed", error));
+  onUncaughtError((error) => fatal(error instanceof CorruptionError ? "corrupt" : "failed", error));
   const loopDelay = monitorEventLoopDelay({ resolution: loopDelaySampleMs });
   loopDelay.enable();
   // Samples measure the time between timers, so subtract the sampling interval.

@@ -179,12 +179,14 @@ function loadFoldIfAvailable(): Fold {
   }
 }
 
-function loadCodec<Library>(codec: string, load: (require: NodeJS.Require) => Library): Library {
+function loadCodec<Library>(codec: string, name: string, load: (require: NodeJS.Require) => Library): Library {
   try {
     return load(createRequire(import.meta.url));
   } catch (cause) {
-    const [reason] = (cause as Error).message.split("\n");
-    const message = `${codec} needs a native package that did not load (${reason}); install it beside the application, or use gzip`;
+    const [reason] = (cause as Error).message.split(/\n|\. /);
+    const message =
+      `${codec} needs a native package that did not load on ${process.platform} ${process.arch}; run ` +
+      `\`npm install --include=optional ${name}\` on the machine that lacks it, or use gzip (${reason})`;
     throw new ClusterError("UNSUPPORTED_COMPRESSION_TYPE", message, { cause });
   }
 }
@@ -199,12 +201,12 @@ function assertZstd(): void {
 }
 
 function snappy(): Snappy {
-  loadedSnappy ??= loadCodec<Snappy>("snappy", (require) => require("snappy"));
+  loadedSnappy ??= loadCodec<Snappy>("snappy", "snappy", (require) => require("snappy"));
   return loadedSnappy;
 }
 
 function lz4(): Lz4 {
-  loadedLz4 ??= loadCodec<Lz4>("lz4", (require) => require("lz4-napi"));
+  loadedLz4 ??= loadCodec<Lz4>("lz4", "lz4-napi", (require) => require("lz4-napi"));
   return loadedLz4;
 }
 

@@ -5,13 +5,14 @@ import { mkdtemp, realpath, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { DiskLock } from "../disk.ts";
+import { loadLevel } from "./level.ts";
 
 /** By real path. fcntl does not exclude the holder's own process, and a collected database unlocks. */
 const held = new Map<string, object | undefined>();
 
 /** @returns undefined if this thread or another process holds the lock. */
 export async function lockWithLevelDb(directory: string, fileName: string): Promise<DiskLock | undefined> {
-  const { Level } = await import("level");
+  const Level = await loadLevel();
   const path = join(await realpath(directory), fileName);
   if (held.has(path)) return undefined;
   held.set(path, undefined);

@@ -4,6 +4,7 @@
 import type { Socket } from "node:net";
 import { release, retain } from "../leases.ts";
 import type { TcpEvents } from "../tcp.ts";
+import { isNode } from "./engine.ts";
 
 export interface SocketInput extends Pick<TcpEvents, "data" | "nextBuffer"> {
   /** Whether `data` only borrows each chunk, which saves a copy. */
@@ -143,13 +144,15 @@ function handleOf(socket: Socket): Handle | null | undefined {
 /**
  * Does what the option `onread` does. Node takes that only in the constructor of a plaintext client's
  * socket, so this sets the private fields that the option would set.
- * @returns a function that sets the buffer of the next read; undefined if this runtime's sockets lack the fields.
+ * @returns a function that sets the buffer of the next read; undefined on other runtimes, or without the fields.
  */
 function directReads(
   socket: Socket,
   nextBuffer: () => Uint8Array,
   onRead: (length: number) => boolean,
 ): ((buffer: Uint8Array) => void) | undefined {
+  // Deno has the same fields, but other native code behind them, with its own rules for a buffer's lifetime.
+  if (!isNode()) return undefined;
   const symbols = Object.getOwnPropertySymbols(socket);
   const [buffer, generator, callback] = ["kBuffer", "kBufferGen", "kBufferCb"].map((name) =>
     symbols.find(({ description }) => description === name),

@@ -10,6 +10,7 @@ import type { KeyValueStore, OpenKeyValueStore, StoreOperation } from "../key-va
 import { pathBelow } from "./disk.ts";
 import { diskError } from "./disk-error.ts";
 import { retryWhileHeld } from "./held-files.ts";
+import { loadLevel } from "./level.ts";
 import { type StoreLocation, storeError } from "./store-error.ts";
 import { undoRewrite, withUndoCopy } from "./store-undo.ts";
 import { syncDirectory } from "./sync-directory.ts";
@@ -133,7 +134,7 @@ export function nodeStores(dataFolder: string, whileOpening: () => void = () => 
       throw diskError(error, directory, "make the store's directory");
     }
     const location = { directory, path };
-    const { Level } = await import("level");
+    const Level = await loadLevel();
     // A virus scanner can hold the files that LevelDB replaces when it opens.
     const level = await retryWhileHeld(
       () => openDatabase(Level, location, whileOpening),

@@ -3,6 +3,7 @@
 
 import { builtinModules } from "node:module";
 import { getSystemErrorName } from "node:util";
+import { isNode } from "./engine.ts";
 
 export interface SystemCalls {
   readonly pageBytes: number;
@@ -53,6 +54,7 @@ const eagain = 11;
 export function missingSystemCalls(): string | undefined {
   const { platform, arch, version } = process;
   if (platform !== "linux" || (arch !== "x64" && arch !== "arm64")) return `${platform} on ${arch} is not supported`;
+  if (!isNode()) return "the native path needs Node itself, not Bun or Deno";
   return builtinModules.includes("node:ffi") ? undefined : `node:ffi is not available in Node ${version}`;
 }
 

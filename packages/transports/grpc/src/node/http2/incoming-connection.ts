@@ -1,5 +1,6 @@
 // The server's end of an HTTP/2 connection: its streams, receive window and timeouts.
 
+import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import {
   type ConnectionOwner,
@@ -12,7 +13,7 @@ import {
   type StreamEvents,
   type StreamStatus,
 } from "@varve/runtime";
-import { setSocketIdle } from "@varve/runtime/node";
+import { canServeHttp2, setSocketIdle } from "@varve/runtime/node";
 import { sessionlessStreamsMax } from "../../limits.ts";
 import { asksForOwnFraming, clientPreface } from "../framing/frames.ts";
 import { FramedServerSession } from "../framing/server-session.ts";
@@ -96,7 +97,7 @@ export class Http2IncomingConnection implements IncomingConnection {
 
   /** Sends GOAWAY, and closes the connection after its last stream. */
   drain(): void {
-    if (!this.#socket.destroyed) (this.#session ?? this.#startSession(false)).goAway();
+    if (!this.#socket.destroyed) (this.#session ?? this.#startSession(!canServeHttp2())).goAway();
   }
 
   close(): void {
@@ -142,10 +143,28 @@ export class Http2IncomingConnection implements IncomingConnection {
       this.#release();
       return handOver();
     }
+    if (!canServeHttp2()) return this.#readPreface(first);
     const isOwn = asksForOwnFraming(first);
     socket.unshift(isOwn ? first.subarray(clientPreface.length) : first);
     this.#startSession(isOwn);
   };
+
+  /** Serves any client with Varve's own framing, once its preface has arrived, possibly in pieces. */
+  #readPreface(received: Buffer): void {
+    const socket = this.#socket;
+    const start = received.subarray(0, clientPreface.length);
+    if (!start.equals(clientPreface.subarray(0, start.length))) return void socket.destroy();
+    if (start.length === clientPreface.length) {
+      socket.unshift(received.subarray(start.length));
+      return void this.#startSession(true);
+    }
+    socket.once("readable", () => {
+      if (this.#session !== undefined) return;
+      const more: Buffer | null = socket.read();
+      if (more === null || socket.destroyed) socket.destroy();
+      else this.#readPreface(Buffer.concat([received, more]));
+    });
+  }
 
   #startSession(isOwn: boolean): ServerSession {
     const socket = this.#socket.off("readable", this.#onFirstBytes);

@@ -6,9 +6,10 @@
 
 import { Buffer } from "node:buffer";
 import type { Http2Stream } from "node:http2";
+import { isNode } from "@varve/runtime/node";
 
 /** Node does not promise that a buffer serves only one read, so this is limited to the tested version. */
-const canFree = process.versions.node.startsWith("26.");
+const canFree = isNode() && process.versions.node.startsWith("26.");
 /** Smaller buffers are left to the garbage collector. */
 const freedBytesMin = 8_192;
 
