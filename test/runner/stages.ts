@@ -2,6 +2,7 @@
 
 import { packageDirectories } from "../../scripts/workspace.mjs";
 import { whyNoEngine } from "../system/compose/compose-engine.ts";
+import { fileSystemPrograms } from "./file-systems.ts";
 import { type Program, vitestProgram } from "./run-program.ts";
 import { firstSeeds, laterSeeds, type SeedSample } from "./seeds.ts";
 import { type Tier, tierOf } from "./tiers.ts";
@@ -34,7 +35,7 @@ export interface Part extends Stage {
   /** Prefixes of the paths that belong to the part, besides its tests and the test code that they import. */
   readonly paths: readonly string[];
   /** What `.ci/run` must install or start for this part, beyond what all stages get. */
-  readonly tool?: "containers" | "kubernetes" | "proxies" | "terraform";
+  readonly tool?: "containers" | "kubernetes" | "platforms" | "proxies" | "terraform";
 }
 
 /** The wall-clock limit of `.ci/run` without parts. It leaves 5 of CI's 30 minutes free. */
@@ -141,12 +142,14 @@ export const parts: readonly Part[] = [
     name: "more-seeds",
     tier: "system",
     load: "simulated",
-    budgetSeconds: 780,
+    budgetSeconds: 1180,
     samples: laterSeeds,
+    programs: fileSystemPrograms,
     paths: [
       "packages/base/sim/",
       "packages/cluster/",
       "packages/storage/",
+      "test/runner/file-systems.ts",
       "test/runner/seeds.ts",
       "test/sim/",
       "test/support/workload/",
@@ -306,6 +309,19 @@ export const parts: readonly Part[] = [
       "test/system/published/",
       "test/system/recipes/",
     ],
+  },
+  {
+    name: "platforms",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 1500,
+    programs: [
+      { name: "platform passes", args: ["test/system/platforms/main.ts"], countedBy: "last line" },
+      { name: "demo under Wine", args: ["test/system/platforms/wine-demo.ts"] },
+      { name: "fast tier as on a Mac", args: ["test/runner/as-mac.ts"], countedBy: "last line" },
+    ],
+    paths: ["test/runner/as-mac.ts", "test/system/platforms/"],
+    tool: "platforms",
   },
   {
     name: "screens",
