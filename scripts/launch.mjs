@@ -40,7 +40,7 @@ const WARM_UP = "scripts/warm.ts";
 
 /** The oldest Node that runs all the sources, which use `await using`. */
 const SOURCES_NODE = "24";
-/** The oldest Node that strips types, which is enough to build the bundle and the tarballs. */
+/** The oldest Node that strips types, which is enough to build the bundle. */
 const BUNDLING_NODE = "22.18";
 
 const WARM_UP_MS_MAX = 5 * 60_000;
@@ -271,7 +271,7 @@ function workingDirectory(command) {
 function runCommand(runtime, command, args) {
   const { node } = runtime;
   const program = programFor(node, command);
-  const runsSources = program.args[0].endsWith(".ts") && command !== "pack";
+  const runsSources = program.args[0].endsWith(".ts");
   if (runsSources && !isAtLeast(runtime, SOURCES_NODE)) throw tooOldError(runtime);
   const child = spawn(node, [...program.args, ...args], {
     cwd: workingDirectory(command),

@@ -7,6 +7,7 @@ const pages = [
   "README.md",
   "docs/install.md",
   "docs/getting-started.md",
+  "packages/client/README.md",
   "packages/integrations/socket.io-adapter/README.md",
   "packages/replay/README.md",
   "packages/tools/testing/README.md",
