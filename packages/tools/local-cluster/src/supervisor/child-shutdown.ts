@@ -3,7 +3,7 @@
 import type { ChildProcess } from "node:child_process";
 import process from "node:process";
 
-/** The IPC message that stands for SIGTERM on Windows. */
+/** The IPC message that stands for SIGTERM on Windows and Deno. */
 export const shutdownMessage = "shutdown";
 
 /**
@@ -11,8 +11,8 @@ export const shutdownMessage = "shutdown";
  * Does nothing after the child's exit.
  */
 export function requestShutdown(child: ChildProcess): void {
-  // On Windows, Node turns SIGTERM into a hard kill.
-  if (process.platform === "win32") {
+  // On Windows, Node turns SIGTERM into a hard kill. Deno reports the signal in place of the child's exit code.
+  if (process.platform === "win32" || process.versions.deno !== undefined) {
     if (child.connected) child.send(shutdownMessage, () => {});
     return;
   }
