@@ -70,9 +70,10 @@ export function isMixed(preset: Preset): preset is MixedPreset {
 export function planSeed(seed: number, preset: Preset, features?: readonly string[]): SeedPlan {
   if (!isMixed(preset)) return deepSeed(deepPresets[preset](new Random(seed, "configuration")));
   const plan = features === undefined ? drawPlan(seed, mixedPresets[preset]) : planOf(features);
-  return { ...productSeed(plan), fileSystem: fileSystemOf(preset) };
+  return { ...productSeed(plan), fileSystem: fileSystemOf(seed, preset) };
 }
 
-function fileSystemOf(preset: MixedPreset): FileSystem {
-  return preset === "windows" || preset === "case-insensitive" ? preset : "posix";
+function fileSystemOf(seed: number, preset: MixedPreset): FileSystem {
+  if (preset === "windows") return seed % 2 === 0 ? "windows-no-flush" : "windows";
+  return preset === "case-insensitive" ? preset : "posix";
 }

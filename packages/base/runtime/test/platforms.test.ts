@@ -1,6 +1,6 @@
 // Platform differences of the Node ports. Windows and macOS are imitated by mocks, not run.
 
-import { closeSync, mkdtempDisposableSync, openSync, statfsSync, writeFileSync } from "node:fs";
+import { closeSync, mkdtempDisposableSync, openSync, readdirSync, statfsSync, writeFileSync } from "node:fs";
 import { open, rename, rmdir, statfs, unlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -40,11 +40,13 @@ test("on Windows a directory is flushed through a handle with write access", asy
   expect(sync).toHaveBeenCalledOnce();
 });
 
-test("on Windows a share that cannot flush directories is usable, but a failed flush is an error", async () => {
+test("on Windows a share that cannot flush directories flushes a new file, and a failed flush is an error", async () => {
   using directory = temporary();
   imitate("win32");
   openAsDirectory("EISDIR");
   await nodeDisk(directory.path).syncDirectory("");
+  expect(open).toHaveBeenLastCalledWith(expect.stringContaining(".varve-flush-"), "wx");
+  expect(readdirSync(directory.path)).toEqual([]);
   openAsDirectory("EIO");
   await expect(nodeDisk(directory.path).syncDirectory("")).rejects.toMatchObject({ kind: "io" });
 });
@@ -133,7 +135,7 @@ test("EMFILE names the limit to raise", () => {
   );
 });
 
-test("the descriptor metrics follow the open files", async () => {
+test.skipIf(process.platform === "win32")("the descriptor metrics follow the open files", async () => {
   const metrics = nodeMetrics();
   const read = async (name: string) =>
     Number(new RegExp(`^${name} (\\d+)$`, "m").exec((await metrics.expose()).text)?.[1]);

@@ -78,7 +78,8 @@ test("format 1 completes the directory before the log is used, because older rel
 });
 
 test("a log and its acked records survive the loss of its unsynced directory", async () => {
-  const under = machine();
+  // On a volume with an ordered journal, any fsync would save the directory.
+  const under = machine(1, { fileSystem: "posix" });
   await under.run(async (ports) => {
     const store = await openRaised(ports);
     await store.create(partition(1), "orders", topicConfig);

@@ -14,7 +14,7 @@ import { NodeFile } from "./file.ts";
 import { retryWhileHeld } from "./held-files.ts";
 import { lockDirectory, lockFileName } from "./lock.ts";
 import { MappableFile } from "./mappable-file.ts";
-import { syncDirectory, syncDirectorySync } from "./sync-directory.ts";
+import { flushFilePrefix, syncDirectory, syncDirectorySync } from "./sync-directory.ts";
 
 const openDescriptor = promisify(open);
 
@@ -79,7 +79,8 @@ class NodeDisk implements Disk {
     const names = await withDiskErrors(directory, "list the directory", () =>
       readdir(this.#resolveDirectory(directory)),
     );
-    return (directory === "" ? names.filter((name) => name !== lockFileName) : names).sort();
+    const isListed = (name: string) => name !== lockFileName && !name.startsWith(flushFilePrefix);
+    return (directory === "" ? names.filter(isListed) : names).sort();
   }
 
   makeDirectory(path: string): Promise<void> {
@@ -91,7 +92,9 @@ class NodeDisk implements Disk {
   }
 
   syncDirectory(path: string): Promise<void> {
-    return withDiskErrors(path, "sync the directory", () => syncDirectory(this.#resolveDirectory(path), path));
+    return withDiskErrors(path, "sync the directory", () =>
+      syncDirectory(this.#resolveDirectory(path), path, this.#root),
+    );
   }
 
   async modifiedMs(path: string): Promise<number> {

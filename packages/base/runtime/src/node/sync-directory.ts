@@ -1,8 +1,10 @@
 // Fsyncs a directory, so that the creations, renames and removals in it survive a power loss.
 
 import { closeSync, fsyncSync, openSync } from "node:fs";
-import { open } from "node:fs/promises";
+import { open, unlink } from "node:fs/promises";
+import { join } from "node:path";
 import { syncError } from "./disk-error.ts";
+import { retryWhileHeld } from "./held-files.ts";
 
 /**
  * Node's codes for a directory that Windows cannot flush: on a network share or a virtual drive that lacks
@@ -17,22 +19,41 @@ function isUnflushable(error: unknown): boolean {
   return process.platform === "win32" && unflushableCodes.includes((error as NodeJS.ErrnoException).code ?? "");
 }
 
+/** Starts the name of the empty file that `syncDirectory` may create. A crash can leave one behind. */
+export const flushFilePrefix = ".varve-flush-";
+
 /**
- * Fsyncs a directory. It does nothing for a directory that Windows cannot flush.
+ * Fsyncs a directory. If Windows cannot flush it, this fsyncs a new file instead, since a volume with an
+ * ordered metadata journal must commit all earlier changes with that file's creation.
  * @param name how an error refers to the directory.
+ * @param scratch a directory on the same volume for that file.
  * @throws {DiskError} io if the fsync fails; Node's error if the open does.
  */
-export async function syncDirectory(path: string, name: string = path): Promise<void> {
-  await using handle = await open(path, openFlags()).catch((error: unknown) => {
-    if (!isUnflushable(error)) throw error;
-    return undefined;
-  });
-  await handle?.sync().catch((error: unknown) => {
-    if (!isUnflushable(error)) throw syncError(error, name);
-  });
+export async function syncDirectory(path: string, name: string = path, scratch: string = path): Promise<void> {
+  if (await tryFlush(path, openFlags(), name)) return;
+  const file = join(scratch, flushFilePrefix + crypto.randomUUID());
+  try {
+    await tryFlush(file, "wx", name);
+  } finally {
+    await retryWhileHeld(() => unlink(file)).catch(() => {});
+  }
 }
 
-/** The blocking form of `syncDirectory`. @throws Node's errors. */
+/** @returns false if Windows cannot flush `path`. */
+async function tryFlush(path: string, flags: string, name: string): Promise<boolean> {
+  try {
+    await using handle = await open(path, flags);
+    await handle.sync().catch((error: unknown) => {
+      throw isUnflushable(error) ? error : syncError(error, name);
+    });
+    return true;
+  } catch (error) {
+    if (isUnflushable(error)) return false;
+    throw error;
+  }
+}
+
+/** The blocking form of `syncDirectory`, which skips an unflushable directory. @throws Node's errors. */
 export function syncDirectorySync(path: string): void {
   let descriptor: number | undefined;
   try {

@@ -159,7 +159,7 @@ export function diskContract(name: string, run: Rig<Disk>, locksOpenFiles = fals
           for (const path of ["a10", "a2", "C", "b/x", "b/é", "b/z"]) await (await disk.open(path, "create")).close();
           expect(await disk.list("")).toEqual(["C", "a10", "a2", "b"]);
           expect(await disk.list("b")).toEqual(["x", "z", "é"]);
-          await fails(disk.list("c"), "not-found", "c");
+          await fails(disk.list("d"), "not-found", "d");
         }));
 
       test("is made once, below one that exists, and removed when it is empty", () =>

@@ -134,7 +134,8 @@ export class DiskPort implements Disk {
 
   async syncDirectory(path: string): Promise<void> {
     if (!this.#incarnation.alive) return never();
-    if (this.#disk.metadataJournal !== undefined) return this.#query(() => void this.#disk.directory(path));
+    // Where a directory cannot be fsynced, the real port fsyncs a new file, which commits the journal.
+    const journal = this.#disk.metadataJournal;
     const upTo = this.#disk.nextSequence();
     await this.#disk.schedule(this.#incarnation, this.#disk.faults.syncMs, {
       kind: "disk.sync-folder",
@@ -143,13 +144,16 @@ export class DiskPort implements Disk {
         const directory = this.#disk.directory(path);
         this.#disk.maybeFail("too-many-files", path);
         if (this.#disk.syncFails(path)) {
-          directory.loseSync(upTo);
+          if (journal === undefined) directory.loseSync(upTo);
           this.#disk.stop();
           throw new DiskError("io", path, "the sync of the directory failed");
         }
+        journal?.commit(upTo);
         directory.sync(upTo);
       },
-      tear: (random) => this.#disk.directory(path).syncPartly(upTo, random),
+      tear: (random) => {
+        if (journal === undefined) this.#disk.directory(path).syncPartly(upTo, random);
+      },
     });
   }
 
