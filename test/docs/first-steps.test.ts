@@ -14,8 +14,8 @@ const pages = [
 ];
 const { version } = JSON.parse(readPage("package.json")) as { version: string };
 
-test.each(pages)("the npm commands of %s use no shell syntax", (page) => {
-  const commands = readPage(page).match(/^np[mx] .*/gm)!;
+test.each(pages)("the npm and node commands of %s use no shell syntax", (page) => {
+  const commands = readPage(page).match(/^(?:npm|node) .*/gm)!;
   // PowerShell may drop a bare `--`, and neither cmd nor an interactive zsh knows `#` comments.
   expect(commands.filter((command) => /[^\w ./:=+-]| -- /.test(command))).toEqual([]);
 });
