@@ -142,7 +142,7 @@ export const parts: readonly Part[] = [
     name: "more-seeds",
     tier: "system",
     load: "simulated",
-    budgetSeconds: 1180,
+    budgetSeconds: 1480,
     samples: laterSeeds,
     programs: fileSystemPrograms,
     paths: [

@@ -62,6 +62,7 @@ export function stepsOf(guest: Installation, linux: Installation): readonly Step
     ["bundled SDK", () => checkBundle(guest, linux)],
     ["uncaught errors", () => step("uncaught")],
     ["up and down", () => step("up-down")],
+    ...(guest.runtime.hasOwnTls ? [["secured cluster", () => step("secured-cluster")] as const] : []),
   ];
 }
 

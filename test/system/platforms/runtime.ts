@@ -12,6 +12,8 @@ export interface Runtime {
   /** The executable and the arguments that precede a script. */
   readonly command: readonly [file: string, ...args: string[]];
   readonly env?: Readonly<Record<string, string>>;
+  /** Whether the runtime implements TLS and X.509 without Node's code. Its pass then adds a secured cluster. */
+  readonly hasOwnTls?: boolean;
   /** Ends the runtime's own background processes. */
   close?(): Promise<void>;
 }

@@ -14,6 +14,7 @@ export const linuxX64: Runtime = { npmFlags: [], command: [process.execPath] };
 export const installers: Readonly<Record<string, (scratch: string) => Promise<Runtime>>> = {
   bun: async () => ({
     npmFlags: [],
+    hasOwnTls: true,
     // Without node_modules, Bun would fetch the packages that the bundle is meant to lack.
     command: [join(await npmPackage("@oven/bun-linux-x64", "1.4.4"), "bin/bun"), "--no-install"],
     env: { DO_NOT_TRACK: "1" },
@@ -21,6 +22,7 @@ export const installers: Readonly<Record<string, (scratch: string) => Promise<Ru
   deno: async (scratch) => ({
     npmFlags: [],
     command: [join(await npmPackage("@deno/linux-x64-glibc", "2.9.6"), "deno"), "run", "--allow-all"],
+    hasOwnTls: true,
     // glibc overwrites freed memory, so that a use after free crashes every time.
     env: { MALLOC_PERTURB_: "85", DENO_DIR: scratch, DENO_NO_UPDATE_CHECK: "1" },
   }),

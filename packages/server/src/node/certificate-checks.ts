@@ -68,7 +68,9 @@ export function checkNodeCertificate(cert: PemFile, ca: PemFile, nodeId: number,
       `${cert.label} lacks the subject alternative name URI:${nodeUri(nodeId)}${found}; \`varve cert node ${nodeId}\` issues one`,
     );
   }
-  if (!serverAndClientAuth.every((usage) => keyUsage.includes(usage))) {
+  // Deno lists the basic key usages here, by name, and does not expose the extended ones.
+  const isExtended = keyUsage.every((usage) => /^\d/.test(usage));
+  if (isExtended && !serverAndClientAuth.every((usage) => keyUsage.includes(usage))) {
     throw new ConfigError(
       `${cert.label} needs the extended key usages serverAuth and clientAuth, because nodes also dial each other`,
     );

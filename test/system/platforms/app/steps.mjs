@@ -120,6 +120,15 @@ const steps = {
     );
   },
 
+  async "secured-cluster"() {
+    await runCommand("up", "--secure", "--detach", "--port", "0", "--data-dir", "secured");
+    try {
+      assert.match(await runCommand("topic", "create", "orders", "--profile", "local"), /3 replicas/);
+    } finally {
+      await runCommand("down", "--data-dir", "secured");
+    }
+  },
+
   async uncaught() {
     for (const kind of ["throw", "reject"]) {
       const server = await startServer("uncaught-data", { script: "throwing-server.cjs" });
