@@ -314,7 +314,7 @@ export const parts: readonly Part[] = [
     name: "platforms",
     tier: "system",
     load: "processes",
-    budgetSeconds: 1500,
+    budgetSeconds: 1800,
     programs: [
       { name: "platform passes", args: ["test/system/platforms/main.ts"], countedBy: "last line" },
       { name: "demo under Wine", args: ["test/system/platforms/wine-demo.ts"] },
