@@ -68,7 +68,7 @@ test("a power loss before any flush keeps every acknowledged write, through open
   }
 });
 
-test("a copy does not replace what an older release has written since", async () => {
+test.each([0, 1])("a copy does not replace what an older release has written, after %i restarts", async (restarts) => {
   const crashed = join(root, "crashed");
   vi.mocked(syncDirectory).mockImplementation(async () => {
     if (existsSync(join(live, "store.undo"))) copyLive(crashed);
@@ -77,6 +77,7 @@ test("a copy does not replace what an older release has written since", async ()
   const older = new Level(join(crashed, "store"));
   await older.put("later", "1");
   await older.close();
+  if (restarts > 0) await older.open().then(() => older.close());
   expect(readdirSync(crashed)).toContain("store.undo");
   expect(await keysIn(crashed)).toEqual(["later"]);
 });

@@ -5,7 +5,7 @@
 // rewrite, and the copy is dropped only after an fsync by Node, which flushes the drive (F_FULLFSYNC).
 
 import { existsSync } from "node:fs";
-import { copyFile, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
+import { constants, copyFile, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { syncDirectory } from "./sync-directory.ts";
 
@@ -23,7 +23,10 @@ const removeTree = (path: string): Promise<void> => rm(path, { recursive: true, 
  * @param store the store's directory, which must get no writes meanwhile.
  */
 export async function withUndoCopy(store: string, rewrite: () => Promise<void>): Promise<void> {
-  await makeCopy(store);
+  await makeCopy(store).catch(async (error: unknown) => {
+    await removeTree(partialCopyOf(store));
+    throw error;
+  });
   try {
     await rewrite();
   } finally {
@@ -35,13 +38,23 @@ export async function withUndoCopy(store: string, rewrite: () => Promise<void>):
 /** Puts back the copy that an interrupted `withUndoCopy` has left, if any. The store must be closed. */
 export async function undoRewrite(store: string): Promise<void> {
   if (!existsSync(copyOf(store))) return;
-  if (await hasWritesAfterCopy(store)) return dropCopy(store);
+  if (await wasUsedAfterCopy(store)) return renameDurably(copyOf(store), `${copyOf(store)}.kept-${Date.now()}`);
   await removeTree(store);
   await renameDurably(copyOf(store), store);
 }
 
+/**
+ * Removes LevelDB's diagnostic logs before an open. Each open renames LOG to LOG.old, so that file then
+ * proves a second open, which `undoRewrite` must not undo.
+ */
+export async function forgetOpens(store: string): Promise<void> {
+  for (const name of ["LOG.old", "LOG"]) await rm(join(store, name), { force: true });
+  await syncDirectory(store);
+}
+
 /** Whether an older release, which ignores the copy, has used the store since. A rewrite adds only empty logs. */
-async function hasWritesAfterCopy(store: string): Promise<boolean> {
+async function wasUsedAfterCopy(store: string): Promise<boolean> {
+  if (existsSync(join(store, "LOG.old"))) return true;
   const copied = await readdir(copyOf(store));
   for (const name of await readdir(store))
     if (name.endsWith(".log") && !copied.includes(name) && (await stat(join(store, name))).size > 0) return true;
@@ -54,7 +67,7 @@ async function makeCopy(store: string): Promise<void> {
   await mkdir(partial, { mode: 0o700 });
   for (const name of await readdir(store)) {
     if (!contentFile.test(name)) continue;
-    await copyFile(join(store, name), join(partial, name));
+    await copyFile(join(store, name), join(partial, name), constants.COPYFILE_FICLONE);
     await using file = await open(join(partial, name), "r+");
     await file.sync();
   }

@@ -12,7 +12,7 @@ import { diskError } from "./disk-error.ts";
 import { retryWhileHeld } from "./held-files.ts";
 import { loadLevel } from "./level.ts";
 import { type StoreLocation, storeError } from "./store-error.ts";
-import { undoRewrite, withUndoCopy } from "./store-undo.ts";
+import { forgetOpens, undoRewrite, withUndoCopy } from "./store-undo.ts";
 import { syncDirectory } from "./sync-directory.ts";
 
 /** LevelDB's read cache is small because stores are read once, at startup. */
@@ -167,6 +167,7 @@ async function openDatabase(
     // The data directory may have come from a Mac, so every platform looks for a copy.
     await undoRewrite(path);
     if (!hasWeakSync()) return await open({});
+    await forgetOpens(path);
     await withUndoCopy(path, async () => compactAll(await open({ writeBufferSize: writeBufferBytesMax })));
     return level!;
   } catch (error) {
