@@ -135,9 +135,11 @@ export class Connections {
 
   async #run<T>(pooled: PooledConnection, waitMs: number, work: (connection: Connection) => Promise<T>): Promise<T> {
     const sinceMs = this.#clock.monotonicMs();
-    const overdueTimer = this.#clock.setTimer(waitMs + this.#overdueMsOf(pooled), () =>
-      this.#probeIfSilent(pooled, sinceMs),
-    );
+    // The early probe may come before the network is back, so it does not replace the usual one.
+    const earlyTimer = this.#isDormant(pooled)
+      ? this.#clock.setTimer(waitMs + dormantOverdueMs, () => this.#probeIfSilent(pooled, sinceMs))
+      : undefined;
+    const overdueTimer = this.#clock.setTimer(waitMs + overdueMs, () => this.#probeIfSilent(pooled, sinceMs));
     if (pooled.calls === 0) pooled.busySinceMs = sinceMs;
     pooled.calls += 1;
     try {
@@ -145,6 +147,7 @@ export class Connections {
       this.#onReceived(pooled);
       return response;
     } finally {
+      earlyTimer?.cancel();
       overdueTimer.cancel();
       pooled.calls -= 1;
       this.#closeIfSpare(pooled);
