@@ -153,6 +153,19 @@ test.each(drivers.filter(({ features }) => !features.includes("tls")))(
   },
 );
 
+test("STOMP takes the name in the TLS handshake for the server's, and no other alias", async () => {
+  const stomp = drivers.find(({ protocol }) => protocol === "stomp")!;
+  async function errorsOfSending(host: string) {
+    const client = await dial(stomp, { servername: "mq.example.com", checkServerIdentity: () => undefined });
+    client.send(`CONNECT\naccept-version:1.2\nhost:${host}\nlogin:alice\npasscode:${password}\n\n\0`);
+    client.send("SEND\ndestination:/queue/secret\n\n\0");
+    await realTime.until(() => client.errors.length > 0);
+    return client.errors;
+  }
+  expect(await errorsOfSending("mq.example.com")).toEqual([expect.stringContaining("'secret' in vhost '/'")]);
+  expect(await errorsOfSending("other.example.com")).toEqual([expect.stringContaining("stomp.server.names")]);
+});
+
 test("Pub/Sub takes a JWT or a client certificate over TLS, and none of Varve's own calls", async () => {
   const address = await cluster.listenerAddress("Google Pub/Sub");
   const publish = async (pem: TlsMaterial | undefined, token?: string, path = methodOf("Publish").path) => {

@@ -27,6 +27,8 @@ export interface PeerCertificate {
 export interface ConnectionSecurity {
   readonly isTls: boolean;
   readonly certificate: PeerCertificate | undefined;
+  /** The server name that the client sent in its handshake (SNI). It is not verified. */
+  readonly serverName?: string | undefined;
 }
 
 export const plaintextConnection: ConnectionSecurity = { isTls: false, certificate: undefined };

@@ -223,6 +223,8 @@ export interface Exchanges {
    * A host that the caller may not open counts as absent, and the denial is audited.
    */
   hasVirtualHost(caller: BusCaller, name: string): Promise<boolean>;
+  /** Whether opening a virtual host needs a right in it: ACLs are enforced, and the feature level has been reached. */
+  readonly enforcesHostRights: boolean;
   /** The largest body that a protocol reads. A queue's topic may take less. */
   readonly messageBytesMax: number;
   /** Finishes the work of closed sessions, until `signal` aborts. Each protocol calls it once. */

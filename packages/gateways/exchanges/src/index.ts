@@ -20,3 +20,4 @@ export { topicNameOf } from "./topology/names.ts";
 export { compilePattern } from "./topology/pattern.ts";
 export { reapExchanges } from "./topology/reaper.ts";
 export { bindingDigestOf } from "./topology/values.ts";
+export { hostResourceOf } from "./topology/visibility.ts";

@@ -4,6 +4,7 @@ import type { BusCaller, FairPool, Gateway, GatewayPorts, SubscriptionAccount } 
 import type { Exchanges, HostSession } from "@varve/gateway-exchanges";
 import type { Connection } from "@varve/listener";
 import type { Version } from "./codec.ts";
+import type { HostHeaders } from "./host-header.ts";
 import type { Steps } from "./steps.ts";
 
 /** What the STOMP connections of one node share. */
@@ -13,8 +14,7 @@ export interface StompNode {
   readonly ignoredOptions: Gateway["ignoredOptions"];
   /** The `server` header. */
   readonly server: string;
-  /** The setting `stomp.server.names`. */
-  readonly serverNames: readonly string[];
+  readonly hostHeaders: HostHeaders;
   readonly transactionMemory: FairPool;
   readonly subscriptionMemory: FairPool;
 }

@@ -1,7 +1,5 @@
 // Reads CONNECT: the version, the heart-beats and the login.
 
-import type { BusCaller } from "@varve/gateway";
-import type { Exchanges } from "@varve/gateway-exchanges";
 import { type Credentials, passwordOrToken } from "@varve/listener";
 import type { Headers, Version } from "./codec.ts";
 import { invalidFrame, quoted, StompError } from "./errors.ts";
@@ -22,8 +20,6 @@ export interface Handshake {
 export const versions: readonly Version[] = ["1.2", "1.1", "1.0"];
 
 const clientIdLengthMax = 255;
-/** As in AMQP 1.0. */
-const virtualHostPrefix = "vhost:";
 
 /** @throws {StompError} */
 export function parseConnect(headers: Headers): Handshake {
@@ -45,25 +41,6 @@ export function parseConnect(headers: Headers): Handshake {
     clientId,
     host: headers.get("host") ?? "",
   };
-}
-
-/**
- * The virtual host that a `host` header selects. Most clients send the server's name, which means `/`.
- *
- * Unless the operator has listed those names, a name counts as a virtual host's if it has declarations and the user
- * may open it. Another tenant's virtual host thus never changes what a login does.
- */
-export async function virtualHostOf(
-  caller: BusCaller,
-  host: string,
-  exchanges: Exchanges,
-  serverNames: readonly string[],
-): Promise<string> {
-  if (host.startsWith(virtualHostPrefix)) return host.slice(virtualHostPrefix.length);
-  if (host.startsWith("/")) return host;
-  const spellings = [host, host.replace(/:\d+$/, "")].map((name) => name.toLowerCase());
-  if (host === "" || serverNames.some((name) => spellings.includes(name.toLowerCase()))) return "/";
-  return serverNames.length > 0 || (await exchanges.hasVirtualHost(caller, host)) ? host : "/";
 }
 
 function credentialsOf(user: string, password: string): Credentials {

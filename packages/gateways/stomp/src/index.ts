@@ -3,16 +3,18 @@
 import { FairPool, type StartProtocol } from "@varve/gateway";
 import { exchangesOf } from "@varve/gateway-exchanges";
 import type { StompNode } from "./client.ts";
+import { HostHeaders } from "./host-header.ts";
 import { stompNodeTransactionBytesMax } from "./limits.ts";
 import { StompSession } from "./session.ts";
 
 export const start: StartProtocol = (context) => {
+  const exchanges = exchangesOf(context);
   const node: StompNode = {
     ports: context.gateway.ports,
-    exchanges: exchangesOf(context),
+    exchanges,
     ignoredOptions: context.gateway.ignoredOptions,
     server: `Varve/${context.version}`,
-    serverNames: context.config["stomp.server.names"],
+    hostHeaders: new HostHeaders(context, exchanges),
     transactionMemory: new FairPool("bytes of open transactions", stompNodeTransactionBytesMax),
     subscriptionMemory: context.gateway.subscriptionMemory,
   };

@@ -8,7 +8,7 @@ import type { StompNode } from "./client.ts";
 import { encodeFrame, expressible, type Frame, FrameParser, skipLineEnds, trimmed } from "./codec.ts";
 import { Commands } from "./commands.ts";
 import { closingError, invalidFrame, StompError, stompErrorOf } from "./errors.ts";
-import { type Handshake, parseConnect, versions, virtualHostOf } from "./handshake.ts";
+import { type Handshake, parseConnect, versions } from "./handshake.ts";
 import { Heartbeat } from "./heartbeat.ts";
 import { warnOfIgnoredHeaders } from "./ignored-headers.ts";
 import { stompConnectMsMax, stompHeadBytesMax } from "./limits.ts";
@@ -172,7 +172,7 @@ export class StompSession implements ConnectionHandler, StepOwner {
       throw isRejected ? new StompError("Bad CONNECT", error.message) : error;
     });
     const caller = { protocol: "stomp", session, clientId } as const;
-    const virtualHost = await virtualHostOf(caller, hostName, node.exchanges, node.serverNames);
+    const virtualHost = await node.hostHeaders.virtualHostOf(caller, hostName, connection.serverName);
     const host = await node.exchanges.open(caller, virtualHost, {
       hold: () => connection.hold(),
       lost: (error) => this.fail(error, undefined),

@@ -73,6 +73,10 @@ export class HostedConnection implements Connection, TcpEvents, ScheduledConnect
     return this.#socket.remoteAddress;
   }
 
+  get serverName(): string | undefined {
+    return this.#socket.security.serverName;
+  }
+
   get isTls(): boolean {
     return this.#socket.security.isTls;
   }

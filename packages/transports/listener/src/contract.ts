@@ -92,6 +92,8 @@ export interface Connection {
   readonly id: number;
   readonly remoteAddress: string;
   readonly isTls: boolean;
+  /** The server name that the client sent in its TLS handshake (SNI). */
+  readonly serverName: string | undefined;
   /** Of the protocol's listener through which it came. Empty for the main one. */
   readonly listenerName: string;
   /** Whether an "upgrade" protocol can call `startTls`, and whether it must before a login. */

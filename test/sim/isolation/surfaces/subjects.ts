@@ -169,7 +169,7 @@ export const stompFrames: Surface = surfaceOf({
     stomp(
       row === "STOMP" ? row : "CONNECT",
       "accept-version:1.2",
-      // A plain name that the user may not open means the default host, so only `vhost:` is rejected.
+      // A plain name and one after `vhost:` are resolved differently.
       `host:${row === "STOMP" || row === "SEND" ? "" : "vhost:"}${names.host}`,
       "login:shop",
       "passcode:shop-password",

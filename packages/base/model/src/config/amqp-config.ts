@@ -30,7 +30,7 @@ export const amqpConfigTable = {
     default: [],
     restart: true,
     about:
-      "The values of STOMP's host header that mean the virtual host /, such as the cluster's DNS names. Any other value then names a virtual host. If empty, a value does so only if that host exists and the user may open it.",
+      "The values of STOMP's host header that mean the virtual host /, such as the cluster's DNS names. With enforced ACLs, a name that the node does not know as its own is rejected unless it is listed.",
   },
 } as const;
 amqpConfigTable satisfies Table;

@@ -31,6 +31,13 @@ async function errorsOfOpening(user: string, virtualHost: string): Promise<unkno
   return client.errors;
 }
 
+async function errorsOfConnecting(user: string, host: string) {
+  const client = await stage.dial(stomp);
+  client.send(`CONNECT\naccept-version:1.2\nhost:${host}\nlogin:${user}\npasscode:${password}\n\n\0`);
+  await stage.settle();
+  return client.errors;
+}
+
 /** @returns why the queue was rejected. */
 async function importQueue(virtualHost: string, name = "out"): Promise<string | undefined> {
   const queues = [{ virtualHost, name, isDurable: true, isAutoDelete: false, arguments: {}, policy: {} }];
@@ -50,6 +57,11 @@ test("below the level everything works, and health names the hosts, grants and u
     expect.stringMatching(/'sns'.*User:ann/),
   ]);
   expect(await findingsOf("vhost-without-rights")).toEqual([expect.stringMatching(/stranger.*'cart'/)]);
+});
+
+test("below the level STOMP takes any server name, and health names the unknown ones", async () => {
+  for (const host of ["cart", "localhost", "mq.example.com"]) expect(await errorsOfConnecting(ann, host)).toEqual([]);
+  expect(await findingsOf("unclear-stomp-host")).toEqual([expect.stringMatching(/User:ann.*"mq.example.com"/)]);
 });
 
 test("a virtual host with another gateway's prefix takes no permission", async () => {
@@ -103,16 +115,11 @@ test("a new virtual host gets neither a twin's prefix nor another gateway's", as
   ]);
 });
 
-test("STOMP rejects a denied virtual host, and uses the default one for what may be a server's name", async () => {
-  async function errorsOfConnecting(user: string, host: string) {
-    const client = await stage.dial(stomp);
-    client.send(`CONNECT\naccept-version:1.2\nhost:${host}\nlogin:${user}\npasscode:${password}\n\n\0`);
-    await stage.settle();
-    return client.errors;
-  }
+test("STOMP rejects a denied virtual host, and uses the default one for a known server name", async () => {
   for (const host of ["vhost:shop", "vhost:absent"])
     expect(await errorsOfConnecting(ann, host)).toEqual([expect.stringContaining("not found, or user")]);
-  for (const host of ["cart", "shop", "rabbitmq", "mq.example.com"])
-    expect(await errorsOfConnecting(ann, host)).toEqual([]);
-  expect(await errorsOfConnecting(stranger, "shop")).toEqual(await errorsOfConnecting(stranger, "absent"));
+  for (const host of ["cart", "localhost"]) expect(await errorsOfConnecting(ann, host)).toEqual([]);
+  const [denial] = await errorsOfConnecting(stranger, "shop");
+  expect([denial.replace("shop", "none")]).toEqual(await errorsOfConnecting(stranger, "none"));
+  expect(await findingsOf("unclear-stomp-host")).toEqual([]);
 });

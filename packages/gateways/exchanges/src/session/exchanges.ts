@@ -48,6 +48,10 @@ class NodeExchanges implements Exchanges {
     void new FinishedRecords(model).run();
   }
 
+  get enforcesHostRights(): boolean {
+    return this.#node.model.hostRights.isEnforced;
+  }
+
   async open(caller: BusCaller, virtualHost: string, options: SessionOptions): Promise<HostSession> {
     if (virtualHost === "") throw new ExchangeError("precondition", "a virtual host needs a name");
     checkName("a virtual host's name", virtualHost);

@@ -4,15 +4,17 @@ import { expect, test } from "vitest";
 import { password, Stage } from "../../../../../test/support/protocols/stage.ts";
 import { stomp } from "../driver.ts";
 
-/** Ann has the queue `orders` of the default host. Bill has every virtual host that starts with "b". */
+/** Ann has the queue `orders` of the default host, Bill the hosts that start with "b" or "l", and Wide all. */
 async function twoTenants(serverNames: string[]) {
   const stage = await Stage.start(1, { "access.control": "enforce", "stomp.server.names": serverNames }, ["stomp"]);
-  const [ann, bill] = [await stage.user("ann"), await stage.user("bill")];
+  const [ann, bill, wide] = [await stage.user("ann"), await stage.user("bill"), await stage.user("wide")];
   const prefix = { operation: "all", patternType: "prefixed" } as const;
   for (const resourceType of ["topic", "group"] as const)
     await stage.grant(
       { ...prefix, resourceType, principal: `User:${ann}`, resourceName: "orders" },
       { ...prefix, resourceType, principal: `User:${bill}`, resourceName: "b" },
+      { ...prefix, resourceType, principal: `User:${bill}`, resourceName: "l" },
+      { operation: "all", resourceType, principal: `User:${wide}`, resourceName: "*" },
     );
 
   async function errorsOfSending(user: string, host: string) {
@@ -25,26 +27,38 @@ async function twoTenants(serverNames: string[]) {
   }
 
   const countOf = async (topic: string) => (await stage.run(stage.varve.admin.listOffsets(topic, "latest")))[0]!.offset;
-  return { ann, bill, errorsOfSending, countOf };
+  const advertisedName = (await stage.run(stage.varve.admin.describeCluster())).brokers[0]!.address;
+  return { ann, bill, wide, advertisedName, errorsOfSending, countOf };
 }
 
 const [byDefault, withList] = [await twoTenants([]), await twoTenants(["Broker"])];
 
-test("by default, another tenant's virtual host with the server's name changes nothing", async () => {
+test("a denied virtual host and an unknown server name get the same error, and never mean the default host", async () => {
   const { ann, bill, errorsOfSending, countOf } = byDefault;
-  expect(await errorsOfSending(ann, "broker")).toEqual([]);
-  for (const host of ["vhost:broker", "broker", "broker"]) expect(await errorsOfSending(bill, host)).toEqual([]);
-  expect(await errorsOfSending(ann, "broker")).toEqual([]);
-  expect([await countOf("orders"), await countOf("broker.orders")]).toEqual([2, 3]);
+  const whileAbsent = await errorsOfSending(ann, "broker");
+  expect(whileAbsent).toEqual([expect.stringContaining("stomp.server.names")]);
+  expect(await errorsOfSending(bill, "broker")).toEqual(whileAbsent);
+  for (const host of ["vhost:broker", "broker"]) expect(await errorsOfSending(bill, host)).toEqual([]);
+  expect(await errorsOfSending(ann, "broker")).toEqual(whileAbsent);
+
+  const serverNames = ["", "/", "LocalHost:61613", "10.0.0.7", "::1", "[fd00::7]:61613", byDefault.advertisedName];
+  for (const host of serverNames) expect(await errorsOfSending(ann, host)).toEqual([]);
+  expect([await countOf("orders"), await countOf("broker.orders")]).toEqual([serverNames.length, 2]);
 });
 
-test("with listed server names, every other name is denied alike, whether or not it exists", async () => {
-  const { ann, bill, errorsOfSending, countOf } = withList;
-  const whileAbsent = await errorsOfSending(ann, "billing");
-  expect(whileAbsent).toEqual([expect.stringContaining("not found, or user")]);
+test("a virtual host with the server's name takes over no client, and locks out no other tenant", async () => {
+  const { ann, bill, wide, errorsOfSending, countOf } = byDefault;
+  expect(await errorsOfSending(wide, "localhost")).toEqual([]);
+  expect(await errorsOfSending(bill, "vhost:localhost")).toEqual([]);
+  expect(await errorsOfSending(wide, "localhost")).toEqual([expect.stringContaining("both the server's name and")]);
+  expect(await errorsOfSending(ann, "localhost")).toEqual([]);
+  expect(await countOf("localhost.orders")).toBe(1);
+});
 
-  for (const host of ["billing", "vhost:broker"]) expect(await errorsOfSending(bill, host)).toEqual([]);
-  expect(await errorsOfSending(ann, "billing")).toEqual(whileAbsent);
+test("a listed name means the default host for every user, whatever exists", async () => {
+  const { ann, bill, wide, errorsOfSending, countOf } = withList;
+  expect(await errorsOfSending(bill, "vhost:broker")).toEqual([]);
   expect(await errorsOfSending(ann, "broker:61613")).toEqual([]);
-  for (const topic of ["orders", "billing.orders", "broker.orders"]) expect(await countOf(topic)).toBe(1);
+  expect(await errorsOfSending(wide, "broker")).toEqual([]);
+  expect([await countOf("orders"), await countOf("broker.orders")]).toEqual([2, 1]);
 });

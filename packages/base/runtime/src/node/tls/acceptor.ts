@@ -134,16 +134,17 @@ class Acceptor implements TlsAcceptor {
   }
 
   #verify(socket: TLSSocket): void {
+    const serverName = socket.servername || undefined;
     const presented = socket.getPeerCertificate();
     // Node returns an empty object for no certificate, and null once the socket is destroyed.
     if (presented?.raw === undefined) {
       if (this.#tls.clientCertificate === "required") return this.#reject(socket, noCertificate);
-      return this.#admit(socket, { isTls: true, certificate: undefined });
+      return this.#admit(socket, { isTls: true, certificate: undefined, serverName });
     }
     if (!socket.authorized) return this.#reject(socket, describeVerifyError("client", socket.authorizationError));
     const certificate = toPeerCertificate(presented);
     const cause = this.#tls.checkIdentity?.(certificate);
-    if (cause === undefined) this.#admit(socket, { isTls: true, certificate });
+    if (cause === undefined) this.#admit(socket, { isTls: true, certificate, serverName });
     else this.#reject(socket, cause);
   }
 
