@@ -2,7 +2,7 @@
 // began, so a promoted or restored copy of that cluster has to recognize it by its content.
 
 import type { TopicDescription } from "@varve/client";
-import { DiskError } from "@varve/runtime";
+import { DiskError, isWindowsDeviceName } from "@varve/runtime";
 import { type Checkpoint, loadCheckpoint } from "./checkpoint.ts";
 import type { Context, ReplayPorts } from "./context.ts";
 import { eraOf } from "./era.ts";
@@ -10,9 +10,6 @@ import { ReplayError } from "./error.ts";
 import type { ReplaySpec } from "./spec.ts";
 import type { Target } from "./targets/target.ts";
 import type { TopicState } from "./targets/topic-sink.ts";
-
-/** Windows takes a name such as `aux.events` for a device, whatever follows the dot. */
-const windowsDevice = /^(con|prn|aux|nul|com\d|lpt\d)\./i;
 
 export interface StateLocation {
   /** The directory of the replay's checkpoint, if it keeps one. */
@@ -42,7 +39,7 @@ export async function locateState(replay: StateLookup, id: string): Promise<Stat
   const prefix = `${topic.slice(0, 100)}-`;
   const plainPath = `${stateDirectory}/${prefix}${id}`;
   // Older versions did not escape a device's name, and their directories stay in use.
-  const isEscaped = windowsDevice.test(prefix) && (await peek(replay, plainPath)) === undefined;
+  const isEscaped = isWindowsDeviceName(prefix) && (await peek(replay, plainPath)) === undefined;
   const statePath = isEscaped ? `${stateDirectory}/_${prefix}${id}` : plainPath;
   const fitsCluster = async ({ range, step }: Checkpoint) =>
     range.topicId === source.topicId && !(await target.isGone?.(step));

@@ -2,10 +2,12 @@
 
 export { formatAddress, splitAddress } from "./address.ts";
 export * from "./backoff.ts";
+export * from "./bulk-copy.ts";
 export * from "./clock.ts";
 export * from "./disk.ts";
 export * from "./entropy.ts";
 export * from "./fifo.ts";
+export * from "./file-names.ts";
 export * from "./hashing.ts";
 export * from "./http-post.ts";
 export * from "./key-value-store.ts";

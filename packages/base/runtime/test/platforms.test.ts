@@ -8,7 +8,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { startBufferCollector } from "../src/node/buffer-collector.ts";
 import { diskError } from "../src/node/disk-error.ts";
 import { tuneHeapGrowth } from "../src/node/heap-growth.ts";
-import { nodeDisk, nodeMetrics, nodeStores } from "../src/node/index.ts";
+import { nodeDisk, nodeMetrics, nodeStores, syncDirectorySync, usableFileName } from "../src/node/index.ts";
 import { storeError } from "../src/node/store-error.ts";
 
 vi.mock("node:fs", { spy: true });
@@ -49,6 +49,25 @@ test("on Windows a share that cannot flush directories flushes a new file, and a
   expect(readdirSync(directory.path)).toEqual([]);
   openAsDirectory("EIO");
   await expect(nodeDisk(directory.path).syncDirectory("")).rejects.toMatchObject({ kind: "io" });
+});
+
+test("the blocking flush falls back to a new file too", () => {
+  using directory = temporary();
+  imitate("win32");
+  vi.mocked(openSync).mockImplementationOnce(() => {
+    throw Object.assign(new Error("EISDIR"), { code: "EISDIR" });
+  });
+  syncDirectorySync(directory.path);
+  expect(openSync).toHaveBeenLastCalledWith(expect.stringContaining(".varve-flush-"), "wx");
+  expect(readdirSync(directory.path)).toEqual([]);
+});
+
+test("a device's name is escaped on Windows alone", () => {
+  const names = ["aux.state", "COM1", "console.state"];
+  imitate("linux");
+  expect(names.map(usableFileName)).toEqual(names);
+  imitate("win32");
+  expect(names.map(usableFileName)).toEqual(["+aux.state", "+COM1", "console.state"]);
 });
 
 test("on Windows LevelDB's errors are recognised in any language", () => {

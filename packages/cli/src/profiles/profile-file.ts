@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
-import process from "node:process";
+import { userConfigDirectory } from "@varve/runtime/node";
 import { UsageError } from "../definition/command.ts";
 import { connectionFlags } from "../definition/flag-tables.ts";
 import { parsePath } from "../parsing/paths.ts";
@@ -95,8 +95,7 @@ export function findProfile({ byName }: Profiles, name: string): Profile {
 function pathOf(environment: Environment): string | undefined {
   const file = environment.get("VARVE_PROFILES_FILE");
   if (file) return parsePath("VARVE_PROFILES_FILE", file, { environment, say: () => {} });
-  const home = environment.get("HOME");
-  const fallback = process.platform === "win32" ? environment.get("APPDATA") : home && join(home, ".config");
+  const fallback = userConfigDirectory((name) => environment.get(name));
   // The XDG specification has relative paths ignored.
   const directory = [environment.get("XDG_CONFIG_HOME"), fallback].find((path) => path && isAbsolute(path));
   return directory && join(directory, "varve", "profiles.json");

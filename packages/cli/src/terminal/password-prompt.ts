@@ -2,6 +2,7 @@
 
 import { openSync } from "node:fs";
 import process from "node:process";
+import { terminalDevicePath } from "@varve/runtime/node";
 import { CommandError } from "../process/failure.ts";
 
 /**
@@ -39,7 +40,7 @@ export async function promptPasswords(
 function openTerminal(): number | undefined {
   if (process.stderr.isTTY !== true) return undefined;
   try {
-    return openSync(process.platform === "win32" ? "\\\\.\\CONIN$" : "/dev/tty", "r+");
+    return openSync(terminalDevicePath(), "r+");
   } catch {
     return undefined;
   }

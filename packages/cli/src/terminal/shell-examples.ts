@@ -1,15 +1,13 @@
 // Parts of printed example commands. On Windows they work in both cmd and PowerShell.
 
-import process from "node:process";
+import { usualShell } from "@varve/runtime/node";
 
 /** A command that prints some lines, to pipe into another. */
 export function sampleLinesCommand(): string {
-  return process.platform === "win32" ? "echo hello" : "seq 1000";
+  return usualShell() === "windows" ? "echo hello" : "seq 1000";
 }
 
 /** The indented lines that show a command with a remark. In cmd and in macOS's zsh, a typed `#` begins no comment. */
 export function remarkedCommand(indent: string, command: string, remark: string): string {
-  return process.platform === "linux"
-    ? `${indent}${command}    # ${remark}`
-    : `${indent}${command}\n${indent}  (${remark})`;
+  return usualShell() === "bash" ? `${indent}${command}    # ${remark}` : `${indent}${command}\n${indent}  (${remark})`;
 }

@@ -1,9 +1,9 @@
 // Quotes the words of commands that are printed for pasting into a shell.
 
-import process from "node:process";
 import { posixWord } from "@varve/model";
+import { usualShell } from "@varve/runtime/node";
 
 export function shellWord(text: string): string {
-  if (process.platform === "win32") return /^[\w.,:/\\=@+-]+$/.test(text) ? text : `"${text}"`;
+  if (usualShell() === "windows") return /^[\w.,:/\\=@+-]+$/.test(text) ? text : `"${text}"`;
   return posixWord(text);
 }

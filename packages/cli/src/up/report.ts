@@ -13,6 +13,7 @@ import {
   remoteDirectory,
 } from "@varve/local-cluster";
 import { type NodeId, type ProtocolName, protocolNames, protocols } from "@varve/model";
+import { usualShell } from "@varve/runtime/node";
 import { connectionFlags } from "../definition/flag-tables.ts";
 import { remarkedCommand, sampleLinesCommand } from "../terminal/shell-examples.ts";
 import { shellWord } from "../terminal/shell-word.ts";
@@ -140,7 +141,7 @@ function protocolLines(
 export function curlExample(gatewayUrl: string, topic: string, security: LocalSecurity | undefined): string {
   const login = security === undefined ? "" : ` --cacert ${shellWord(security.caFile)} -u ${security.user}`;
   // No quoting of JSON suits both cmd and PowerShell, in which `curl` may also name another command.
-  if (process.platform === "win32") return `curl.exe${login} "${gatewayUrl}/v1/topics/${topic}/records?from=start"`;
+  if (usualShell() === "windows") return `curl.exe${login} "${gatewayUrl}/v1/topics/${topic}/records?from=start"`;
   return `curl${login} ${gatewayUrl}/v1/topics/${topic}/records -d '{"key":"c42","value":{"total":19.90}}'`;
 }
 

@@ -151,7 +151,7 @@ function tryCreateDirectory(path: string): boolean {
     if (code === "ENOENT") return false;
     throw error;
   }
-  syncDirectorySync(dirname(path));
+  syncDirectorySync(dirname(path), path);
   return true;
 }
 

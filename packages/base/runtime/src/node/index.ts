@@ -3,6 +3,7 @@
 export { startBufferCollector } from "./buffer-collector.ts";
 export { nodeClock } from "./clock.ts";
 export { nodeCompression } from "./compression.ts";
+export { terminalDevicePath, usableFileName, userConfigDirectory, usualShell } from "./conventions.ts";
 export { DataPath } from "./data-path.ts";
 export { nodeDisk } from "./disk.ts";
 export { canServeHttp2, isNode } from "./engine.ts";

@@ -6,6 +6,7 @@ import { access, constants, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
 import { DiskError, type DiskLock } from "../disk.ts";
+import { isNode } from "./engine.ts";
 import { lockWithLevelDb } from "./leveldb-lock.ts";
 import { lockByExclusiveOpen } from "./windows-lock.ts";
 
@@ -30,12 +31,10 @@ export async function lockDirectory(root: string): Promise<DiskLock> {
 }
 
 function tryLock(root: string): Promise<DiskLock | undefined> {
-  const { node, bun, deno } = process.versions;
   // The exclusive open needs a flag of libuv, which Bun and Deno might ignore.
-  if (process.platform === "win32" && bun === undefined && deno === undefined)
-    return lockByExclusiveOpen(join(root, lockFileName)).catch(cannotLock);
+  if (process.platform === "win32" && isNode()) return lockByExclusiveOpen(join(root, lockFileName)).catch(cannotLock);
   // Node 20 has no node:sqlite, and Node 22 prints a warning when it is loaded.
-  const hasSqlite = Number.parseInt(node, 10) >= 24;
+  const hasSqlite = Number.parseInt(process.versions.node, 10) >= 24;
   return hasSqlite ? lockWithSqlite(root) : lockWithLevelDb(root, lockFileName).catch(cannotLock);
 }
 

@@ -1,6 +1,6 @@
 // Fsyncs a directory, so that the creations, renames and removals in it survive a power loss.
 
-import { closeSync, fsyncSync, openSync } from "node:fs";
+import { closeSync, fsyncSync, openSync, unlinkSync } from "node:fs";
 import { open, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import { syncError } from "./disk-error.ts";
@@ -53,14 +53,27 @@ async function tryFlush(path: string, flags: string, name: string): Promise<bool
   }
 }
 
-/** The blocking form of `syncDirectory`, which skips an unflushable directory. @throws Node's errors. */
-export function syncDirectorySync(path: string): void {
+/** The blocking form of `syncDirectory`. @throws Node's errors. */
+export function syncDirectorySync(path: string, scratch: string = path): void {
+  if (tryFlushSync(path, openFlags())) return;
+  const file = join(scratch, flushFilePrefix + crypto.randomUUID());
+  tryFlushSync(file, "wx");
+  try {
+    unlinkSync(file);
+  } catch {
+    // Another program holds the empty file, which does no harm.
+  }
+}
+
+function tryFlushSync(path: string, flags: string): boolean {
   let descriptor: number | undefined;
   try {
-    descriptor = openSync(path, openFlags());
+    descriptor = openSync(path, flags);
     fsyncSync(descriptor);
+    return true;
   } catch (error) {
-    if (!isUnflushable(error)) throw error;
+    if (isUnflushable(error)) return false;
+    throw error;
   } finally {
     if (descriptor !== undefined) closeSync(descriptor);
   }

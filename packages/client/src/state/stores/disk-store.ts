@@ -29,7 +29,8 @@ export async function openDiskStores(
   directory: string,
   fail: (error: StateError) => never,
 ): Promise<Stores> {
-  const path = `${directory}/${id}.state`;
+  const { makePrivateDirectory, usableFileName } = await import("@varve/runtime/node");
+  const path = `${directory}/${usableFileName(`${id}.state`)}`;
   const failure: StoreFailure = (action, error) => {
     // abstract-level wraps the real error in a generic one.
     const cause = ((error as Error).cause ?? error) as Error & { readonly code?: string };
@@ -47,7 +48,6 @@ export async function openDiskStores(
       cause,
     });
   }
-  const { makePrivateDirectory } = await import("@varve/runtime/node");
   await makePrivateDirectory(path).catch((error: unknown) => failure("open", error));
   const database: Database = new level.Level(path, levelOptions);
   await database.open().catch((error: unknown) => failure("open", error));
