@@ -7,12 +7,24 @@ import { expect, test } from "vitest";
 import { ordersPartition as id, machine, orders, signal, topicRecords, withBroker } from "./broker-rig.ts";
 import { FakeController } from "./fake-controller.ts";
 
+const restoring = { kind: "topic-config", topicId: orders, key: "restore.id", value: "backup" } as const;
+
+function restoringController(): FakeController {
+  const level = { kind: "feature-level", level: featureLevels.backups } as const;
+  return new FakeController([level, ...topicRecords(orders, "orders", 1, 1), restoring]);
+}
+
+test("a restore does not continue a log that has lost its uncommitted batches", () =>
+  withBroker(machine(), restoringController(), async ({ broker }) => {
+    const request = { id, restoreId: "backup", batches: new Uint8Array(0), startOffset: 0, half: 0 };
+    await expect(broker.api(0).restoreBatches({ ...request, previousEndOffset: 5 }, signal)).rejects.toMatchObject({
+      code: "OFFSET_OUT_OF_RANGE",
+    });
+  }));
+
 test("a restore aborts a transaction that was open at the cut", () => {
   const producerId = transactionalProducerId(1, 0);
-  const restoring = { kind: "topic-config", topicId: orders, key: "restore.id", value: "backup" } as const;
-  const level = { kind: "feature-level", level: featureLevels.backups } as const;
-  const controller = new FakeController([level, ...topicRecords(orders, "orders", 1, 1), restoring]);
-  return withBroker(machine(), controller, async ({ broker, commit }) => {
+  return withBroker(machine(), restoringController(), async ({ broker, commit }) => {
     const builder = new BatchBuilder({ bytesTarget: 1_000, bytesMax: 1_000 }, nodeCompression);
     builder.append(1_000, null, "undecided");
     const batches = builder.finish({ producer: { id: producerId, epoch: 0, baseSequence: 0 }, isTransactional: true });

@@ -60,6 +60,11 @@ export interface BatchQuery {
   readonly belowOffset: Offset;
   /** Only the first batch may exceed it. */
   readonly bytesMax: number;
+  /**
+   * Lets the leader send cached pages of its file without checking them again, as for a fetch. Inside
+   * the broker the result is then `mapped` memory. Earlier releases ignore this.
+   */
+  readonly mayMap?: boolean | undefined;
 }
 
 export interface RestoredTopicSpec extends Omit<ExportedTopic, "leaders"> {
@@ -96,6 +101,11 @@ export interface BatchRestore {
   readonly startOffset: Offset | undefined;
   /** 1 and then 2 for the halves of a batch that is too large for one message; otherwise 0. */
   readonly half: number;
+  /**
+   * The result of the partition's previous request. The leader then waits only until the log is
+   * committed up to there, unless `startOffset` is set. Earlier releases ignore this.
+   */
+  readonly previousEndOffset?: Offset | undefined;
 }
 
 /** The longest that one hold delays the commits of transactions. */
@@ -140,6 +150,10 @@ export interface BackupApi extends BackupReports, MetadataRestores {
   holdCommits(holdId: string, partitions: readonly PartitionId[], signal: AbortSignal): Promise<void>;
   /** @returns whether no broker can have decided a commit in the hold's partitions since `holdCommits` resolved. */
   releaseCommits(holdId: string, signal: AbortSignal): Promise<boolean>;
-  /** Appends batches, which it borrows, with their offsets and epochs. @returns the log's end, once all below it is committed. */
+  /**
+   * Appends batches, which it borrows, with their offsets and epochs.
+   * @returns the log's end, once all below it, or below `previousEndOffset`, is committed.
+   * @throws {ClusterError} OFFSET_OUT_OF_RANGE if the log ends before `previousEndOffset`, as after a crash.
+   */
   restoreBatches(request: BatchRestore, signal: AbortSignal): Promise<Offset>;
 }

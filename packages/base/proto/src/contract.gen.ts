@@ -1881,6 +1881,11 @@ export interface ReadBatchesRequestInput {
    * Only the first batch may exceed it.
    */
   bytesMax?: number | undefined;
+  /**
+   * Lets the leader send cached pages of its file without checking them again, as for a fetch.
+   */
+  mayMap?: boolean | undefined;
+  _mayMap?: "mayMap" | undefined;
 }
 
 export interface ReadBatchesRequest {
@@ -1896,6 +1901,11 @@ export interface ReadBatchesRequest {
    * Only the first batch may exceed it.
    */
   bytesMax: number;
+  /**
+   * Lets the leader send cached pages of its file without checking them again, as for a fetch.
+   */
+  mayMap?: boolean | undefined;
+  _mayMap?: "mayMap" | undefined;
 }
 
 export interface ReadBatchesResponseInput {
@@ -2102,7 +2112,13 @@ export interface RestoreBatchesRequestInput {
    * 1 and then 2 for the halves of a batch that is too large for one message; otherwise 0.
    */
   half?: number | undefined;
+  /**
+   * The previous response's end_offset, which the log must still reach. Without start_offset, the leader then waits
+   * only until the log is committed up to there.
+   */
+  previousEndOffset?: number | undefined;
   _startOffset?: "startOffset" | undefined;
+  _previousEndOffset?: "previousEndOffset" | undefined;
 }
 
 export interface RestoreBatchesRequest {
@@ -2121,7 +2137,13 @@ export interface RestoreBatchesRequest {
    * 1 and then 2 for the halves of a batch that is too large for one message; otherwise 0.
    */
   half: number;
+  /**
+   * The previous response's end_offset, which the log must still reach. Without start_offset, the leader then waits
+   * only until the log is committed up to there.
+   */
+  previousEndOffset?: number | undefined;
   _startOffset?: "startOffset" | undefined;
+  _previousEndOffset?: "previousEndOffset" | undefined;
 }
 
 export interface RestoreBatchesResponseInput {

@@ -9610,6 +9610,13 @@ ReadBatchesRequest.prototype.leaderEpoch = 0;
 ReadBatchesRequest.prototype.fromOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 ReadBatchesRequest.prototype.belowOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 ReadBatchesRequest.prototype.bytesMax = 0;
+ReadBatchesRequest.prototype.mayMap = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ReadBatchesRequest.prototype, "_mayMap", {
+get: $util.oneOfGetter($oneOfFields = ["mayMap"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 ReadBatchesRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -9629,6 +9636,8 @@ if (m.belowOffset != null && Object.hasOwnProperty.call(m, "belowOffset"))
 w.uint32(40).int64(m.belowOffset);
 if (m.bytesMax != null && Object.hasOwnProperty.call(m, "bytesMax"))
 w.uint32(48).int32(m.bytesMax);
+if (m.mayMap != null && Object.hasOwnProperty.call(m, "mayMap"))
+w.uint32(56).bool(m.mayMap);
 return w;
 };
 ReadBatchesRequest.decode = function decode(r, l, e, n) {
@@ -9666,6 +9675,10 @@ break;
 }
 case 6: {
 m.bytesMax = r.int32();
+break;
+}
+case 7: {
+m.mayMap = r.bool();
 break;
 }
 default:
@@ -9732,6 +9745,11 @@ d.belowOffset = o.longs === String ? $util.Long.prototype.toString.call(m.belowO
 }
 if (m.bytesMax != null && Object.hasOwnProperty.call(m, "bytesMax")) {
 d.bytesMax = m.bytesMax;
+}
+if (m.mayMap != null && Object.hasOwnProperty.call(m, "mayMap")) {
+d.mayMap = m.mayMap;
+if (o.oneofs)
+d._mayMap = "mayMap";
 }
 return d;
 };
@@ -10612,10 +10630,16 @@ RestoreBatchesRequest.prototype.restoreId = "";
 RestoreBatchesRequest.prototype.batches = $util.newBuffer([]);
 RestoreBatchesRequest.prototype.startOffset = null;
 RestoreBatchesRequest.prototype.half = 0;
+RestoreBatchesRequest.prototype.previousEndOffset = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(RestoreBatchesRequest.prototype, "_startOffset", {
 get: $util.oneOfGetter($oneOfFields = ["startOffset"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(RestoreBatchesRequest.prototype, "_previousEndOffset", {
+get: $util.oneOfGetter($oneOfFields = ["previousEndOffset"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 RestoreBatchesRequest.encode = function encode(m, w, q) {
@@ -10637,6 +10661,8 @@ if (m.startOffset != null && Object.hasOwnProperty.call(m, "startOffset"))
 w.uint32(40).int64(m.startOffset);
 if (m.half != null && Object.hasOwnProperty.call(m, "half"))
 w.uint32(48).int32(m.half);
+if (m.previousEndOffset != null && Object.hasOwnProperty.call(m, "previousEndOffset"))
+w.uint32(56).int64(m.previousEndOffset);
 return w;
 };
 RestoreBatchesRequest.decode = function decode(r, l, e, n) {
@@ -10674,6 +10700,10 @@ break;
 }
 case 6: {
 m.half = r.int32();
+break;
+}
+case 7: {
+m.previousEndOffset = r.int64();
 break;
 }
 default:
@@ -10734,6 +10764,16 @@ d._startOffset = "startOffset";
 }
 if (m.half != null && Object.hasOwnProperty.call(m, "half")) {
 d.half = m.half;
+}
+if (m.previousEndOffset != null && Object.hasOwnProperty.call(m, "previousEndOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.previousEndOffset = typeof m.previousEndOffset === "number" ? BigInt(m.previousEndOffset) : $util.Long.fromBits(m.previousEndOffset.low >>> 0, m.previousEndOffset.high >>> 0, false).toBigInt();
+else if (typeof m.previousEndOffset === "number")
+d.previousEndOffset = o.longs === String ? String(m.previousEndOffset) : m.previousEndOffset;
+else
+d.previousEndOffset = o.longs === String ? $util.Long.prototype.toString.call(m.previousEndOffset) : o.longs === Number ? new $util.LongBits(m.previousEndOffset.low >>> 0, m.previousEndOffset.high >>> 0).toNumber() : m.previousEndOffset;
+if (o.oneofs)
+d._previousEndOffset = "previousEndOffset";
 }
 return d;
 };

@@ -2,7 +2,7 @@
 
 import type { BatchQuery, LogExtent, Outcome } from "@varve/api";
 import { ClusterError, type Offset, type PartitionId } from "@varve/model";
-import { joinAndRelease } from "@varve/runtime";
+import { joinAndRelease, releaseAll } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { corruptionFailure, unreadable } from "../handlers/unreadable.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
@@ -34,7 +34,8 @@ export async function readBatches(context: BrokerContext, query: BatchQuery): Pr
   const below = Math.min(query.belowOffset, leadership.highWatermark) as Offset;
   const bytesMax = Math.max(1, Math.min(query.bytesMax, readBytesMax));
   if (fromOffset >= below) return new Uint8Array(0);
-  const result = await Promise.resolve(partition.history.read(fromOffset, bytesMax, below, "pooled")).catch(unreadable);
+  const memory = query.mayMap ? "mapped" : "pooled";
+  const result = await Promise.resolve(partition.history.read(fromOffset, bytesMax, below, memory)).catch(unreadable);
   if ("code" in result) throw new ClusterError(result.code, `${where}: ${result.message}`);
   if (result.kind === "out-of-range")
     throw new ClusterError("OFFSET_OUT_OF_RANGE", `${where} no longer has offset ${fromOffset}`);
@@ -44,6 +45,10 @@ export async function readBatches(context: BrokerContext, query: BatchQuery): Pr
   }
   // A deposed leader may have been truncated during the read.
   const after = partition.led(leaderEpoch);
-  if (after.kind === "failed") throw new ClusterError(after.failure.code, after.failure.message);
+  if (after.kind === "failed") {
+    releaseAll(result.chunks);
+    throw new ClusterError(after.failure.code, after.failure.message);
+  }
+  // A mapped read has one chunk, so nothing copies from a mapping.
   return result.chunks.length === 1 ? result.chunks[0]! : joinAndRelease(result.chunks);
 }

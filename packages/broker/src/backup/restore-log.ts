@@ -13,7 +13,7 @@ export async function restoreBatches(
   request: BatchRestore,
   signal: AbortSignal,
 ): Promise<Offset> {
-  const { id, restoreId, startOffset } = request;
+  const { id, restoreId, startOffset, previousEndOffset } = request;
   const partition = context.partitions.get(id) ?? fail(context.partitions.missing(id));
   const problem = () =>
     restoreId !== "" && partition.config["restore.id"] === restoreId
@@ -21,9 +21,16 @@ export async function restoreBatches(
       : "it is not being restored from this backup";
   const copy = new LogCopy(context, partition, problem, signal);
   copy.check();
+  if (previousEndOffset !== undefined && partition.log.logEnd < previousEndOffset) {
+    const message = `${partition.topicName}-${id.partition} has lost restored records that were not committed yet`;
+    fail({ code: "OFFSET_OUT_OF_RANGE", message });
+  }
   await copy.append(wholeBatches(partition, request));
-  if (startOffset === undefined) return copy.commit();
   const { logEnd } = partition.log;
+  if (startOffset === undefined) {
+    await copy.commit(previousEndOffset);
+    return logEnd;
+  }
   if (startOffset > logEnd) copy.reject(`its log ends at ${logEnd}, before its start ${startOffset}`);
   // No coordinator had decided to commit an open transaction at the cut, so it has committed nowhere.
   await copy.detach();

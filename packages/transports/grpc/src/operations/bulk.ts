@@ -1,7 +1,7 @@
 // Sends the batches of a unary call as a part of their own, so that encoding does not copy them. Protobuf
 // allows fields in any order, so they follow the rest of the message.
 
-import type { OutgoingMessage } from "@varve/runtime";
+import type { IncomingStream, OutgoingMessage } from "@varve/runtime";
 import { uint32Size, WireWriter } from "../wire/wire-writer.ts";
 import type { Bulk, Operation } from "./table.ts";
 
@@ -13,6 +13,12 @@ export function requestOf(operation: Operation, args: readonly unknown[]): Outgo
   if (operation.bulk?.in !== "request") return operation.encodeRequest(args);
   const [request] = args as [{ readonly batches: Uint8Array }];
   return withBatches(operation.encodeRequest([{ ...request, batches: noBatches }]), operation.bulk, request.batches);
+}
+
+/** Decodes a request. One for batches may ask for mapped memory only if its stream can send that. */
+export function argumentsOf(operation: Operation, request: Uint8Array, stream: IncomingStream): readonly unknown[] {
+  const args = operation.decodeRequest(request);
+  return operation.bulk?.in === "response" && !stream.acceptsMappings ? [{ ...args[0], mayMap: false }] : args;
 }
 
 /** Takes over the result's lease, if it has one: the writer releases the message's parts. */

@@ -2840,6 +2840,7 @@ export type ReadBatchesRequest = {
   readonly fromOffset: Offset;
   readonly belowOffset: Offset;
   readonly bytesMax: number;
+  readonly mayMap: boolean | undefined;
 };
 export type ReadBatchesRequestInput = {
   readonly id: PartitionId;
@@ -2847,6 +2848,7 @@ export type ReadBatchesRequestInput = {
   readonly fromOffset?: number | undefined;
   readonly belowOffset?: number | undefined;
   readonly bytesMax?: number | undefined;
+  readonly mayMap?: boolean | undefined;
 };
 export function toReadBatchesRequest(message: contract.ReadBatchesRequest, _bounds: Bounds): ReadBatchesRequest {
 return {
@@ -2855,6 +2857,7 @@ return {
   fromOffset: toOffset(message.fromOffset, "from_offset"),
   belowOffset: toOffset(message.belowOffset, "below_offset"),
   bytesMax: message.bytesMax,
+  mayMap: message.mayMap != null ? message.mayMap : undefined,
 };
 }
 export function fromReadBatchesRequest(value: ReadBatchesRequestInput): contract.ReadBatchesRequestInput {
@@ -2864,6 +2867,7 @@ return {
   fromOffset: value.fromOffset,
   belowOffset: value.belowOffset,
   bytesMax: value.bytesMax,
+  mayMap: value.mayMap,
 };
 }
 
@@ -3053,6 +3057,7 @@ export type RestoreBatchesRequest = {
   readonly batches: Uint8Array;
   readonly startOffset: Offset | undefined;
   readonly half: number;
+  readonly previousEndOffset: Offset | undefined;
 };
 export type RestoreBatchesRequestInput = {
   readonly id: PartitionId;
@@ -3060,6 +3065,7 @@ export type RestoreBatchesRequestInput = {
   readonly batches?: Uint8Array | undefined;
   readonly startOffset?: number | undefined;
   readonly half?: number | undefined;
+  readonly previousEndOffset?: number | undefined;
 };
 export function toRestoreBatchesRequest(message: contract.RestoreBatchesRequest, _bounds: Bounds): RestoreBatchesRequest {
 return {
@@ -3068,6 +3074,7 @@ return {
   batches: toBytes(message.batches),
   startOffset: message.startOffset != null ? toOffset(message.startOffset, "start_offset") : undefined,
   half: message.half,
+  previousEndOffset: message.previousEndOffset != null ? toOffset(message.previousEndOffset, "previous_end_offset") : undefined,
 };
 }
 export function fromRestoreBatchesRequest(value: RestoreBatchesRequestInput): contract.RestoreBatchesRequestInput {
@@ -3077,6 +3084,7 @@ return {
   batches: value.batches,
   startOffset: value.startOffset,
   half: value.half,
+  previousEndOffset: value.previousEndOffset,
 };
 }
 

@@ -1,7 +1,7 @@
 // The client-facing gRPC server: gives each connection a gate, sweeps the open streams, and drains
 // them on shutdown.
 
-import { gatewayMethods, healthMethods, produceMethod, securityMethods } from "@varve/proto";
+import { gatewayMethods, healthMethods, securityMethods } from "@varve/proto";
 import {
   type Clock,
   type ConnectionOwner,
@@ -34,7 +34,7 @@ import { TopicIds } from "../wire/topic-ids.ts";
 import { DeferredGateway, type GatewayRoute } from "./deferred-gateway.ts";
 import type { GrpcProtocol } from "./grpc-protocol.ts";
 import { Health, HealthWatch } from "./health.ts";
-import { sessionMethods } from "./methods.ts";
+import { sessionMethods, uploadMethods } from "./methods.ts";
 import { drainingMessage, type GrpcServices, type ServedStream, startingMessage } from "./served-stream.ts";
 import { StreamCounts } from "./stream-counts.ts";
 import { Throttles } from "./throttle.ts";
@@ -206,7 +206,7 @@ class GrpcServer implements GrpcListener {
     const { streamsPerConnectionMax } = this.#host.context.limits;
     const sessionless = [securityMethods.Login.path, healthMethods.Check.path, healthMethods.Watch.path];
     const methods = protocol?.methods ?? [...sessionMethods(), ...this.#host.gateway.methods, ...sessionless];
-    const bulkMethods = protocol?.bulkMethods ?? [produceMethod, gatewayMethods.publish];
+    const bulkMethods = protocol?.bulkMethods ?? [...uploadMethods(), gatewayMethods.publish];
     const common = { messageBytesMax, unauthenticatedBytesMax, streamsPerConnectionMax, methods, bulkMethods };
     try {
       for (const endpoint of this.#endpoints) {

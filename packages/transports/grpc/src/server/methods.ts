@@ -8,7 +8,7 @@ import { FetchStream } from "../fetch/fetch-stream.ts";
 import { HeartbeatStream } from "../groups/heartbeat-stream.ts";
 import { messageBytesMax } from "../limits.ts";
 import { adminOperations } from "../operations/admin.ts";
-import { responseOf } from "../operations/bulk.ts";
+import { argumentsOf, responseOf } from "../operations/bulk.ts";
 import { connectionOperations } from "../operations/connections.ts";
 import { exchangeOperations } from "../operations/exchanges.ts";
 import { groupOperations } from "../operations/groups.ts";
@@ -83,6 +83,12 @@ export function sessionMethods(): readonly string[] {
   return [...routeTable().keys()];
 }
 
+/** The paths of the methods that receive batches, and so need a large flow control window. */
+export function uploadMethods(): readonly string[] {
+  const unary = Object.values<Operation>(adminOperations).filter(({ bulk }) => bulk?.in === "request");
+  return [produceMethod, ...unary.map(({ path }) => path)];
+}
+
 export function isDataMethod(method: string): boolean {
   return method === produceMethod || method === fetchMethod;
 }
@@ -122,7 +128,7 @@ function unaryRoutes<Name extends string>(
       if (api === undefined) return undefined;
       const limits = operation.large === "request" ? { ...context, callBytesMax: messageBytesMax } : context;
       const call = new UnaryCall(stream, limits, onClosed, label, async (bytes, signal) =>
-        responseOf(operation, await invoke(api, operation, operation.decodeRequest(bytes), signal)),
+        responseOf(operation, await invoke(api, operation, argumentsOf(operation, bytes, stream), signal)),
       );
       call.borrowsMessages = operation.bulk?.in === "request";
       return call;

@@ -7,10 +7,12 @@ import {
   type MessageConnection,
   type OutgoingMessage,
   type OutgoingStream,
+  partsOf,
+  releaseAll,
+  retainAll,
   type StreamEvents,
   type StreamStatus,
   type Timer,
-  withoutLeases,
 } from "@varve/runtime";
 import type { LocalStatus } from "../wire/status.ts";
 import type { HeldToken, TokenSource } from "./token-source.ts";
@@ -34,7 +36,7 @@ export class SessionStream implements OutgoingStream {
   readonly #method: string;
   readonly #events: StreamEvents;
   #stream: OutgoingStream | undefined;
-  /** Everything written so far, until the first response. */
+  /** Everything written so far, retained until the first response. */
   #unanswered: OutgoingMessage[] | undefined = [];
   #rejectedTokens = 0;
   #quotaRetries = 0;
@@ -53,7 +55,8 @@ export class SessionStream implements OutgoingStream {
   }
 
   write(message: OutgoingMessage): boolean {
-    this.#unanswered?.push(withoutLeases(message));
+    if (this.#unanswered !== undefined) retainAll(partsOf(message));
+    this.#unanswered?.push(message);
     const hasCapacity = this.#stream?.write(message) ?? true;
     this.#isFull ||= !hasCapacity;
     return hasCapacity;
@@ -98,7 +101,7 @@ export class SessionStream implements OutgoingStream {
     const events: StreamEvents = {
       borrowsMessages: this.#events.borrowsMessages,
       message: (bytes) => {
-        this.#unanswered = undefined;
+        this.#releaseUnanswered();
         this.#events.message(bytes);
       },
       room: () => this.#drained(),
@@ -119,6 +122,12 @@ export class SessionStream implements OutgoingStream {
     if (this.#isPaused) stream.pause();
     if (this.#isHalfClosed) stream.end();
     if (hasCapacity) this.#drained();
+  }
+
+  #releaseUnanswered(): void {
+    if (this.#unanswered === undefined) return;
+    for (const message of this.#unanswered) releaseAll(partsOf(message));
+    this.#unanswered = undefined;
   }
 
   #drained(): void {
@@ -152,7 +161,7 @@ export class SessionStream implements OutgoingStream {
 
   #close(status: LocalStatus): void {
     this.#host.waiting.delete(this);
-    this.#unanswered = undefined;
+    this.#releaseUnanswered();
     this.#events.closed(status);
   }
 }
