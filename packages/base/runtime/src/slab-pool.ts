@@ -28,6 +28,9 @@ export class SlabPool {
   readonly #spares = new Map<number, SpareSlab[]>();
   #hold: ((slab: ArrayBuffer) => SpareSlab) | undefined;
   #isPoisoning = false;
+  #hasFewSizes = false;
+  /** The bytes of slabs to allocate together with the first large one. */
+  #reserveBytes = 0;
   #spareBytesMax = spareBytesMax;
   #idleBytesMax = idleBytesMax;
   /** The bytes of new slabs for which no unused ones have been freed yet. */
@@ -39,11 +42,12 @@ export class SlabPool {
    */
   take(length: number): Uint8Array {
     if (length < slabBytesMin || length > slabBytesMax) return new Uint8Array(length);
-    const size = slabSizeFor(length);
+    const size = slabSizeFor(length, this.#hasFewSizes);
     if (this.#isPoisoning) return poisonedSlab(size).subarray(0, length);
     const spares = this.#spares.get(size) ?? [];
     this.#spares.delete(size);
     this.#spares.set(size, spares);
+    if (this.#reserveBytes > 0 && size >= slabBytesMax / 2) this.#reserve(spares, size);
     let slab: ArrayBuffer | undefined;
     while (slab === undefined && spares.length > 0) slab = spares.pop()!.deref();
     if (slab === undefined) this.#freeIdle(size);
@@ -59,8 +63,13 @@ export class SlabPool {
     this.#hold = hold;
   }
 
-  /** Raises both limits on unused slabs, for a program that only copies large messages of several sizes. */
+  /**
+   * For a program that only copies large messages of several sizes: raises both limits on unused slabs,
+   * and rounds sizes to powers of two, so that more messages fit each slab.
+   */
   keepUnused(bytesMax: number): void {
+    this.#hasFewSizes = true;
+    this.#reserveBytes = bytesMax;
     this.#spareBytesMax = bytesMax;
     this.#idleBytesMax = bytesMax;
   }
@@ -68,6 +77,16 @@ export class SlabPool {
   /** For tests: from now on a released slab is overwritten and never reused, so any later use fails. */
   poison(): void {
     this.#isPoisoning = true;
+  }
+
+  /**
+   * Allocates a copy's slabs in one step, since V8 marks a small heap whenever its buffers have grown by a
+   * few of them. A slab is not resident until it is used.
+   */
+  #reserve(spares: SpareSlab[], size: number): void {
+    while (this.#hold !== undefined && spares.length * size < this.#reserveBytes)
+      spares.push(this.#hold(new ArrayBuffer(size)));
+    this.#reserveBytes = 0;
   }
 
   /**
@@ -117,9 +136,9 @@ export function joinAndRelease(parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
-/** Sizes rise in quarters of a power of two, so a slab wastes less than a fifth. */
-function slabSizeFor(length: number): number {
-  const step = 1 << (29 - Math.clz32(length - 1));
+/** Sizes normally rise in quarters of a power of two, so a slab wastes less than a fifth. */
+function slabSizeFor(length: number, isPowerOfTwo: boolean): number {
+  const step = 1 << ((isPowerOfTwo ? 32 : 29) - Math.clz32(length - 1));
   return Math.ceil(length / step) * step;
 }
 

@@ -1,7 +1,7 @@
 import { InvariantError } from "@varve/model";
 import { expect, test, vi } from "vitest";
 import { isLeased, lease, release, retain } from "../src/leases.ts";
-import { reuseSlabs } from "../src/node/slab-reuse.ts";
+import { keepSlabs, reuseSlabs } from "../src/node/slab-reuse.ts";
 import { keep, SlabPool, slabBytesMax, slabBytesMin, slabs } from "../src/slab-pool.ts";
 
 test("a buffer is freed by its last release, through any view", () => {
@@ -92,4 +92,12 @@ test("with raised limits, a burst of large slabs is reused whole, also after ano
   pool.take(4_194_304);
   const buffers = new Set(burst.map(({ buffer }) => buffer));
   expect(burst.filter(() => buffers.has(pool.take(8_388_608).buffer)).length).toBe(6);
+});
+
+test("a copying command reuses one slab for every size up to its power of two", () => {
+  const pool = new SlabPool();
+  keepSlabs(67_108_864, pool);
+  const first = pool.take(2_200_000);
+  release(first);
+  expect(pool.take(4_194_304).buffer === first.buffer).toBe(true);
 });

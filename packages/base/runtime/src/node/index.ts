@@ -24,7 +24,7 @@ export { registeredOpenTelemetry } from "./open-telemetry.ts";
 export { type NodePortsOptions, nodePorts } from "./ports.ts";
 export { stopPretenuring } from "./pretenuring.ts";
 export { makePrivateDirectory } from "./private-directory.ts";
-export { reuseSlabs } from "./slab-reuse.ts";
+export { keepSlabs, reuseSlabs } from "./slab-reuse.ts";
 export { clientSockets, peerSockets, setSocketIdle } from "./socket-budget.ts";
 export { SocketReader } from "./socket-reader.ts";
 export { SocketWriter } from "./socket-writer.ts";

@@ -2,14 +2,52 @@
 
 import { type SlabPool, type SpareSlab, slabs } from "../slab-pool.ts";
 
+/** After this long without a release, a copy has ended or stalled. */
+const idleMs = 5_000;
+/** The pools for which `keepSlabs` overrides later calls of `reuseSlabs`. */
+const keeping = new WeakSet<SlabPool>();
+
 /** Unused slabs are held weakly, so a full garbage collection frees those that the load no longer needs. */
 export function reuseSlabs(pool: SlabPool = slabs): void {
-  pool.reuse((slab) => new WeakSlab(slab));
+  if (!keeping.has(pool)) pool.reuse((slab) => new WeakSlab(slab));
+}
+
+/**
+ * Keeps about `bytesMax` of unused slabs from the garbage collector until the pool is idle. In a command
+ * with a small heap, each full collection would free them, and their replacements would cause the next.
+ * Only an entry point that copies in bulk may call this. It does not keep the process alive.
+ */
+export function keepSlabs(bytesMax: number, pool: SlabPool = slabs): void {
+  const kept = new Set<ArrayBuffer | undefined>();
+  const timer = setTimeout(() => kept.clear(), idleMs).unref();
+  keeping.add(pool);
+  pool.keepUnused(bytesMax);
+  pool.reuse((slab) => {
+    kept.add(slab);
+    timer.refresh();
+    return new KeptSlab(slab, kept);
+  });
 }
 
 class WeakSlab extends WeakRef<ArrayBuffer> implements SpareSlab {
   /** Node 20 lacks `transfer`, and leaves the slab to the garbage collector. */
   free(): void {
     (this.deref() as { transfer?(length: number): unknown } | undefined)?.transfer?.(0);
+  }
+}
+
+/** A slab that a set keeps alive, until the pool takes it for reuse or frees it. */
+class KeptSlab extends WeakSlab {
+  readonly #kept: Set<ArrayBuffer | undefined>;
+
+  constructor(slab: ArrayBuffer, kept: Set<ArrayBuffer | undefined>) {
+    super(slab);
+    this.#kept = kept;
+  }
+
+  override deref(): ArrayBuffer | undefined {
+    const slab = super.deref();
+    this.#kept.delete(slab);
+    return slab;
   }
 }
