@@ -88,7 +88,8 @@ function respond(fake: FakeS3, request: IncomingMessage, body: Buffer, response:
   const [start = 0, last = 0] = request.headers.range?.match(/\d+/g)?.map(Number) ?? [];
   if (start >= object.length) return sendError(response, 416, "InvalidRange");
   const range = `bytes ${start}-${Math.min(last, object.length - 1)}/${object.length}`;
-  return response.writeHead(206, { "content-range": range }).end(object.subarray(start, last + 1));
+  const bytes = object.subarray(start, last + 1);
+  return response.writeHead(206, { "content-range": range, "content-length": bytes.length }).end(bytes);
 }
 
 function listing(objects: Map<string, Buffer>, query: URLSearchParams): string {

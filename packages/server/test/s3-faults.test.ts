@@ -1,13 +1,21 @@
 // The S3 store behind proxies that corrupt, limit or impersonate it, and its sources of credentials.
 // Every service is a mock on loopback.
 
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createServer as createHttpsServer } from "node:https";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { getCACertificates, setDefaultCACertificates } from "node:tls";
 import { defaults, type ServerConfig, serverConfigTable } from "@varve/model";
 import { bodyOf, type ObjectStore } from "@varve/runtime";
+import { createAuthority, issueCertificate } from "@varve/security/node";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { openObjectStore } from "../src/node/object-store/open.ts";
+import { RangeSocket } from "../src/node/object-store/range-socket.ts";
 import { type FakeS3, sendError, startFakeS3 } from "./fake-s3.ts";
 
 const bytes = Buffer.from("0123456789".repeat(25));
@@ -104,8 +112,93 @@ test.each([
   const store = await storeOn(s3);
   await expect(store.put("a", bodyOf(bytes))).rejects.toMatchObject(outage);
   await expect(store.get("a", 0, 1_000)).rejects.toMatchObject(outage);
+  await expect(store.get("a", 0, 100_000)).rejects.toMatchObject(outage);
   await expect(store.list("")).rejects.toMatchObject(outage);
   await expect(store.delete("a")).rejects.toMatchObject(outage);
+});
+
+describe("large ranges", () => {
+  const object = randomBytes(300_000);
+  const whole = { "content-range": "bytes 0-299999/300000", "content-length": object.length };
+  const getsObject = async (store: ObjectStore) => object.equals(await store.get("a", 0, object.length));
+  const isDirect = ({ headers }: FakeS3["requests"][number]) => headers["user-agent"] === "varve";
+
+  test("are signed, and share one connection", async () => {
+    await using s3 = await startFakeS3();
+    s3.objects.set("a", object);
+    const store = await storeOn(s3, {}, { ...keys, AWS_SESSION_TOKEN: "token" });
+    expect(await getsObject(store)).toBe(true);
+    expect(object.subarray(299_000).equals(await store.get("a", 299_000, 50_000))).toBe(true);
+    expect(s3.requests.map(isDirect)).toEqual([true, true]);
+    expect(new Set(s3.requests.map(({ socket }) => socket)).size).toBe(1);
+    expect(s3.requests[0]?.headers).toMatchObject({
+      authorization: expect.stringMatching(/Credential=id\/\d+\/us-east-1\/s3\//),
+      "x-amz-content-sha256": expect.any(String),
+      "x-amz-security-token": "token",
+    });
+  });
+
+  test("are left to AWS's client after an error or a chunked response", async () => {
+    await using s3 = await startFakeS3();
+    await expect(getsObject(await storeOn(s3))).rejects.toMatchObject({ kind: "not-found" });
+    s3.override = (_, response) => response.writeHead(206, { "content-range": whole["content-range"] }).end(object);
+    expect(await getsObject(await storeOn(s3))).toBe(true);
+    expect(s3.requests.map(isDirect)).toEqual([true, false, true, false]);
+  });
+
+  test("may arrive with their head in pieces", async () => {
+    await using s3 = await startFakeS3();
+    s3.override = async ({ socket }) => {
+      socket.write(`HTTP/1.1 206 OK\r\nContent-Length: 300000\r\nContent-Range: ${whole["content-range"]}\r\n\r`);
+      await delay(20);
+      socket.end(Buffer.concat([Buffer.from("\n"), object]));
+    };
+    expect(await getsObject(await storeOn(s3))).toBe(true);
+    expect(s3.requests).toHaveLength(1);
+  });
+
+  test.each([
+    ["another range", { "content-range": "bytes 1-300000/300001" }, object],
+    ["a web page", { "content-type": "text/html" }, object],
+    ["too long", { "content-range": "bytes 0-999999999/1000000000", "content-length": 1e9 }, object],
+    ["truncated", { connection: "close" }, object.subarray(1)],
+    ["mostly headers", { padding: "x".repeat(100_000) }, object],
+  ])("fail if the response is %s", async (_, headers, body) => {
+    await using s3 = await startFakeS3();
+    s3.override = (_request, response) => response.writeHead(206, { ...whole, ...headers }).end(body);
+    await expect(getsObject(await storeOn(s3))).rejects.toMatchObject(outage);
+  });
+
+  test("end on a stall or an abort", async () => {
+    await using s3 = await startFakeS3();
+    const stop = new AbortController();
+    s3.override = () => stop.abort(new Error("stop"));
+    await expect((await storeOn(s3)).get("a", 0, 100_000, stop.signal)).rejects.toThrow("stop");
+    const stalled = new RangeSocket(new URL(s3.endpoint), 20).get("GET / HTTP/1.1\r\nhost: a\r\n\r\n", () => true);
+    await expect(stalled).rejects.toThrow("no progress for 20 ms");
+  });
+
+  test("come over TLS only from a trusted server", async () => {
+    const validity = { notBefore: new Date(Date.now() - 3_600_000), notAfter: new Date(Date.now() + 3_600_000) };
+    const authority = await createAuthority("Test CA", validity);
+    const pair = await issueCertificate(authority, { kind: "node", nodeId: 1, hosts: ["127.0.0.1"] }, validity);
+    const served: boolean[] = [];
+    const server = createHttpsServer(pair, (request, response) => {
+      served.push(isDirect(request));
+      response.writeHead(206, whole).end(object);
+    }).listen(0, "127.0.0.1");
+    await once(server, "listening");
+    const trusted = getCACertificates();
+    onTestFinished(() => {
+      setDefaultCACertificates(trusted);
+      server.close().closeAllConnections();
+    });
+    const store = await storeOn({ endpoint: `https://127.0.0.1:${(server.address() as AddressInfo).port}` });
+    await expect(getsObject(store)).rejects.toThrow("certificate");
+    setDefaultCACertificates([authority.cert]);
+    for (let count = 0; count < 2; count++) expect(await getsObject(store)).toBe(true);
+    expect(served).toEqual([true, true]);
+  });
 });
 
 test("an empty 200 is neither an upload nor an object", async () => {

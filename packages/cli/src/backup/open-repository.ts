@@ -2,10 +2,8 @@
 
 import { Repository } from "@varve/backup";
 import { defaults, type Property, parseValue, type ServerConfig, serverConfigTable } from "@varve/model";
-import { slabs } from "@varve/runtime";
-import { nodeClock, nodeCompression, nodeEntropy, nodeMetrics, reuseSlabs } from "@varve/runtime/node";
-import { ConfigError, objectStoreProblems } from "@varve/server";
-import { loadObjectStore } from "@varve/server/node";
+import { keepSlabs, nodeClock, nodeCompression, nodeEntropy, nodeMetrics } from "@varve/runtime/node";
+import { ConfigError, objectStoreProblems, openObjectStore } from "@varve/server/object-store";
 import { UsageError } from "../definition/command.ts";
 import { parseTopicSettings } from "../parsing/topic-settings.ts";
 
@@ -43,11 +41,10 @@ export async function openRepository(
     new UsageError(all.map((problem) => problem.replaceAll(`${prefix}url`, flag).replaceAll(prefix, "--store ")));
   problems.push(...objectStoreProblems(config));
   if (problems.length > 0) throw usageError(problems);
-  const objectStore = await loadObjectStore(config, Object.fromEntries(environment)).catch((error: unknown) => {
+  const objectStore = await openObjectStore(config, Object.fromEntries(environment)).catch((error: unknown) => {
     throw error instanceof ConfigError ? usageError([error.message]) : error;
   });
-  reuseSlabs();
-  slabs.keepUnused(unusedSlabBytesMax);
+  keepSlabs(unusedSlabBytesMax);
   return new Repository({
     objectStore,
     clock: nodeClock,

@@ -42,7 +42,7 @@ const abandonedMs = 3_600_000;
 /** Bounds the dirty pages of an upload, which a journal fsync on the same disk might wait for. */
 const unsyncedBytesMax = 16_777_216;
 /** A concurrent delete may remove an empty directory that a put is about to use. */
-const renameAttemptsMax = 5;
+const renameAttemptsMax = 6;
 const setgidBit = 0o2000;
 
 /** Runs a file system call for one operation. @throws {ObjectStoreError} unavailable. */
@@ -53,6 +53,8 @@ export class DirectoryStore implements ObjectStore {
   readonly #options: DirectoryStoreOptions;
   readonly #threads: Semaphore;
   #adopted: Promise<void> | undefined;
+  /** An object whose whole path this process has made durable, and the identity of its file. */
+  #synced: { readonly key: string; readonly identity: string } | undefined;
   #sweptMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: DirectoryStoreOptions) {
@@ -201,19 +203,38 @@ export class DirectoryStore implements ObjectStore {
 
   async #install(temporary: string, key: string): Promise<void> {
     const parents = parentsOf(key).map((parent) => this.#path(parent));
-    const modes = await this.#modes();
     for (let attempt = 1; ; attempt++) {
       try {
-        // One level at a time, so that a vanished root is not created again.
-        for (const parent of parents) await makeDirectory(parent, modes.directory);
+        // The directory usually exists.
+        if (attempt > 1) await this.#makeDirectories(parents);
         await retryWhileHeld(() => rename(temporary, this.#path(key)));
         break;
       } catch (error) {
         if (!isMissing(error) || attempt === renameAttemptsMax) throw error;
       }
     }
-    // Another process may have created a parent without having synced it yet.
-    for (const directory of [this.#options.root, ...parents]) await syncDirectory(directory);
+    await this.#syncPath(key);
+  }
+
+  /**
+   * Makes every directory entry on an object's path durable. Another process may have created a parent
+   * without having synced it yet. But only empty directories are removed, so the parents of an object that
+   * was synced earlier, and still exists, need no second sync.
+   */
+  async #syncPath(key: string): Promise<void> {
+    const identity = await identityOf(this.#path(key));
+    const earlier = this.#synced;
+    const isKept = earlier !== undefined && (await identityOf(this.#path(earlier.key))) === earlier.identity;
+    const parents = parentsOf(key);
+    const durableCount = isKept ? parents.filter((parent) => earlier.key.startsWith(`${parent}/`)).length : 0;
+    for (const directory of ["", ...parents].slice(durableCount)) await syncDirectory(this.#path(directory));
+    if (identity !== undefined) this.#synced = { key, identity };
+  }
+
+  /** Creates one level at a time, so that a vanished root is not created again. */
+  async #makeDirectories(paths: readonly string[]): Promise<void> {
+    const { directory } = await this.#modes();
+    for (const path of paths) await makeDirectory(path, directory);
   }
 
   /** The objects below `prefix` whose keys follow `after`, in key order. Symbolic links are skipped. */
@@ -236,6 +257,14 @@ export class DirectoryStore implements ObjectStore {
 /** "a/b/c" has "a" and "a/b". */
 function parentsOf(key: string): string[] {
   return [...key.matchAll(/\//g)].map(({ index }) => key.slice(0, index));
+}
+
+/** Tells a file from a later one at the same path. Undefined if the file cannot be examined. */
+function identityOf(path: string): Promise<string | undefined> {
+  return stat(path).then(
+    ({ dev, ino, ctimeMs }) => `${dev} ${ino} ${ctimeMs}`,
+    () => undefined,
+  );
 }
 
 function isMissing(error: unknown): boolean {

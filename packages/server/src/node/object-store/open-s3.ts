@@ -7,6 +7,7 @@ import { isRegion } from "../../config/object-store.ts";
 import { CredentialCache } from "./credential-cache.ts";
 import { type Environment, findCredentials } from "./s3-credentials.ts";
 import { connectionOptions } from "./s3-handler.ts";
+import { S3Ranges } from "./s3-ranges.ts";
 import { S3Store } from "./s3-store.ts";
 import type { UploadSettings } from "./s3-upload.ts";
 
@@ -22,10 +23,21 @@ export async function openS3Store(
   const region =
     config["remote.storage.region"] || environment.AWS_REGION || environment.AWS_DEFAULT_REGION || "us-east-1";
   if (!isRegion(region)) throw new ConfigError("AWS_REGION must be a name such as eu-west-1");
-  const http = await connectionOptions(config["remote.storage.proxy.url"], idleMsMax);
+  const proxyUrl = config["remote.storage.proxy.url"];
+  const http = await connectionOptions(proxyUrl, idleMsMax);
   const credentials = new CredentialCache(await findCredentials(config, environment, { region, requestHandler: http }));
   const bucketUrl = bucketUrlOf(config, bucket, region);
-  return new S3Store({ bucket, prefix, region, credentials, http, bucketUrl, upload: uploadSettingsOf(config) });
+  const ranges = proxyUrl === "" ? new S3Ranges({ bucketUrl, region, stallMsMax: idleMsMax }) : undefined;
+  return new S3Store({
+    bucket,
+    prefix,
+    region,
+    credentials,
+    http,
+    bucketUrl,
+    ranges,
+    upload: uploadSettingsOf(config),
+  });
 }
 
 function uploadSettingsOf(config: ServerConfig): UploadSettings {

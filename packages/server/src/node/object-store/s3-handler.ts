@@ -6,6 +6,7 @@ import { Agent as HttpsAgent } from "node:https";
 import { Readable } from "node:stream";
 import { NodeHttpHandler, type NodeHttpHandlerOptions } from "@smithy/node-http-handler";
 import { slabs } from "@varve/runtime";
+import { keepAliveMs, type ResponseHead } from "./range-socket.ts";
 
 type Handle = NodeHttpHandler["handle"];
 type Request = Parameters<Handle>[0];
@@ -17,8 +18,7 @@ export interface S3Handler {
 
 const listingBytesMax = 4_194_304;
 const otherBytesMax = 65_536;
-/** Below the 5 s after which many servers close an idle connection, so that requests rarely race with that. */
-const agentOptions = { keepAlive: true, timeout: 4_000 };
+const agentOptions = { keepAlive: true, timeout: keepAliveMs };
 
 /**
  * Connection settings for S3 and STS. No redirect is followed.
@@ -70,22 +70,25 @@ function bodyBytesMax(request: Request): number {
   return request.method === "GET" ? listingBytesMax : otherBytesMax;
 }
 
-function isFromStore(request: Request, { statusCode, headers }: Response, body: Uint8Array): boolean {
+function isFromStore(request: Request, response: Response, body: Uint8Array): boolean {
   const range = rangeOf(request);
-  if (range === undefined) {
-    const text = new TextDecoder().decode(body).trim();
-    if (request.method === "GET") return text.includes("</ListBucketResult>");
-    // The client reports an `Error`, with which S3 can end a completion that began with status 200.
-    if (request.method === "POST") return /<\/(\w+MultipartUpload\w+|Error)>/.test(text);
-    return text === "";
-  }
+  if (range !== undefined) return isObjectRange(response, range[0]!, body.length);
+  const text = new TextDecoder().decode(body).trim();
+  if (request.method === "GET") return text.includes("</ListBucketResult>");
+  // The client reports an `Error`, with which S3 can end a completion that began with status 200.
+  if (request.method === "POST") return /<\/(\w+MultipartUpload\w+|Error)>/.test(text);
+  return text === "";
+}
+
+/** Whether a response of `length` bytes holds an object's range from `position`, or with status 200 all of it. */
+export function isObjectRange({ statusCode, headers }: ResponseHead, position: number, length: number): boolean {
   const type = headers["content-type"] ?? "";
   // A web server serves ranges of its maintenance page too.
   if (/html|xml|json/.test(type)) return false;
   // A server may send a small object whole.
   if (statusCode === 200) return headers.etag !== undefined && !type.startsWith("text/");
   const [, first, last] = /^bytes (\d+)-(\d+)/.exec(headers["content-range"] ?? "") ?? [];
-  return statusCode === 206 && Number(first) === range[0] && Number(last) + 1 === range[0] + body.length;
+  return statusCode === 206 && Number(first) === position && Number(last) + 1 === position + length;
 }
 
 function readBody(response: IncomingMessage, bytesMax: number): Promise<Uint8Array> {

@@ -19,6 +19,7 @@ import {
   type PutReceipt,
 } from "@varve/runtime";
 import { type S3Call, S3Connection, type S3ConnectionOptions, S3Error } from "./s3-connection.ts";
+import type { S3Ranges } from "./s3-ranges.ts";
 import { S3Upload, type UploadSettings } from "./s3-upload.ts";
 
 export interface S3StoreOptions extends Omit<S3ConnectionOptions, "url"> {
@@ -26,6 +27,8 @@ export interface S3StoreOptions extends Omit<S3ConnectionOptions, "url"> {
   /** Empty, or ends with a slash. */
   readonly prefix: string;
   readonly upload: UploadSettings;
+  /** Downloads large ranges. Undefined behind a proxy, where the client sends every request. */
+  readonly ranges?: S3Ranges | undefined;
   readonly pageObjectsMax?: number;
 }
 
@@ -48,6 +51,8 @@ export class S3Store implements ObjectStore {
   async get(key: string, position: number, length: number, signal?: AbortSignal): Promise<Uint8Array> {
     const input = { ...this.#targetOf(key), Range: `bytes=${position}-${position + length - 1}` };
     const read: S3Call<Uint8Array> = async (client, options) => {
+      const range = await this.#options.ranges?.get(client, input.Key, position, length, signal);
+      if (range !== undefined) return range;
       const { Body, $metadata } = await client.send(new GetObjectCommand(input), options);
       // The handler has collected the body in one chunk.
       const [chunk = Buffer.alloc(0)] = (await (Body as Readable).toArray()) as Buffer[];
