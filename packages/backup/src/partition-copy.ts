@@ -2,26 +2,13 @@
 // leader epoch, so an unclean election cannot mix two histories.
 
 import type { LogExtent } from "@varve/api";
-import { ClusterError, type Compression, type Offset, type PartitionId } from "@varve/model";
-import {
-  baseOffsetOf,
-  batchHeaderBytes,
-  batchSize,
-  buildGapBatch,
-  checkStoredBatch,
-  checksummedAt,
-  crc32c,
-  crcOf,
-  joinedCrc32c,
-  lastOffsetDeltaOf,
-  lastOffsetOf,
-  leaderEpochOf,
-  readBatchHeader,
-  recordCountOf,
-} from "@varve/record";
-import { joinAndRelease, release, retain } from "@varve/runtime";
-import { type Chunk, chunkBytes, nameOf, smallChunksMax } from "./chunk.ts";
+import { ClusterError, type PartitionId } from "@varve/model";
+import { batchSize, crcOf, lastOffsetDeltaOf, lastOffsetOf, leaderEpochOf, recordCountOf } from "@varve/record";
+import { mapInOrder, releaseAll } from "@varve/runtime";
+import { batchPositions, type Chunk, chunkBytes, nameOf, smallChunksMax } from "./chunk.ts";
+import { type BuiltChunk, ChunkBuilder } from "./chunk-builder.ts";
 import type { ClusterView } from "./cluster-view.ts";
+import { readBatchBefore, readBatches } from "./read-batches.ts";
 import { chunkKey, type Repository } from "./repository.ts";
 import type { StoredChunks } from "./stored-chunks.ts";
 import type { Transfer } from "./transfer.ts";
@@ -46,9 +33,11 @@ export interface CopyContext {
   uploadedBytes: number;
 }
 
-const readBytes = 4_194_304;
-/** Combining two CRCs costs about as much as computing the CRC of this many bytes. */
-const joinCostBytes = 16_384;
+/**
+ * The uploads in flight for one partition. A killed backup may leave all but the first without their
+ * predecessor, so `StoredChunks.chains` must try at least this many candidates.
+ */
+const uploadsMax = 2;
 
 export class PartitionCopy {
   /**
@@ -82,6 +71,8 @@ export class PartitionCopy {
   /** The leader epoch in which the records backed up so far were last known to match the log. */
   #leaderEpoch: number | undefined;
   #firstReadMs: number | undefined;
+  /** Whether compaction had removed records from a batch that the current pass has read. */
+  #hasReadCompacted = false;
 
   constructor(context: CopyContext, id: PartitionId, stored: StoredChunks, isCompacted: boolean) {
     this.#context = context;
@@ -105,33 +96,10 @@ export class PartitionCopy {
    */
   async copy(extent: LogExtent): Promise<boolean> {
     await this.#chooseChunks(extent);
-    const { clock } = this.#context.repository.ports;
-    let isWhole = true;
-    let [batches, bytes] = [[] as Uint8Array[], 0];
-    let upload = Promise.resolve();
-    try {
-      for await (const batch of this.#batches(this.chunks.at(-1)?.endOffset ?? extent.startOffset, extent)) {
-        this.#firstReadMs ??= clock.monotonicMs();
-        if (recordCountOf(batch, 0) <= lastOffsetDeltaOf(batch, 0)) {
-          this.#markCompacted();
-          isWhole = false;
-          this.compactedSpanMs = clock.monotonicMs() - this.#firstReadMs;
-        }
-        retain(batch);
-        batches.push(batch);
-        bytes += batch.length;
-        const end = lastOffsetOf(batch, 0) + 1;
-        if (end < extent.endOffset && !this.#endsChunk(baseOffsetOf(batches[0]!, 0), end, bytes)) continue;
-        await upload;
-        upload = this.#upload(batches);
-        // The next batches are read before its outcome is awaited.
-        upload.catch(() => {});
-        [batches, bytes] = [[], 0];
-      }
-    } finally {
-      await upload;
-    }
-    return isWhole;
+    this.#hasReadCompacted = false;
+    const uploads = mapInOrder(this.#readChunks(extent), (built) => this.#upload(built), { tasksMax: uploadsMax });
+    for await (const chunk of uploads) this.chunks.push(chunk);
+    return !this.#hasReadCompacted;
   }
 
   /**
@@ -146,16 +114,14 @@ export class PartitionCopy {
     const range = { ...extent, endOffset: chunk.endOffset };
     const last = await this.#lastBatchOf(chunk, range);
     if (last === undefined || crcOf(last, 0) >>> 0 !== chunk.lastCrc) return false;
-    const batches: Uint8Array[] = [];
-    for await (const batch of this.#batches(Math.max(chunk.baseOffset, extent.startOffset), range)) {
-      retain(batch);
-      batches.push(batch);
-    }
-    const bytes = joinAndRelease(batches);
-    const checksum = checksumOf(bytes, batches.length, this.#context.repository.ports.compression);
-    const isSame = bytes.length === chunk.bytes && checksum === chunk.checksum;
-    if (isSame) await this.#put(chunk, bytes);
-    release(bytes);
+    const builder = new ChunkBuilder();
+    const from = Math.max(chunk.baseOffset, extent.startOffset);
+    for await (const bytes of readBatches(this.#context, this.#id, from, range))
+      for (const at of batchPositions(bytes)) builder.add(bytes, at);
+    const built = builder.finish(chunk.previous, this.#context.repository.ports.compression);
+    const isSame = built.chunk.bytes === chunk.bytes && built.chunk.checksum === chunk.checksum;
+    if (isSame) await this.#put({ ...built, chunk });
+    releaseAll(built.parts);
     return isSame;
   }
 
@@ -230,7 +196,7 @@ export class PartitionCopy {
    * full. For a compacted log it may also end where a stored object does, so that unchanged ranges
    * need no upload.
    */
-  #endsChunk(base: number, end: number, bytes: number): boolean {
+  #endsChunk({ baseOffset: base, bytes }: ChunkBuilder, end: number): boolean {
     if (bytes >= chunkBytes || !this.#isCompacted) return bytes >= chunkBytes;
     const stored = this.#stored.endingAt(end);
     if (stored.length === 0 || bytes >= chunkBytes / 2) return stored.length > 0;
@@ -238,79 +204,46 @@ export class PartitionCopy {
     return isUnchanged && this.chunks.filter((chunk) => chunk.bytes < chunkBytes / 2).length < smallChunksMax;
   }
 
-  async *#batches(from: number, extent: LogExtent): AsyncGenerator<Uint8Array> {
-    const { repository, transfer } = this.#context;
-    const { compression } = repository.ports;
-    let position = from;
-    while (position < extent.endOffset) {
-      const bytes = await this.#read(position, extent, transfer.stepBytes(readBytes));
-      if (bytes.length === 0) throw new ClusterError("OFFSET_NOT_AVAILABLE", "a log was compacted beyond the cut");
+  /** Reads the records of `extent` that follow `chunks`, and divides them into objects to upload. */
+  async *#readChunks(extent: LogExtent): AsyncGenerator<BuiltChunk> {
+    const { clock, compression } = this.#context.repository.ports;
+    let last = this.chunks.at(-1);
+    let builder = new ChunkBuilder();
+    for await (const bytes of readBatches(this.#context, this.#id, last?.endOffset ?? extent.startOffset, extent)) {
+      this.#firstReadMs ??= clock.monotonicMs();
       for (let at = 0; at < bytes.length; at += batchSize(bytes, at)) {
-        const failure = checkStoredBatch(bytes, at, compression);
-        if (failure !== undefined)
-          throw new ClusterError("NETWORK_EXCEPTION", `offset ${position}: ${failure.message}`);
-        const batch = bytes.subarray(at, at + batchSize(bytes, at));
-        // Compaction may have joined what was read last, and what follows, into one gap.
-        const overlaps = baseOffsetOf(batch, 0) < position && batch.length === batchHeaderBytes;
-        yield overlaps ? buildGapBatch({ ...readBatchHeader(batch), baseOffset: position }, compression) : batch;
-        position = lastOffsetOf(batch, 0) + 1;
+        if (recordCountOf(bytes, at) <= lastOffsetDeltaOf(bytes, at)) {
+          this.#markCompacted();
+          this.#hasReadCompacted = true;
+          this.compactedSpanMs = clock.monotonicMs() - this.#firstReadMs;
+        }
+        builder.add(bytes, at);
+        const end = lastOffsetOf(bytes, at) + 1;
+        if (end < extent.endOffset && !this.#endsChunk(builder, end)) continue;
+        const built = builder.finish(this.#isCompacted ? undefined : (last?.checksum ?? 0), compression);
+        last = built.chunk;
+        builder = new ChunkBuilder();
+        yield built;
       }
-      release(bytes);
-      await transfer.add(bytes.length);
     }
   }
 
-  async #lastBatchOf({ endOffset }: Chunk, extent: LogExtent): Promise<Uint8Array | undefined> {
-    const bytes = endOffset > extent.endOffset ? undefined : await this.#read(endOffset - 1, extent, 1);
-    return bytes?.length ? bytes : undefined;
+  #lastBatchOf({ endOffset }: Chunk, extent: LogExtent): Promise<Uint8Array | undefined> {
+    return readBatchBefore(this.#context.view, this.#id, endOffset, extent);
   }
 
-  #read(from: number, { endOffset, leaderEpoch }: LogExtent, bytesMax: number): Promise<Uint8Array> {
-    const query = { id: this.#id, leaderEpoch, fromOffset: from as Offset, belowOffset: endOffset, bytesMax };
-    return this.#context.view.onLeader(this.#id, "reading records", (api, signal) => api.readBatches(query, signal));
+  /** Uploads an object unless the backup store has it intact, and releases its buffers. */
+  async #upload(built: BuiltChunk): Promise<Chunk> {
+    if (this.#context.isFull || !(await this.#isIntact(built.chunk))) await this.#put(built);
+    releaseAll(built.parts);
+    return built.chunk;
   }
 
-  /**
-   * Uploads record batches as the partition's next object in the backup store, and releases their
-   * buffers.
-   */
-  async #upload(batches: readonly Uint8Array[]): Promise<void> {
-    const { repository, isFull } = this.#context;
-    const bytes = joinAndRelease(batches);
-    const lastAt = bytes.length - batches.at(-1)!.length;
-    const chunk: Chunk = {
-      baseOffset: baseOffsetOf(bytes, 0) as Offset,
-      endOffset: (lastOffsetOf(bytes, lastAt) + 1) as Offset,
-      bytes: bytes.length,
-      checksum: checksumOf(bytes, batches.length, repository.ports.compression),
-      lastEpoch: leaderEpochOf(bytes, lastAt),
-      lastCrc: crcOf(bytes, lastAt) >>> 0,
-      previous: this.#isCompacted ? undefined : (this.chunks.at(-1)?.checksum ?? 0),
-    };
-    if (isFull || !(await this.#isIntact(chunk))) await this.#put(chunk, bytes);
-    release(bytes);
-    this.chunks.push(chunk);
-  }
-
-  async #put(chunk: Chunk, bytes: Uint8Array): Promise<void> {
+  async #put({ chunk, parts, checksums }: BuiltChunk): Promise<void> {
     const { repository, clusterId, signal } = this.#context;
-    await repository.store.put(chunkKey(clusterId, this.#id, chunk), bytes, signal, chunk.checksum);
-    this.#context.uploadedBytes += bytes.length;
+    await repository.store.put(chunkKey(clusterId, this.#id, chunk), parts, signal, checksums);
+    this.#context.uploadedBytes += chunk.bytes;
     this.#stored.add(chunk);
     this.#intact.add(nameOf(chunk));
   }
-}
-
-/**
- * Computes the CRC-32C of concatenated, verified batches. For large batches, combines the CRCs in
- * their headers instead of reading every byte.
- */
-function checksumOf(bytes: Uint8Array, batchCount: number, compression: Compression): number {
-  if (bytes.length < batchCount * joinCostBytes) return crc32c(bytes, 0, bytes.length, compression) >>> 0;
-  let checksum = 0;
-  for (let at = 0; at < bytes.length; at += batchSize(bytes, at)) {
-    checksum = joinedCrc32c(checksum, crc32c(bytes, at, at + checksummedAt, compression) >>> 0, checksummedAt);
-    checksum = joinedCrc32c(checksum, crcOf(bytes, at) >>> 0, batchSize(bytes, at) - checksummedAt);
-  }
-  return checksum;
 }

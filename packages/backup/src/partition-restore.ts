@@ -11,8 +11,8 @@ import {
   readBatchHeader,
   stampProducer,
 } from "@varve/record";
-import { release } from "@varve/runtime";
-import { batchPositions, type Chunk } from "./chunk.ts";
+import { mapInOrder, release } from "@varve/runtime";
+import { batchPositions, bytesOf, type Chunk } from "./chunk.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import type { PartitionLoss, TransactionRange } from "./losses.ts";
 import type { BackedUpPartition } from "./manifest.ts";
@@ -41,9 +41,12 @@ export interface PartitionRestore extends BackedUpPartition {
    * offsets stay empty. Undefined if nothing is lost.
    */
   readonly loss: PartitionLoss | undefined;
+  /** Whether this run has counted, as progress, what an interrupted run had restored of the partition. */
+  hasStarted: boolean;
 }
 
-const requestBytes = 4_194_304;
+/** A larger batch is sent in two halves. */
+const wholeBytesMax = 8_388_608;
 const gapOffsetsMax = 2 ** 31;
 const noBatches = new Uint8Array(0);
 
@@ -51,10 +54,15 @@ export async function restorePartition(context: RestoreContext, partition: Parti
   const { view, repository, transfer } = context;
   const { to: id, restoreId, chunks, startOffset, endOffset, loss } = partition;
   if (endOffset === 0) return;
-  const send = (batches: Uint8Array, start?: Offset, half = 0) =>
-    view.onLeader(id, "restoring records", (api, signal) =>
-      api.restoreBatches({ id, restoreId, batches, startOffset: start, half }, signal),
+  // The leader commits each request while the next one travels, and everything before the last response.
+  let previousEndOffset: Offset | undefined;
+  const send = async (batches: Uint8Array, start?: Offset, half = 0) => {
+    const request = { id, restoreId, batches, startOffset: start, half, previousEndOffset };
+    previousEndOffset = await view.onLeader(id, "restoring records", (api, signal) =>
+      api.restoreBatches(request, signal),
     );
+    return previousEndOffset;
+  };
   const fillUpTo = async (from: number, below: number, leaderEpoch: number) => {
     for (let at = from; at < below; ) {
       const gap = {
@@ -69,23 +77,26 @@ export async function restorePartition(context: RestoreContext, partition: Parti
   const end = await send(noBatches);
   // A log has no holes, so gap batches lead up to its first record. They are deleted at the end.
   await fillUpTo(end, chunks[0]?.baseOffset ?? endOffset, 0);
-  const loadIntact = (chunk: Chunk | undefined) =>
-    chunk === undefined || loss?.chunks.has(chunk) ? undefined : load(context, partition, chunk);
   const restoredCount = chunks.filter((chunk) => chunk.endOffset <= end).length;
-  let next = loadIntact(chunks[restoredCount]);
-  for (let at = restoredCount; at < chunks.length; at += 1) {
-    const chunk = chunks[at]!;
-    const bytes = await next;
-    next = loadIntact(chunks[at + 1]);
-    // It is awaited only if these requests succeed.
-    next?.catch(() => {});
+  if (!partition.hasStarted) transfer.bytes += bytesOf(chunks.slice(0, restoredCount));
+  partition.hasStarted = true;
+  const loaded = mapInOrder(
+    [...chunks.entries()].slice(restoredCount),
+    async ([at, chunk]) => ({
+      at,
+      chunk,
+      bytes: loss?.chunks.has(chunk) ? undefined : await load(context, partition, chunk),
+    }),
+    { tasksMax: 2, discard: ({ bytes }) => bytes && release(bytes) },
+  );
+  for await (const { at, chunk, bytes } of loaded) {
     if (bytes === undefined) {
       // With a later epoch, a consumer whose offset is in the gap would take the log for truncated.
       await fillUpTo(Math.max(end, chunk.baseOffset), chunk.endOffset, chunks[at - 1]?.lastEpoch ?? 0);
       continue;
     }
-    for (const batches of split(bytes, transfer.stepBytes(requestBytes))) {
-      if (batches.length <= 2 * requestBytes) await send(batches);
+    for (const batches of split(bytes, transfer.requestBytes)) {
+      if (batches.length <= wholeBytesMax) await send(batches);
       else {
         await send(batches.subarray(0, batches.length >> 1), undefined, 1);
         await send(batches.subarray(batches.length >> 1), undefined, 2);

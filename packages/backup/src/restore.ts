@@ -189,16 +189,17 @@ export class Restore {
       for (const [partition, backedUp] of source.partitions.entries()) {
         const [from, to] = [source.topicId, idOf(topic)].map((topicId) => ({ topicId, partition }));
         const loss = this.#losses.get(partitionKey(from!));
-        pending.add({ ...backedUp, from: from!, to: to!, restoreId: spec.restoreId, loss });
+        pending.add({ ...backedUp, from: from!, to: to!, restoreId: spec.restoreId, loss, hasStarted: false });
       }
     }
+    const restore = async (partition: PartitionRestore) => {
+      await restorePartition(context, partition);
+      pending.delete(partition);
+    };
     const attempt = async () => {
       const known = new Set((await view.topics()).map(({ topicId }) => topicId));
       for (const topic of this.plan.topics) if (!known.has(idOf(topic))) deleted(topic.spec.name);
-      await transfer.each(pending, async (partition) => {
-        await restorePartition(context, partition);
-        pending.delete(partition);
-      });
+      await transfer.each(pending, restore, ({ chunks }) => bytesOf(chunks));
     };
     await view.retryTransient(attempt, () => transfer.bytes - pending.size);
   }

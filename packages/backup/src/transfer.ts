@@ -1,10 +1,11 @@
 // Runs the copies of one backup, check or restore: a few at a time, within a rate, and counted.
 
-import { type Clock, sleep } from "@varve/runtime";
+import { type Clock, forEachConcurrently, sleep } from "@varve/runtime";
+import { chunkBytes } from "./chunk.ts";
 
 export interface TransferProgress {
   readonly step: "copying" | "verifying" | "restoring";
-  /** The bytes transferred so far in the current step. */
+  /** The bytes transferred so far in the current step, including those of an interrupted restore. */
   readonly bytes: number;
   /**
    * The bytes that the step will transfer in all. Undefined if that is not known in advance, as
@@ -21,7 +22,13 @@ export interface TransferOptions {
   readonly onWait?: ((cause: string) => void) | undefined;
 }
 
-const concurrentCopies = 4;
+/** What one partition's copy holds at most: the chunk that it writes, and the one that it reads. */
+const copyBytesMax = 2 * chunkBytes;
+/** Four large copies run at once. Small ones mostly wait for fsyncs and round trips, so more of them do. */
+const runningBytesMax = 4 * copyBytesMax;
+const copiesMax = 32;
+/** With its other fields, a message still fits a slab of 4 MiB and one flow control window. */
+const requestBytesMax = 4_100_000;
 
 export class Transfer {
   bytes = 0;
@@ -40,12 +47,9 @@ export class Transfer {
     this.#throttledUntilMs = clock.monotonicMs();
   }
 
-  /**
-   * How many bytes one request of a backup or restore should carry, up to `bytesMax`. A rate limit
-   * makes it smaller, to avoid bursts.
-   */
-  stepBytes(bytesMax: number): number {
-    return Math.min(bytesMax, Math.max(16_384, Math.floor((this.#options.bytesPerSecond ?? Infinity) / 16)));
+  /** How many bytes one request should carry. A rate limit makes it smaller, to avoid bursts. */
+  get requestBytes(): number {
+    return Math.min(requestBytesMax, Math.max(16_384, Math.floor((this.#options.bytesPerSecond ?? Infinity) / 16)));
   }
 
   /** Counts bytes, and waits until the rate allows more. */
@@ -61,18 +65,18 @@ export class Transfer {
 
   /**
    * Runs `copy` for each item, a few at a time, and starts no more after a failure.
+   * @param sizeOf the bytes that an item's copy transfers, if they are known.
    * @throws the first error, once the running copies have ended.
    */
-  async each<Item>(items: Iterable<Item>, copy: (item: Item) => Promise<void>): Promise<void> {
-    const pending = [...items].values();
-    const errors: unknown[] = [];
-    const work = async () => {
-      for (const item of pending) {
-        if (errors.length > 0) return;
-        await copy(item).catch((error: unknown) => errors.push(error));
-      }
-    };
-    await Promise.all(Array.from({ length: concurrentCopies }, work));
-    if (errors.length > 0) throw errors[0];
+  each<Item>(
+    items: Iterable<Item>,
+    copy: (item: Item) => Promise<void>,
+    sizeOf?: (item: Item) => number,
+  ): Promise<void> {
+    // Each copy transfers before it waits for the rate limit, so many copies would be a burst.
+    const isSized = sizeOf !== undefined && this.#options.bytesPerSecond === undefined;
+    // A copy holds its bytes twice at most, as when a restore leaves out transactions.
+    const bytesOf = (item: Item) => (isSized ? Math.min(2 * sizeOf(item), copyBytesMax) : copyBytesMax);
+    return forEachConcurrently(items, copy, { tasksMax: copiesMax, memory: { bytesMax: runningBytesMax, bytesOf } });
   }
 }

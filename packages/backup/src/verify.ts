@@ -53,11 +53,12 @@ export async function badChunks(repository: Repository, backup: Backup, options:
     bytesOf(chunks.map(({ chunk }) => chunk)),
   );
   const bad: BadChunk[] = [];
-  await transfer.each(chunks, async (placed) => {
+  const check = async (placed: PlacedChunk) => {
     const problem = await repository.checkChunk(backup.clusterId, placed.id, placed.chunk, options.signal);
     if (problem !== undefined) bad.push({ ...placed, problem });
     await transfer.add(placed.chunk.bytes);
-  });
+  };
+  await transfer.each(chunks, check, ({ chunk }) => chunk.bytes);
   return bad;
 }
 

@@ -49,7 +49,8 @@ export class BlockReader implements RemoteReader {
     this.#unreadBytesMax = cacheBytes * 0.4;
     this.#blocks = new LoadingCache({
       bytesMax: cacheBytes * 0.875,
-      sizeOf: (bytes) => entryBytes + bytes.buffer.byteLength,
+      sizeOf: () => entryBytes,
+      bufferOf: ({ buffer }) => buffer,
       onEviction: (key, bytes) => {
         this.#takeUnread(key);
         release(bytes);

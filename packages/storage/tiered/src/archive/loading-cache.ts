@@ -4,6 +4,8 @@ export interface CacheOptions<Value> {
   /** The newest value is kept even if it alone is larger. */
   readonly bytesMax: number;
   sizeOf(value: Value): number;
+  /** The buffer that a value keeps alive besides its own size. Values that share one count it once. */
+  bufferOf?(value: Value): ArrayBufferLike;
   onEviction?(key: string, value: Value): void;
 }
 
@@ -12,6 +14,8 @@ export class LoadingCache<Value> {
   /** Least recently used first. */
   readonly #values = new Map<string, Value>();
   readonly #loads = new Map<string, Promise<Value>>();
+  /** How many cached values share each buffer. */
+  readonly #sharers = new Map<ArrayBufferLike, number>();
   #bytes = 0;
 
   constructor(options: CacheOptions<Value>) {
@@ -51,13 +55,25 @@ export class LoadingCache<Value> {
     return loading;
   }
 
+  /** Updates the cache's size for a value that enters (1) or leaves (-1). */
+  #count(value: Value, change: 1 | -1): void {
+    this.#bytes += change * this.#options.sizeOf(value);
+    const buffer = this.#options.bufferOf?.(value);
+    if (buffer === undefined) return;
+    const before = this.#sharers.get(buffer) ?? 0;
+    const after = before + change;
+    if (before === 0 || after === 0) this.#bytes += change * buffer.byteLength;
+    if (after === 0) this.#sharers.delete(buffer);
+    else this.#sharers.set(buffer, after);
+  }
+
   #add(key: string, value: Value): Value {
-    const { bytesMax, sizeOf, onEviction } = this.#options;
-    this.#bytes += sizeOf(value);
+    const { bytesMax, onEviction } = this.#options;
+    this.#count(value, 1);
     for (const [oldKey, oldValue] of this.#values) {
       if (this.#bytes <= bytesMax) break;
       this.#values.delete(oldKey);
-      this.#bytes -= sizeOf(oldValue);
+      this.#count(oldValue, -1);
       onEviction?.(oldKey, oldValue);
     }
     this.#values.set(key, value);

@@ -4,7 +4,7 @@ import { ClusterError, type Compression } from "@varve/model";
 import { crc32c } from "@varve/record";
 import {
   Backoff,
-  bodyOf,
+  byteLengthOf,
   type Clock,
   type Counter,
   type ListedObject,
@@ -12,11 +12,13 @@ import {
   type ObjectPage,
   type ObjectStore,
   ObjectStoreError,
+  type OutgoingMessage,
   type Ports,
   type PutReceipt,
+  partsOf,
   release,
+  retain,
   retry,
-  slabs,
   type Timer,
 } from "@varve/runtime";
 import { RemoteObjectError } from "../contract.ts";
@@ -95,15 +97,17 @@ export class StoreClient {
     await this.#verifyPut(key, digest, receipt, signal);
   }
 
-  /** Writes and verifies a small object. @param checksum its CRC-32C, for a caller that computes it anyway. */
-  async put(key: string, bytes: Uint8Array, signal: AbortSignal, checksum?: number): Promise<void> {
+  /**
+   * Writes and verifies an object that is in memory, whole or in parts.
+   * @param checksums the CRC-32C of each part, for a caller that computes them anyway.
+   */
+  async put(key: string, bytes: OutgoingMessage, signal: AbortSignal, checksums?: readonly number[]): Promise<void> {
+    const body = { length: byteLengthOf(bytes), chunks: partsOf(bytes) };
     const digest = new PutDigest(this.compression);
-    digest.add(bytes, checksum);
+    for (const [at, part] of body.chunks.entries()) digest.add(part, checksums?.[at]);
     for (let attempt = 1; ; attempt++) {
-      const receipt = await this.#retry("put", key, signal, (deadline) =>
-        this.#store.put(key, bodyOf(bytes), deadline),
-      );
-      this.#bytes.add(bytes.length, { operation: "put" });
+      const receipt = await this.#retry("put", key, signal, (deadline) => this.#store.put(key, body, deadline));
+      this.#bytes.add(body.length, { operation: "put" });
       try {
         return await this.#verifyPut(key, digest, receipt, signal);
       } catch (error) {
@@ -127,28 +131,23 @@ export class StoreClient {
     return this.#get(key, position, length, verify, signal);
   }
 
-  /** Reads adjacent blocks with one request, and any that arrives corrupt again. Each gets its own buffer. */
+  /** Reads adjacent blocks with one request, and any that arrives corrupt again. The caller releases each. */
   getBlocks(key: string, blocks: readonly Block[], signal: AbortSignal): Promise<Uint8Array>[] {
     const [first, second] = blocks;
     if (first === undefined || second === undefined) return blocks.map((block) => this.getBlock(key, block, signal));
     const length = blocks.reduce((sum, { bytes }) => sum + bytes, 0);
     const split = (run: Uint8Array) => {
-      const copies = blocks.map(({ position, bytes }) => {
+      const intact = blocks.map(({ position, bytes, checksum }) => {
         const part = run.subarray(position - first.position).subarray(0, bytes);
-        const copy = slabs.take(part.length);
-        copy.set(part);
-        return copy;
+        if (part.length !== bytes || crc32c(part, 0, bytes, this.compression) !== checksum) return undefined;
+        retain(part);
+        return part;
       });
       release(run);
-      return copies;
+      return intact;
     };
-    const copies = this.#get(key, first.position, length, split, signal);
-    return blocks.map(async (block, at) => {
-      const bytes = (await copies)[at]!;
-      const isIntact =
-        bytes.length === block.bytes && crc32c(bytes, 0, bytes.length, this.compression) === block.checksum;
-      return isIntact ? bytes : this.getBlock(key, block, signal);
-    });
+    const parts = this.#get(key, first.position, length, split, signal);
+    return blocks.map(async (block, at) => (await parts)[at] ?? this.getBlock(key, block, signal));
   }
 
   async *list(prefix: string, signal: AbortSignal): AsyncGenerator<ListedObject> {

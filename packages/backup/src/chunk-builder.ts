@@ -1,0 +1,93 @@
+// Collects the batches of a chunk as views of the responses in which they arrived, without a copy.
+
+import type { Compression, Offset } from "@varve/model";
+import {
+  baseOffsetOf,
+  batchSize,
+  checksummedAt,
+  crc32c,
+  crcOf,
+  joinedCrc32c,
+  lastOffsetOf,
+  leaderEpochOf,
+} from "@varve/record";
+import { retain } from "@varve/runtime";
+import type { Chunk } from "./chunk.ts";
+
+export interface BuiltChunk {
+  readonly chunk: Chunk;
+  /** The chunk's bytes in order. The owner releases each part. */
+  readonly parts: readonly Uint8Array[];
+  /** The CRC-32C of each part. */
+  readonly checksums: readonly number[];
+}
+
+/** Adjacent batches of one response: the bytes [start, end) of `source`. */
+interface Run {
+  readonly source: Uint8Array;
+  readonly start: number;
+  end: number;
+  batchCount: number;
+}
+
+/** Combining two CRCs costs about as much as computing the CRC of this many bytes. */
+const joinCostBytes = 16_384;
+
+export class ChunkBuilder {
+  /** The size of the batches that have been added. */
+  bytes = 0;
+  readonly #runs: Run[] = [];
+  /** The position of the last batch in the last run's source. */
+  #lastAt = 0;
+
+  /** The first batch's offset. The builder must have a batch. */
+  get baseOffset(): Offset {
+    const { source, start } = this.#runs[0]!;
+    return baseOffsetOf(source, start) as Offset;
+  }
+
+  /** Adds and retains the verified batch at position `at`, which follows the one added before. */
+  add(source: Uint8Array, at: number): void {
+    if (this.#runs.at(-1)?.source !== source) {
+      retain(source);
+      this.#runs.push({ source, start: at, end: at, batchCount: 0 });
+    }
+    const run = this.#runs.at(-1)!;
+    const size = batchSize(source, at);
+    run.end += size;
+    run.batchCount += 1;
+    this.bytes += size;
+    this.#lastAt = at;
+  }
+
+  /** Describes the chunk, which must have a batch. @param previous see `Chunk.previous`. */
+  finish(previous: number | undefined, compression: Compression): BuiltChunk {
+    const parts = this.#runs.map(({ source, start, end }) => source.subarray(start, end));
+    const checksums = this.#runs.map((run) => checksumOf(run, compression));
+    const last = this.#runs.at(-1)!.source;
+    const chunk: Chunk = {
+      baseOffset: this.baseOffset,
+      endOffset: (lastOffsetOf(last, this.#lastAt) + 1) as Offset,
+      bytes: this.bytes,
+      checksum: checksums.reduce((joined, next, at) => joinedCrc32c(joined, next, parts[at]!.length)),
+      lastEpoch: leaderEpochOf(last, this.#lastAt),
+      lastCrc: crcOf(last, this.#lastAt) >>> 0,
+      previous,
+    };
+    return { chunk, parts, checksums };
+  }
+}
+
+/**
+ * Computes the CRC-32C of verified batches. For large batches, combines the CRCs in their headers
+ * instead of reading every byte.
+ */
+function checksumOf({ source, start, end, batchCount }: Run, compression: Compression): number {
+  if (end - start < batchCount * joinCostBytes) return crc32c(source, start, end, compression) >>> 0;
+  let checksum = 0;
+  for (let at = start; at < end; at += batchSize(source, at)) {
+    checksum = joinedCrc32c(checksum, crc32c(source, at, at + checksummedAt, compression) >>> 0, checksummedAt);
+    checksum = joinedCrc32c(checksum, crcOf(source, at) >>> 0, batchSize(source, at) - checksummedAt);
+  }
+  return checksum;
+}
