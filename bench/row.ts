@@ -12,7 +12,7 @@ export interface RunContext {
   /** Applies to every cell, including baselines. */
   readonly warmupSeconds: number;
   readonly seconds: number;
-  /** `--partitions`, for the row that takes it. */
+  /** `--partitions`, for the rows that take it. */
   readonly partitions?: number | undefined;
   /** `--megabytes`, for the rows that take it. */
   readonly megabytes?: number | undefined;

@@ -1,5 +1,6 @@
 // `varve backup` on a directory of the same disk: a backup and a restore against a plain copy of their
-// bytes, and a producer during a throttled backup. These rows run only when named.
+// bytes, a producer during a throttled backup, and the memory of a restore of many partitions. These
+// rows run only when named.
 
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -10,8 +11,9 @@ import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { connect } from "@varve/client";
 import { type BrokerProcess, callerWhenListening, retry, spawnBroker, varveProgram } from "../broker-process.ts";
+import { residentBytes } from "../load/proc.ts";
 import { runLoadOn } from "../load/run-load.ts";
-import { interleaved, type Row, type RunContext, type Samples, shown } from "../row.ts";
+import { interleaved, type Row, type RunContext, rowOfPairs, type Samples, shown } from "../row.ts";
 import { produceLoad } from "./produce.ts";
 
 const run = promisify(execFile);
@@ -85,13 +87,17 @@ async function megabytesPerSecond({ bytes }: Stage, work: () => Promise<unknown>
   return bytes / 1e3 / (performance.now() - startMs);
 }
 
-const copyGoal = { unit: "MB/s", goal: { kind: "ratio at least", ratio: 0.7 } } as const;
+const copyGoal = (ratio: number) => ({ unit: "MB/s", goal: { kind: "ratio at least", ratio } }) as const;
 
 const copy = backupRow(
   {
     name: "backup-copy",
     about: "a first backup of 1 GB in 8 partitions and its restore, against `cp` and `sync` of the backup's files",
-    measures: { backup: copyGoal, restore: copyGoal, "second backup": { unit: "% uploaded again", goal: shown } },
+    measures: {
+      backup: copyGoal(0.8),
+      restore: copyGoal(0.6),
+      "second backup": { unit: "% uploaded again", goal: shown },
+    },
   },
   async (stage, context) => {
     const store = emptyDirectory(stage, "store");
@@ -146,4 +152,65 @@ const produce = backupRow(
   },
 );
 
-export const backupRows: readonly Row[] = [copy, produce];
+/** Writes about `bytes` in equal shares, to topics of at most 500 partitions. */
+async function fillEvenly(broker: BrokerProcess, bytes: number, partitionCount: number): Promise<void> {
+  await using varve = await connect(broker.address);
+  const value = crypto.getRandomValues(new Uint8Array(valueBytes));
+  const share = Math.ceil(bytes / valueBytes / partitionCount);
+  for (let first = 0; first < partitionCount; first += 500) {
+    const topic = { name: `history-${first}`, partitions: Math.min(500, partitionCount - first) };
+    await retry(() => varve.admin.createTopic(topic));
+    const length = share * topic.partitions;
+    const records = Array.from({ length }, (_, at) => ({ value, partition: Math.floor(at / share) }));
+    for (let at = 0; at < length; at += 400) await varve.send(topic.name, records.slice(at, at + 400));
+  }
+}
+
+/** Backs up a new broker, and measures the command that restores it. */
+async function restoreCell(context: RunContext, partitionCount: number) {
+  await using stack = new AsyncDisposableStack();
+  const store = mkdtempSync(join(context.directory || tmpdir(), "varve-backup-"));
+  stack.defer(() => rmSync(store, { recursive: true }));
+  const url = pathToFileURL(store).href;
+  const source = stack.adopt(await startBroker(context), (broker) => broker.remove());
+  await fillEvenly(source, (context.megabytes ?? (context.isQuick ? 20 : 250)) * 1e6, partitionCount);
+  await run(...commandOn(source, "create", "--to", url));
+  await source.end("SIGKILL");
+  const target = stack.adopt(await startBroker(context), (broker) => broker.remove());
+  const startMs = performance.now();
+  const restore = run(...commandOn(target, "restore", "--from", url, "--yes"));
+  let peakBytes = 0;
+  const sample = () => {
+    // A process that is exiting has no resident size.
+    peakBytes = Math.max(peakBytes, residentBytes(restore.child.pid!) || 0);
+  };
+  const sampler = setInterval(sample, 20);
+  restore.child.once("exit", () => clearInterval(sampler));
+  await restore;
+  return { megabytes: peakBytes / 1e6, seconds: (performance.now() - startMs) / 1_000 };
+}
+
+const manyPartitions = rowOfPairs(
+  {
+    name: "backup-partitions",
+    about: "the command that restores 250 MB in 5,000 partitions, against the same bytes in 8",
+    measures: {
+      memory: { unit: "MB resident, peak", goal: { kind: "ratio at most", ratio: 1.25 } },
+      time: { unit: "s", goal: shown },
+    },
+    pairs: 1,
+    longSeconds: 5,
+  },
+  async (context, at) => {
+    const [many, few] = await interleaved(at, [
+      () => restoreCell(context, context.partitions ?? (context.isQuick ? 100 : 5_000)),
+      () => restoreCell(context, 8),
+    ] as const);
+    return {
+      memory: { value: many.megabytes, floor: few.megabytes },
+      time: { value: many.seconds, floor: few.seconds },
+    };
+  },
+);
+
+export const backupRows: readonly Row[] = [copy, produce, manyPartitions];

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { connect } from "@varve/client";
 import { expect, onTestFinished, test } from "vitest";
+import { TransferReport } from "../src/backup/reporting.ts";
 import { server, startServer, varve, varveWith } from "./in-process.ts";
 
 const guide = readFileSync(join(import.meta.dirname, "../../../docs/backup.md"), "utf8");
@@ -92,4 +93,17 @@ test.each([
   const { code, err } = await varve("backup", ...line.split(" "));
   expect(err).toContain(problem);
   expect(code).not.toBe(0);
+});
+
+test.each([
+  ["text", true, "\r\u001b[Krestoring [#####---------------] 25%  3.00 MB of 12.0 MB\r\u001b[K"],
+  ["text", false, ""],
+  ["json", true, ""],
+])("only text on a terminal gets a progress bar, which is erased: %s, %s", (format, isTTY, expected) => {
+  const written: string[] = [];
+  const context = { flags: { format, throttle: undefined }, say() {}, signal: new AbortController().signal };
+  const report = new TransferReport(context, { isTTY, columns: 80, write: (text) => written.push(`${text}`) > 0 });
+  report.options.onProgress?.({ step: "restoring", bytes: 3_000_000, totalBytes: 12_000_000 });
+  report.clear();
+  expect(written.join("")).toBe(expected);
 });

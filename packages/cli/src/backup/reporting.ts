@@ -1,9 +1,11 @@
 // Reports the progress of a backup, check or restore on standard error, and gives its errors their own advice.
 
-import type { TransferOptions } from "@varve/backup";
+import process from "node:process";
+import type { TransferOptions, TransferProgress } from "@varve/backup";
 import { ClusterError } from "@varve/model";
 import { exitOf } from "../process/exit-codes.ts";
 import { CommandError } from "../process/failure.ts";
+import { progressBar } from "../terminal/progress-bar.ts";
 import { printable, sized } from "../terminal/table.ts";
 
 interface ReportContext {
@@ -12,23 +14,56 @@ interface ReportContext {
   readonly signal: AbortSignal;
 }
 
-const intervalMs = 5_000;
+type Terminal = Pick<NodeJS.WriteStream, "isTTY" | "columns" | "write">;
 
-/** At most one line per interval, and none before the first has passed. */
-export function transferOptions({ flags, say, signal }: ReportContext): TransferOptions {
-  let reportedMs = performance.now();
-  const report = (line: () => string) => {
-    if (flags.format === "json" || performance.now() - reportedMs < intervalMs) return;
-    reportedMs = performance.now();
-    say(`varve: ${line()}`);
+const lineIntervalMs = 5_000;
+const redrawMs = 200;
+const eraseLine = "\r\u001b[K";
+
+/**
+ * Shows progress as a bar on a terminal. Elsewhere it prints at most one line per interval, and none
+ * before the first has passed.
+ */
+export class TransferReport {
+  readonly options: TransferOptions;
+  readonly #say: ReportContext["say"];
+  readonly #terminal: Terminal;
+  #reportedMs = performance.now();
+  /** When the bar was last drawn. Undefined while it is not on the screen. */
+  #drawnMs: number | undefined;
+
+  constructor({ flags, say, signal }: ReportContext, terminal: Terminal = process.stderr) {
+    this.#say = say;
+    this.#terminal = terminal;
+    const reports = {
+      onProgress: (progress: TransferProgress) => this.#show(progress),
+      onWait: (cause: string) => this.#report(`still trying: ${printable(cause)}`),
+    };
+    this.options = { signal, bytesPerSecond: flags.throttle, ...(flags.format !== "json" && reports) };
+  }
+
+  /** Erases the bar. Call this before printing anything. */
+  readonly clear = (): void => {
+    if (this.#drawnMs !== undefined) this.#terminal.write(eraseLine);
+    this.#drawnMs = undefined;
   };
-  return {
-    signal,
-    bytesPerSecond: flags.throttle,
-    onProgress: ({ step, bytes, totalBytes }) =>
-      report(() => `${step}: ${sized(bytes)}${totalBytes === undefined ? "" : ` of ${sized(totalBytes)}`}`),
-    onWait: (cause) => report(() => `still trying: ${printable(cause)}`),
-  };
+
+  #show({ step, bytes, totalBytes }: TransferProgress): void {
+    const { isTTY, columns } = this.#terminal;
+    if (!isTTY)
+      return this.#report(`${step}: ${sized(bytes)}${totalBytes === undefined ? "" : ` of ${sized(totalBytes)}`}`);
+    if (this.#drawnMs !== undefined && performance.now() - this.#drawnMs < redrawMs) return;
+    this.#drawnMs = performance.now();
+    // A line that wraps could not be erased.
+    this.#terminal.write(eraseLine + progressBar(step, bytes, totalBytes).slice(0, (columns || 80) - 1));
+  }
+
+  #report(line: string): void {
+    if (performance.now() - this.#reportedMs < lineIntervalMs) return;
+    this.#reportedMs = performance.now();
+    this.clear();
+    this.#say(`varve: ${line}`);
+  }
 }
 
 /** The error table's advice for these codes is about brokers and their logs. */

@@ -5,7 +5,7 @@ import { createBackup, expiredBackups, type Repository, removeBackups, summaryOf
 import { ClusterError, topicPatternProblem } from "@varve/model";
 import type { createFlags, storeFlags, throttleFlags } from "../backup/flags.ts";
 import { openRepository } from "../backup/open-repository.ts";
-import { transferOptions, withStoreAdvice } from "../backup/reporting.ts";
+import { TransferReport, withStoreAdvice } from "../backup/reporting.ts";
 import { withCluster } from "../cluster/connection.ts";
 import { type Invocation, UsageError } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
@@ -43,15 +43,18 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
 
 async function backUp(invocation: Invocation<Flags>, repository: Repository): Promise<number> {
   const { flags, output, say, signal } = invocation;
+  const report = new TransferReport(invocation);
   const options = {
-    ...transferOptions(invocation),
+    ...report.options,
     topics: flags.topics,
     isFull: flags.full,
     trustsStore: flags["trust-store"],
   };
   const { manifest, uploadedBytes, ...created } = await withCluster(invocation, ({ admin }) =>
     createBackup(admin.backupCalls, repository, options),
-  ).catch(withStoreAdvice);
+  )
+    .finally(report.clear)
+    .catch(withStoreAdvice);
   const warnings = [...created.warnings];
   let removed: string[] = [];
   let hasPruned = true;

@@ -3,7 +3,7 @@
 import { Restore } from "@varve/backup";
 import type { restoreFlags, sourceFlags, storeFlags, throttleFlags } from "../backup/flags.ts";
 import { openRepository } from "../backup/open-repository.ts";
-import { transferOptions, withStoreAdvice } from "../backup/reporting.ts";
+import { TransferReport, withStoreAdvice } from "../backup/reporting.ts";
 import { withCluster } from "../cluster/connection.ts";
 import { type Invocation, UsageError } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
@@ -25,13 +25,15 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags, output, say } = invocation;
   const { topic, as: name, "replication-factor": replicationFactor } = flags;
   if (name !== undefined && topic === undefined) throw new UsageError(["--as needs --topic"]);
+  const report = new TransferReport(invocation);
   const warnings: string[] = [];
   const onWarning = (warning: string) => {
     warnings.push(warning);
+    report.clear();
     if (flags.format !== "json") say(`varve: warning: ${printable(warning)}`);
   };
   const options = {
-    ...transferOptions(invocation),
+    ...report.options,
     id: args[0],
     allowGaps: flags["allow-gaps"],
     onWarning,
@@ -47,7 +49,9 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     for (const warning of restore.plan.warnings) onWarning(warning);
     if (restored) await restore.run();
     return restore;
-  }).catch(withStoreAdvice);
+  })
+    .finally(report.clear)
+    .catch(withStoreAdvice);
   const topics = plan.topics.map(({ source: { partitions }, spec }) => ({
     name: spec.name,
     partitions: partitions.length,

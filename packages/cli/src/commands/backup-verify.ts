@@ -3,7 +3,7 @@
 import { findBackup, summaryOf, verifyBackup } from "@varve/backup";
 import type { sourceFlags, storeFlags, throttleFlags } from "../backup/flags.ts";
 import { openRepository } from "../backup/open-repository.ts";
-import { transferOptions, withStoreAdvice } from "../backup/reporting.ts";
+import { TransferReport, withStoreAdvice } from "../backup/reporting.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { formatFlags } from "../definition/flag-tables.ts";
 import { exitCodes } from "../process/exit-codes.ts";
@@ -15,7 +15,10 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const repository = await openRepository("--from", flags.from, invocation);
   const manifest = await findBackup(repository, args[0], signal).catch(withStoreAdvice);
-  const problems = await verifyBackup(repository, manifest, transferOptions(invocation)).catch(withStoreAdvice);
+  const report = new TransferReport(invocation);
+  const problems = await verifyBackup(repository, manifest, report.options)
+    .finally(report.clear)
+    .catch(withStoreAdvice);
   const summary = summaryOf(manifest);
   const verdict =
     problems.length === 0
