@@ -50,7 +50,10 @@ export async function stageCheckpoint(
   directory: Directory,
   { step, ...rest }: Checkpoint,
 ): Promise<void> {
-  const chunks = step.chunks.map((chunk) => ({ length: chunk.length, crc: varve.raw.ports.compression.crc32c(chunk) }));
+  const chunks = step.chunks.map((chunk, at) => ({
+    length: chunk.length,
+    crc: step.checksums?.[at] ?? varve.raw.ports.compression.crc32c(chunk),
+  }));
   const header = JSON.stringify({ version: formatVersion, ...rest, target: step.state, chunks } satisfies Header);
   const file = await openOrCreate(directory, temporaryName);
   try {

@@ -5,10 +5,11 @@ import { ClusterError, type ConsumerRecord, type DecodedRecord } from "@varve/cl
 import { type Clock, sleep, TimeSlicer } from "@varve/runtime";
 import { type Checkpoint, commitCheckpoint, type ReplayCounts, stageCheckpoint } from "./checkpoint.ts";
 import type { Directory } from "./context.ts";
+import { EncodedRecords } from "./encoded-records.ts";
 import { eraOf } from "./era.ts";
 import { Pacer } from "./pacer.ts";
 import { offsetCount, type PartitionRange, type TopicRange, withoutExpired } from "./range.ts";
-import { readByTimestamp, readRange, type Slice } from "./reader.ts";
+import { type FetchedSlice, readByTimestamp, readRange, type Slice } from "./reader.ts";
 import type { Replay } from "./replay.ts";
 import { checkSource, sourceLossError } from "./source-loss.ts";
 import type { Sink } from "./targets/target.ts";
@@ -36,6 +37,8 @@ interface CopyOptions {
 
 const stepMsMax = 1_000;
 const recordsPerClockRead = 16;
+/** Copying a record costs far less than filtering it. */
+const copiesPerClockRead = 256;
 /** Each wait ends a step, so this bounds the checkpoints per second of a paced replay. */
 const waitMsMin = 10;
 /** Node's timers overflow at 2^31 ms. */
@@ -82,16 +85,28 @@ export class CopyLoop {
   }
 
   async #copyRange(): Promise<void> {
-    const read = this.#replay.spec.speed === undefined ? readRange : readByTimestamp;
     for (;;) {
       try {
-        for await (const slice of read(this.#replay, this.#remaining)) await this.#copySlice(slice);
-        return;
+        return await this.#copyRemaining();
       } catch (error) {
         const isOutOfRange = error instanceof ClusterError && error.code === "OFFSET_OUT_OF_RANGE";
         if (isOutOfRange) await checkSource(this.#replay, this.#options.range, this.#remaining.partitions);
         if (!isOutOfRange || !(await this.#skipExpired())) throw error;
       }
+    }
+  }
+
+  async #copyRemaining(): Promise<void> {
+    const replay = this.#replay;
+    if (replay.spec.speed !== undefined) {
+      for await (const slice of readByTimestamp(replay, this.#remaining)) await this.#copySlice(slice);
+      return;
+    }
+    const reusesBuffers = this.#options.sink.addEncoded !== undefined;
+    const skipsDecoding = reusesBuffers && replay.filter === undefined && this.#pacer === undefined;
+    for await (const slice of readRange(replay, this.#remaining, { reusesBuffers })) {
+      const isCopied = skipsDecoding && (await this.#copyEncoded(slice));
+      await this.#copySlice(isCopied ? { ...slice, records: [] } : slice);
     }
   }
 
@@ -105,14 +120,37 @@ export class CopyLoop {
     return skipped > 0;
   }
 
+  /** Copies records as they are encoded. @returns false if the rest of the slice has to be decoded. */
+  async #copyEncoded({ partition, records, nextOffset }: FetchedSlice): Promise<boolean> {
+    const { sink, counts } = this.#options;
+    const encoded = new EncodedRecords(this.#replay.varve, records.bytes, this.#lastEraOf(partition));
+    const { reader } = encoded;
+    const slicer = new TimeSlicer(this.#clock);
+    while (encoded.next() && reader.offset < nextOffset) {
+      if (reader.offset < this.#next[partition]!) continue;
+      if (!sink.addEncoded!(partition, reader)) return false;
+      counts.written += 1;
+      counts.bytes += Math.max(0, reader.keyLength) + Math.max(0, reader.valueLength);
+      this.#next[partition] = reader.offset + 1;
+      if (sink.isFull) await this.#sealIfDue();
+      if (counts.written % copiesPerClockRead === 0 && slicer.shouldYield) await slicer.yieldNow();
+    }
+    return encoded.isComplete;
+  }
+
+  #lastEraOf(partition: number): number {
+    return this.#options.range.eras?.[partition] ?? Number.POSITIVE_INFINITY;
+  }
+
   async #copySlice({ partition, records, nextOffset }: Slice): Promise<void> {
     const { sink, counts, range } = this.#options;
-    const lastEra = range.eras?.[partition] ?? Number.POSITIVE_INFINITY;
+    const lastEra = this.#lastEraOf(partition);
     const { varve, filter, signal } = this.#replay;
     const [needs, readMs] = [filter?.needs, this.#clock.monotonicMs()];
     const slicer = new TimeSlicer(this.#clock);
     for (const record of records) {
       if (record.offset >= nextOffset) break;
+      if (record.offset < this.#next[partition]!) continue;
       if (eraOf(record.leaderEpoch) > lastEra) throw sourceLossError(range.topic, partition);
       // A replay may share its event loop with a broker.
       if (record.offset % recordsPerClockRead === 0 && slicer.shouldYield) await slicer.yieldNow();

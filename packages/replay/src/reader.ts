@@ -15,8 +15,14 @@ export interface Slice {
   readonly nextOffset: number;
 }
 
-interface FetchedSlice extends Slice {
+export interface FetchedSlice extends Slice {
   readonly records: ConsumedBatch;
+}
+
+interface ReadOptions {
+  readonly partitionMaxBytes?: number | undefined;
+  /** Makes a slice valid only until the next is requested. */
+  readonly reusesBuffers?: boolean;
 }
 
 /** The merge holds one fetch per partition; together they stay near this size. */
@@ -25,11 +31,12 @@ const mergeBytes = 16 * 1024 * 1024;
 export async function* readRange(
   context: Context,
   range: TopicRange,
-  partitionMaxBytes?: number,
+  { partitionMaxBytes, reusesBuffers }: ReadOptions = {},
 ): AsyncGenerator<FetchedSlice> {
   const ends = endsOf(range);
   if (ends.size === 0) return;
   await using consumer = consume(context, range, partitionMaxBytes);
+  if (reusesBuffers) consumer.reuseBuffers();
   await checkTopicId(context, range, consumer);
   while (ends.size > 0) yield await take(context, range, consumer, ends);
 }

@@ -68,7 +68,8 @@ async function findLastBatches(context: Context, range: TopicRange): Promise<Map
     const tails = unread.map((each) => ({ ...each, from: Math.max(each.from, each.until - width) }));
     const stored = await withoutExpired(context, { ...range, partitions: tails, isolation: "read-uncommitted" }, true);
     const isAtEnd = width === 1;
-    for await (const { partition, records, nextOffset } of readRange(context, stored, isAtEnd ? 1 : undefined)) {
+    const options = { partitionMaxBytes: isAtEnd ? 1 : undefined };
+    for await (const { partition, records, nextOffset } of readRange(context, stored, options)) {
       const { bytes } = records;
       let epoch: number | undefined;
       for (let at = 0; at < bytes.length && baseOffsetOf(bytes, at) < nextOffset; at += batchSize(bytes, at))

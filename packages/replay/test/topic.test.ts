@@ -171,3 +171,30 @@ test("only the offsets topic is rejected as internal", () =>
     await replay({ to: { topic: "__copy" } });
     expect(await read("__copy")).toEqual(await read("orders"));
   }));
+
+test.each([3, 5])(
+  "a replay of several steps into %i partitions overlaps requests, and resumes after one fails",
+  (partitions) =>
+    onStage(async ({ varve, ports, create, replay }) => {
+      const records = Array.from({ length: 400 }, (_, at) => ({ key: `k${at}`, value: Buffer.alloc(50_000, at) }));
+      await create("orders", records);
+      await create("copy", [], { partitions });
+      const append = varve.raw.append.bind(varve.raw);
+      const inFlight = new Set<number>();
+      let [requests, inFlightMax] = [0, 0];
+      varve.raw.append = async (batches, signal) => {
+        if (++requests === 15) throw new Error("killed");
+        expect(batches.filter(({ partition }) => inFlight.has(partition))).toEqual([]);
+        for (const { partition } of batches) inFlight.add(partition);
+        inFlightMax = Math.max(inFlightMax, inFlight.size - batches.length + 1);
+        const offsets = await append(batches, signal);
+        for (const { partition } of batches) inFlight.delete(partition);
+        return offsets;
+      };
+      await expect(replay()).rejects.toThrow("killed");
+      const bytes = records.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+      expect(await replay()).toMatchObject({ written: 400, bytes });
+      expect(inFlightMax).toBeGreaterThan(1);
+      expect(await verifyReplay(varve, defaultSpec, { ports })).toMatchObject({ equal: true });
+    }),
+);

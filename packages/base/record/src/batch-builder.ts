@@ -112,6 +112,13 @@ export class BatchBuilder {
     return true;
   }
 
+  /** Returns an empty builder's buffer to its allocator. */
+  releaseBuffer(): void {
+    invariant(this.#recordCount === 0, "the buffer of an unfinished batch was released");
+    this.#allocator.release(this.#bytes);
+    this.#bytes = noBytes;
+  }
+
   /** Grows the buffer ahead of the records, which saves copying them later. */
   reserve(bytes: number): void {
     if (bytes > this.#bytes.length) this.#grow(bytes);

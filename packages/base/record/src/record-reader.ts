@@ -110,6 +110,11 @@ export class RecordReader {
     return this.#valueLength < 0 ? null : this.#cursor.bytes.subarray(this.#valueAt, this.#valueAt + this.#valueLength);
   }
 
+  /** -1 for a null value. */
+  get valueLength(): number {
+    return this.#valueLength;
+  }
+
   /** Whether the current record's value is null. */
   get isTombstone(): boolean {
     return this.#valueLength < 0;

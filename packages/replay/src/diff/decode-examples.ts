@@ -45,7 +45,7 @@ async function readDecoded(
   if (at === undefined) return {};
   const { admin, raw } = context.varve;
   const partitions = [{ partition: at.partition, from: at.offset, until: at.offset + 1 }];
-  for await (const { records } of readRange(context, { ...range, partitions }, 1)) {
+  for await (const { records } of readRange(context, { ...range, partitions }, { partitionMaxBytes: 1 })) {
     for (const record of records) {
       if (record.offset !== at.offset) continue;
       return admin.schemas.decoder.decode(record, needs, raw.ports.clock.monotonicMs(), context.signal);

@@ -39,7 +39,7 @@ export async function* readFingerprints(
   { range, filter, producerId }: Side,
   timestamps: boolean,
 ): AsyncGenerator<Fingerprint[]> {
-  for await (const { partition, records, nextOffset } of readRange(context, range, fetchBytes)) {
+  for await (const { partition, records, nextOffset } of readRange(context, range, { partitionMaxBytes: fetchBytes })) {
     const isWanted = producerId === undefined ? undefined : writtenBy(records.bytes, producerId);
     const fingerprints: Fingerprint[] = [];
     await forEachDecoded(context.varve, records, filter?.needs ?? {}, context.signal, (record, decoded) => {

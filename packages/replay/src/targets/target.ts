@@ -2,6 +2,7 @@
 // them into a step, saves the step in the checkpoint, and only then has the sink write it.
 
 import type { ConsumerRecord } from "@varve/client";
+import type { RecordReader } from "@varve/record";
 import { ReplayError } from "../error.ts";
 import type { TopicRange } from "../range.ts";
 
@@ -12,6 +13,8 @@ export interface Step<State = unknown> {
   /** JSON: what the target needs to finish this step in another process. */
   readonly state: State;
   readonly chunks: readonly Uint8Array[];
+  /** The CRC-32C of each chunk, if the sink knows them. */
+  readonly checksums?: readonly number[];
 }
 
 export interface TargetPlan {
@@ -41,10 +44,16 @@ export interface Target<State = unknown> {
 export interface Sink<State = unknown> {
   /** Buffers or delivers a record, possibly during a `write`. If it throws, it took nothing. */
   add(record: ConsumerRecord): Promise<void> | void;
+  /**
+   * As `add`, for a reader's current record. A sink with this method keeps no view of any record that it is given.
+   * @returns false if the record needs `add`.
+   */
+  addEncoded?(partition: number, record: RecordReader): boolean;
   /** The step must be sealed before the next `add`. */
   readonly isFull: boolean;
   /** May be called while the previous step is being written. */
   seal(): Step<State>;
+  /** Once this has succeeded, the step's chunks may be reused. */
   write?(step: Step<State>): Promise<void>;
   close?(): Promise<void>;
 }

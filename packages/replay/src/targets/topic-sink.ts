@@ -3,10 +3,22 @@
 // See docs/decisions/0017-replay.md.
 
 import { type Codec, type ConsumerRecord, partitionOfKey, type RawBatch, type TopicId } from "@varve/client";
-import { BatchBuilder, baseSequenceOf, lastOffsetDeltaOf, lastOffsetOf, sequencePlus } from "@varve/record";
+import {
+  BatchBuilder,
+  baseSequenceOf,
+  checksummedAt,
+  crcOf,
+  encodedContentAt,
+  joinedCrc32c,
+  lastOffsetDeltaOf,
+  lastOffsetOf,
+  type RecordReader,
+  sequencePlus,
+} from "@varve/record";
 import type { Context } from "../context.ts";
 import { logBounds, type TopicRange, withoutExpired } from "../range.ts";
 import { batchesOfProducer, readRange } from "../reader.ts";
+import { BatchSender } from "./batch-sender.ts";
 import { rejected, type Sink, type Step } from "./target.ts";
 
 interface PartitionState {
@@ -40,8 +52,9 @@ interface TopicSinkOptions {
 }
 
 const batchBytes = 1024 * 1024;
-const stepBytes = 4 * 1024 * 1024;
-const requestBytes = 4 * 1024 * 1024;
+const stepBytes = 8 * 1024 * 1024;
+/** Exceeds a batch's header and a record's length, timestamp and offset together. */
+const framingBytesMax = 128;
 /** A builder starts small, because a step may touch thousands of partitions. */
 const smallBatchBytes = 8 * 1024;
 /**
@@ -55,6 +68,7 @@ export class TopicSink implements Sink<TopicState> {
   readonly #state: TopicState;
   readonly #options: TopicSinkOptions;
   readonly #open = new Map<number, { readonly builder: BatchBuilder; readonly batches: Uint8Array[] }>();
+  readonly #sender: BatchSender;
   #bytes = 0;
   #wasFull = false;
   isFull = false;
@@ -63,25 +77,42 @@ export class TopicSink implements Sink<TopicState> {
     this.#context = context;
     this.#state = state;
     this.#options = options;
+    this.#sender = new BatchSender(context, ({ partition, batch }, baseOffset) => {
+      state.partitions[partition]!.end = baseOffset + lastOffsetDeltaOf(batch, 0) + 1;
+    });
   }
 
   add(record: ConsumerRecord): void {
     const { timestamp, key, value, headers } = record;
     const { topic, needsKeys, batchBytesMax, limitKey, compression } = this.#options;
     if (key === null && needsKeys) throw rejected(record, `the record has no key, and ${topic} is compacted`);
-    const partition = this.#partitionOf(record);
+    const partition = this.#partitionOf(record.partition, record);
     const { builder, batches } = this.#open.get(partition) ?? this.#begin(partition);
     this.#bytes -= builder.sizeBytes;
     if (!builder.append(timestamp, key, value, headers)) {
-      this.#finish(partition, compression);
+      this.#finishFull(partition, builder);
       builder.append(timestamp, key, value, headers);
     }
     // Only a lone record can exceed the limit. It may have fitted the source by being compressed.
     if (builder.sizeBytes > batchBytesMax && !this.#finish(partition, compression === "none" ? "zstd" : compression)) {
       throw rejected(record, `the record exceeds ${limitKey}=${batchBytesMax} of ${topic}, even compressed`);
     }
-    this.#bytes += builder.sizeBytes;
-    this.isFull = this.#bytes >= stepBytes || batches.length >= finishedBatchesMax;
+    this.#noteAdded(builder, batches);
+  }
+
+  addEncoded(sourcePartition: number, record: RecordReader): boolean {
+    const { needsKeys, batchBytesMax } = this.#options;
+    const content = encodedContentAt(record.window, record.recordAt);
+    if ((needsKeys && !record.hasKey) || content.length + framingBytesMax > batchBytesMax) return false;
+    const partition = this.#partitionOf(sourcePartition, record);
+    const { builder, batches } = this.#open.get(partition) ?? this.#begin(partition);
+    this.#bytes -= builder.sizeBytes;
+    if (!builder.appendEncoded(record.timestamp, content)) {
+      this.#finishFull(partition, builder);
+      builder.appendEncoded(record.timestamp, content);
+    }
+    this.#noteAdded(builder, batches);
+    return true;
   }
 
   seal(): Step<TopicState> {
@@ -89,6 +120,7 @@ export class TopicSink implements Sink<TopicState> {
     const chunks: Uint8Array[] = [];
     for (const [partition, { builder, batches }] of this.#open) {
       if (builder.recordCount > 0) this.#finish(partition, this.#options.compression);
+      builder.releaseBuffer();
       pending.push(...batches.map(() => partition));
       chunks.push(...batches);
     }
@@ -99,11 +131,13 @@ export class TopicSink implements Sink<TopicState> {
     return {
       state: { ...this.#state, partitions: this.#state.partitions.map((state) => ({ ...state })), pending },
       chunks,
+      checksums: chunks.map((batch) => this.#checksumOf(batch)),
     };
   }
 
-  write(step: Step<TopicState>): Promise<void> {
-    return this.#send(this.#queues(step));
+  async write(step: Step<TopicState>): Promise<void> {
+    await this.#sender.send([...this.#queues(step).values()]);
+    for (const batch of step.chunks) this.#context.varve.raw.buffers.release(batch);
   }
 
   /**
@@ -139,11 +173,17 @@ export class TopicSink implements Sink<TopicState> {
         if (queue.length === 0) break;
       }
     }
-    await this.#send(queues);
+    await this.#sender.send([...queues.values()]);
   }
 
-  #partitionOf({ partition, key }: ConsumerRecord): number {
+  #noteAdded(builder: BatchBuilder, batches: readonly Uint8Array[]): void {
+    this.#bytes += builder.sizeBytes;
+    this.isFull = this.#bytes >= stepBytes || batches.length >= finishedBatchesMax;
+  }
+
+  #partitionOf(partition: number, record: Pick<ConsumerRecord, "key">): number {
     if (this.#options.keepsPartitions) return partition;
+    const { key } = record;
     const count = this.#state.partitions.length;
     return key === null ? partition % count : partitionOfKey(key, count);
   }
@@ -153,12 +193,20 @@ export class TopicSink implements Sink<TopicState> {
       bytesTarget: Math.min(batchBytes, this.#options.batchBytesMax),
       bytesMax: Number.MAX_SAFE_INTEGER,
     };
-    const open = { builder: new BatchBuilder(limits, this.#context.varve.raw.ports.compression), batches: [] };
+    const { ports, buffers } = this.#context.varve.raw;
+    const open = { builder: new BatchBuilder(limits, ports.compression, buffers), batches: [] };
     // At full speed the batch will fill up, and growing to that size would copy it repeatedly.
     const willFill = this.#wasFull && this.#open.size <= stepBytes / batchBytes;
-    open.builder.provide(new Uint8Array(willFill ? limits.bytesTarget : smallBatchBytes));
+    open.builder.provide(buffers.take(willFill ? limits.bytesTarget : smallBatchBytes));
     this.#open.set(partition, open);
     return open;
+  }
+
+  /** Finishes a full batch. The next one will probably fill up too, so it starts at that size. */
+  #finishFull(partition: number, builder: BatchBuilder): void {
+    const bytes = Math.min(builder.capacityBytes, batchBytes);
+    this.#finish(partition, this.#options.compression);
+    builder.reserve(bytes);
   }
 
   /** @returns false if the batch is too large for the topic; it is dropped and uses no sequence. */
@@ -186,22 +234,9 @@ export class TopicSink implements Sink<TopicState> {
     return Map.groupBy(batches, ({ partition }) => partition);
   }
 
-  /** A partition has one batch in flight, so a failed batch is never overtaken and leaves no hole. */
-  async #send(queues: ReadonlyMap<number, RawBatch[]>): Promise<void> {
-    for (;;) {
-      const request: RawBatch[] = [];
-      let bytes = 0;
-      for (const queue of queues.values()) {
-        const size = queue[0]?.batch.length;
-        if (size === undefined || (bytes > 0 && bytes + size > requestBytes)) continue;
-        request.push(queue.shift()!);
-        bytes += size;
-      }
-      if (request.length === 0) return;
-      const offsets = await this.#context.varve.raw.append(request, this.#context.signal);
-      for (const [at, { partition, batch }] of request.entries()) {
-        this.#state.partitions[partition]!.end = offsets[at]! + lastOffsetDeltaOf(batch, 0) + 1;
-      }
-    }
+  /** Extends the batch's own checksum over its first bytes, which spares a pass over the records. */
+  #checksumOf(batch: Uint8Array): number {
+    const head = this.#context.varve.raw.ports.compression.crc32c(batch.subarray(0, checksummedAt));
+    return joinedCrc32c(head, crcOf(batch, 0), batch.length - checksummedAt);
   }
 }

@@ -316,6 +316,7 @@ export class Connections {
     const pooled = this.#acquire(address, role, ({ streams }) => streams < streamsPerConnectionMax);
     pooled.streams += 1;
     const call = open(pooled, {
+      borrowsMessages: events.borrowsMessages,
       ready: () => events.ready(),
       closed: (error) => {
         pooled.streams -= 1;

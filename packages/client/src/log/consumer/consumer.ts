@@ -64,6 +64,14 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     return this.#reader.take(undefined, options.signal);
   }
 
+  /**
+   * For bulk copies: from now on, a batch and its records are valid only until the next batch is requested.
+   * @internal
+   */
+  reuseBuffers(): void {
+    this.#reader.reuseBuffers();
+  }
+
   /** The partitions that this consumer reads. */
   get assignment(): readonly TopicPartition[] {
     return this.#reader.positions.map(({ topic, partition }) => ({ topic, partition }));

@@ -3,7 +3,7 @@
 
 import type { FetchEntry, FetchResult, Isolation } from "@varve/api";
 import { ClusterError } from "@varve/model";
-import type { Backoff } from "@varve/runtime";
+import { type Backoff, releaseAll, retainAll } from "@varve/runtime";
 import { entriesMax, type FetchCall, isAccessError } from "@varve/transport-grpc";
 import type { consumerBounds, Values } from "../../base/options/options.ts";
 import { Alarm } from "../../base/retries/alarm.ts";
@@ -50,6 +50,8 @@ interface PartitionFetch {
 }
 
 export class Fetcher {
+  /** Whether a response's buffer is reused once its batches have been consumed. Once true, it must stay true. */
+  reusesBuffers = false;
   readonly #context: ClientContext;
   readonly #settings: Values<typeof consumerBounds>;
   readonly #backoff: Backoff;
@@ -297,7 +299,8 @@ export class Fetcher {
       backoff: this.#backoff,
       now: () => ports.clock.monotonicMs(),
       needsProbe: false,
-      open: (to, events) => brokers.openFetch(to, events, this.#settings.prefetchBytes),
+      open: (to, events) =>
+        brokers.openFetch(to, { ...events, borrowsMessages: this.reusesBuffers }, this.#settings.prefetchBytes),
       ready: () => this.schedule(),
       lost: (error) => (isAccessError(error) ? this.#owner.failed(error) : this.schedule()),
     });
@@ -315,7 +318,10 @@ export class Fetcher {
   ): void {
     const nowMs = this.#context.ports.clock.monotonicMs();
     route.heldBytes += heldBytes;
+    const borrowed = this.reusesBuffers && !(outcome instanceof ClusterError) ? outcome.flatMap(chunksOf) : [];
+    retainAll(borrowed);
     const held = new CountedLease(() => {
+      releaseAll(borrowed);
       route.heldBytes -= heldBytes;
       call.release(heldBytes);
     });
@@ -348,6 +354,11 @@ export class Fetcher {
 function requestsMax({ lastResponseBytes, size }: Route): number {
   if (lastResponseBytes < backlogBytesMin) return 1;
   return Math.min(backlogRequestsMax, Math.max(2, Math.floor(size.bytes / backlogBytesMin)));
+}
+
+/** An empty result may be repeated from an earlier response, whose buffer has been released. */
+function chunksOf(result: FetchResult): readonly Uint8Array[] {
+  return result.kind === "batches" && result.byteLength > 0 ? result.chunks : [];
 }
 
 /** Returns a response's bytes to the window once all its batches are released. */

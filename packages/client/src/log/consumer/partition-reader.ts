@@ -7,7 +7,7 @@ import { isAccessError } from "@varve/transport-grpc";
 import { DamagedRecordsError } from "../../base/errors/errors.ts";
 import { consumerBounds, withDefaults } from "../../base/options/options.ts";
 import { RetryState } from "../../base/retries/retry-state.ts";
-import type { ClientContext } from "../../connection/client-context.ts";
+import type { ClientContext, Heap } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { assign, byLeader, type ResolvedAssignment, resolveAssignments } from "./assignments.ts";
 import type { CheckedBatches } from "./checked-batches.ts";
@@ -57,6 +57,8 @@ export class PartitionReader implements BatchSource {
   #followed: readonly string[] = [];
   /** The iterator that owns this reader, until it ends or throws. */
   #loop: object | undefined;
+  /** Undefined for pooled buffers, which the garbage collector does not free. */
+  #heap: Heap | undefined;
 
   /**
    * @throws {ClusterError} INVALID_CONFIG.
@@ -69,6 +71,7 @@ export class PartitionReader implements BatchSource {
     onClosed: () => void,
   ) {
     this.#context = context;
+    this.#heap = context.ports.heap;
     this.#options = resolveRange(context, options);
     this.#isolation = isolationOf(options);
     this.#onClosed = onClosed;
@@ -129,6 +132,11 @@ export class PartitionReader implements BatchSource {
     if (bytes < 0) this.#fetcher.schedule();
   }
 
+  reuseBuffers(): void {
+    this.#fetcher.reusesBuffers = true;
+    this.#heap = undefined;
+  }
+
   pause(position: PartitionPosition): void {
     if (position.isPaused) return;
     position.isPaused = true;
@@ -175,7 +183,7 @@ export class PartitionReader implements BatchSource {
     try {
       const batch = await this.#queue.take(signal);
       if (batch === undefined) this.close();
-      else this.#context.ports.heap?.consumed(batch.byteLength, this.#fetcher.heldBytes);
+      else this.#heap?.consumed(batch.byteLength, this.#fetcher.heldBytes);
       return batch;
     } catch (error) {
       // A caller that only aborted its wait is expected to call again.
@@ -261,7 +269,7 @@ export class PartitionReader implements BatchSource {
     const { topic, partition, fetchFrom, end, highWatermark, logStart } = position;
     const nextOffset = end === undefined ? batches.nextOffset : (Math.min(batches.nextOffset, end) as Offset);
     const batch = new ConsumedBatch({
-      heap: this.#context.ports.heap,
+      heap: this.#heap,
       topic,
       partition,
       from: fetchFrom,

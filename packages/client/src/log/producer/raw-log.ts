@@ -9,6 +9,8 @@ import type {
   ProducerIdentity,
 } from "@varve/api";
 import { ClusterError, type Offset, type TopicId } from "@varve/model";
+import type { BufferAllocator } from "@varve/record";
+import { release, slabs } from "@varve/runtime";
 import { uploadBytesPerMsMin } from "@varve/transport-grpc";
 import { abandonable } from "../../base/retries/deadline.ts";
 import type { ClientContext, ClientPorts } from "../../connection/client-context.ts";
@@ -34,6 +36,11 @@ interface RawEpochLookup extends TopicPartition {
 export class RawLog {
   readonly ports: ClientPorts;
   readonly requestTimeoutMs: number;
+  /**
+   * The client's buffer pool. A batch from it may be released as soon as `append` has settled.
+   * @internal
+   */
+  readonly buffers: BufferAllocator = { take: (length) => slabs.take(length), release };
   readonly #context: ClientContext;
 
   constructor(context: ClientContext) {

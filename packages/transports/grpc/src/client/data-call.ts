@@ -14,6 +14,8 @@ import { fromStatus, toClusterError } from "../wire/status.ts";
 import { RequestsInFlight } from "./requests-in-flight.ts";
 
 export interface DataCallEvents {
+  /** Lets responses arrive in pooled buffers. See `StreamEvents.borrowsMessages`. */
+  readonly borrowsMessages?: boolean | undefined;
   /** Called when `isReady` becomes true. */
   ready(): void;
   /** The final event, after every request has completed. `error` is undefined after a clean `end`. */
@@ -33,6 +35,7 @@ export interface DataCall {
 
 /** `Done` is the type of a request's completion callback. */
 export abstract class DataCallStream<Response, Done> implements DataCall, StreamEvents {
+  readonly borrowsMessages: boolean;
   protected readonly requests: RequestsInFlight<Done>;
   readonly #events: DataCallEvents;
   readonly #address: string;
@@ -44,6 +47,7 @@ export abstract class DataCallStream<Response, Done> implements DataCall, Stream
   #cause: ClusterError | undefined;
 
   constructor(connection: MessageConnection, clock: Clock, method: string, events: DataCallEvents) {
+    this.borrowsMessages = events.borrowsMessages === true;
     this.#events = events;
     this.#address = connection.address;
     this.requests = new RequestsInFlight(clock, {

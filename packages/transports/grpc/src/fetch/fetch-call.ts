@@ -18,7 +18,7 @@ export type FetchDone = (outcome: readonly FetchResult[] | ClusterError, heldByt
 
 /** It is ready while it is below `fetchInFlightMax` requests. */
 export interface FetchCall extends DataCall {
-  /** Requires `isReady`. The caller owns the returned batches. */
+  /** Requires `isReady`. The caller owns the returned batches, unless it has set `borrowsMessages`. */
   send(request: FetchRequest, done: FetchDone): void;
   /** Returns the bytes of consumed responses to the server as credit. */
   release(heldBytes: number): void;

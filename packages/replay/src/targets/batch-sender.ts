@@ -1,0 +1,62 @@
+// Sends a step's batches in several concurrent requests. A partition has one batch in flight, so a
+// failed batch is never overtaken and leaves no hole.
+
+import type { RawBatch } from "@varve/client";
+import { forEachConcurrently } from "@varve/runtime";
+import type { Context } from "../context.ts";
+
+/** Partitions share a request up to this size. */
+const requestBytes = 1024 * 1024;
+const requestsMax = 8;
+/** A request's timeout allows only for its own upload, so a slower link carries one request at a time. */
+const concurrentBytesPerMsMin = 500;
+
+/** The batches of one partition, in order. */
+type Queue = readonly RawBatch[];
+
+export class BatchSender {
+  readonly #context: Context;
+  readonly #onStored: (batch: RawBatch, baseOffset: number) => void;
+  #isLinkFast = false;
+
+  constructor(context: Context, onStored: (batch: RawBatch, baseOffset: number) => void) {
+    this.#context = context;
+    this.#onStored = onStored;
+  }
+
+  /** @throws the first error, once no request is in flight. */
+  async send(queues: readonly Queue[]): Promise<void> {
+    const { clock } = this.#context.varve.raw.ports;
+    const startMs = clock.monotonicMs();
+    const tasksMax = this.#isLinkFast ? requestsMax : 1;
+    await forEachConcurrently(groupsOf(queues), (group) => this.#sendGroup(group), { tasksMax });
+    const bytes = queues.flat().reduce((sum, { batch }) => sum + batch.length, 0);
+    if (bytes >= requestBytes) this.#isLinkFast = bytes >= (clock.monotonicMs() - startMs) * concurrentBytesPerMsMin;
+  }
+
+  async #sendGroup(group: readonly Queue[]): Promise<void> {
+    const { varve, signal } = this.#context;
+    for (let round = 0; ; round += 1) {
+      const request = group.flatMap((queue) => queue[round] ?? []);
+      if (request.length === 0) return;
+      const offsets = await varve.raw.append(request, signal);
+      for (const [at, batch] of request.entries()) this.#onStored(batch, offsets[at]!);
+    }
+  }
+}
+
+/** Groups the partitions so that one batch of each fits a request. */
+function groupsOf(queues: readonly Queue[]): Queue[][] {
+  const groups: Queue[][] = [];
+  let groupBytes = Number.POSITIVE_INFINITY;
+  for (const queue of queues) {
+    const largestBytes = Math.max(0, ...queue.map(({ batch }) => batch.length));
+    if (groupBytes + largestBytes > requestBytes) {
+      groups.push([]);
+      groupBytes = 0;
+    }
+    groups.at(-1)!.push(queue);
+    groupBytes += largestBytes;
+  }
+  return groups;
+}
