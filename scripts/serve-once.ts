@@ -9,8 +9,8 @@ import { connect } from "../packages/client/src/index.ts";
 import { requestShutdown } from "../packages/tools/local-cluster/src/index.ts";
 import { compileCacheIn, environmentOf } from "./program.mjs";
 
-/** Only catches a server that hangs. */
-const serverMsMax = 30_000;
+/** Only catches a server that hangs. An image for another architecture is built under a slow emulator. */
+const serverMsMax = 300_000;
 
 /** Reads the address from the first output line. Stdout stays open, or the server would exit. */
 function addressOf(server: ChildProcess): Promise<string> {
@@ -59,7 +59,7 @@ export async function serveOnce(root: string, bundle: string): Promise<void> {
 }
 
 async function roundTrip(address: string): Promise<void> {
-  const varve = await connect(address);
+  const varve = await connect(address, { requestTimeoutMs: serverMsMax });
   await varve.admin.createTopic({ name: "warm", partitions: 1 });
   await varve.send("warm", { key: "k", value: "v" });
   for await (const _ of varve.consume("warm", { from: "earliest", until: "end" })) break;
