@@ -27,7 +27,7 @@ const conventions = `## Common flags
 | Position | Meaning |
 |---|---|
 | \`start\`, \`end\` | The first retained record; after the last committed one |
-| \`@42\` | An offset |
+| \`@42\` | An offset. PowerShell needs it in quotes. |
 | \`2026-05-01\`, \`2026-05-01T12:00:00+02:00\`, \`1777636800000\` | A time, in UTC unless it names a zone, or in Unix milliseconds |
 | \`now\`, \`-2h\`, \`-1h30m\` | A time relative to now, in \`ms\`, \`s\`, \`m\`, \`h\`, \`d\` or \`w\` |
 

@@ -5,7 +5,14 @@ import type { Socket } from "node:net";
 import { FairPool } from "@varve/gateway";
 import { isLoopback } from "@varve/model";
 import { type ConnectionSecurity, formatAddress, plaintextConnection, splitAddress } from "@varve/runtime";
-import { clientSockets, setSocketIdle, type TlsAcceptor, tlsAcceptor } from "@varve/runtime/node";
+import {
+  clientSockets,
+  type HttpSockets,
+  interceptHttpSockets,
+  setSocketIdle,
+  type TlsAcceptor,
+  tlsAcceptor,
+} from "@varve/runtime/node";
 import type { ClientConnection, Gate } from "@varve/security";
 import type { RequestSource } from "./access/proxies.ts";
 import { httpConnectionsMax, httpPipelinedRequestsMax, httpRequestsMax } from "./limits.ts";
@@ -38,16 +45,13 @@ export class Connections {
     return this.#open.size;
   }
 
-  /**
-   * Puts the handshake before the server's own connection handler. An `https.Server` could not also
-   * serve plaintext.
-   */
-  attach(server: Server): void {
+  /** Puts the limits and the handshake before the server's own connection handler. */
+  attach(server: Server): HttpSockets {
     const { tls } = this.#options;
-    const handlers = server.listeners("connection");
+    const sockets = interceptHttpSockets(server);
     const accept = (socket: Socket, security: ConnectionSecurity) => {
       if (!this.#add(socket, security)) return void socket.destroy();
-      for (const handler of handlers) handler.call(server, socket);
+      sockets.serve(socket);
     };
     const explain = (socket: Socket, cause: string) =>
       writeProblem(
@@ -56,11 +60,12 @@ export class Connections {
       );
     const handshakes = tls && tlsAcceptor(tls, { alpn: ["http/1.1"], explain }, accept);
     this.#handshakes = handshakes;
-    server.removeAllListeners("connection").on("connection", (raw) => {
+    server.on("connection", (raw) => {
       if (!clientSockets.admit(raw)) return;
       if (handshakes) handshakes.handle(raw);
       else accept(raw, plaintextConnection);
     });
+    return sockets;
   }
 
   securityOf(socket: Socket): ConnectionSecurity {

@@ -1,6 +1,6 @@
 // Opens the HTTP gateway's port, with or without TLS, and drains it on shutdown.
 
-import { once, setMaxListeners } from "node:events";
+import { setMaxListeners } from "node:events";
 import type { AddressInfo } from "node:net";
 import { ClusterError } from "@varve/model";
 import { splitAddress } from "@varve/runtime";
@@ -31,10 +31,10 @@ export async function serveGateway(options: HttpGatewayOptions): Promise<HttpGat
   const memory = new MemoryBudget(httpMemoryBytesMax);
   const app = await createApp({ options, gateway, connections, logins, tickets, memory, draining: draining.signal });
   const { server } = app;
-  connections.attach(server);
+  const sockets = connections.attach(server);
   serveProtocolSockets(server, options, connections);
-  await once(server.listen(splitAddress(address)), "listening");
-  const bound = `${address.slice(0, address.lastIndexOf(":"))}:${(server.address() as AddressInfo).port}`;
+  const port = await sockets.listen(splitAddress(address));
+  const bound = `${address.slice(0, address.lastIndexOf(":"))}:${(port.address() as AddressInfo).port}`;
   gateway.ports.logger.info("HTTP gateway started", { url: `${options.tls ? "https" : "http"}://${bound}` });
 
   let closed: Promise<unknown> | undefined;
@@ -43,7 +43,7 @@ export async function serveGateway(options: HttpGatewayOptions): Promise<HttpGat
     async drain(graceMs) {
       if (graceMs === 0) connections.destroyAll();
       closed ??= new Promise((resolve) => {
-        server.close(resolve);
+        port.close(resolve);
         connections.drain();
         draining.abort(new ClusterError("BROKER_NOT_AVAILABLE", "this node is shutting down"));
       }).then(() => {

@@ -3,7 +3,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { type ErrorCode, hostOf } from "@varve/model";
-import type { ServerTls } from "@varve/runtime";
 import type { HttpListener, Observed, ReadinessCheck } from "../observed.ts";
 import { HttpAccess } from "./access.ts";
 import { checkReport } from "./check-report.ts";
@@ -41,27 +40,34 @@ export async function serveHttp(address: string, observed: Observed): Promise<Ht
     },
   );
   server.on("clientError", (_error, socket) => socket.destroy());
-  const handshakes = observed.tls && (await serveOverTls(server, observed.tls, access));
-  limitConnections(server);
+  const { interceptHttpSockets, tlsAcceptor } = await import("@varve/runtime/node");
+  const sockets = interceptHttpSockets(server);
+  const handshakes =
+    observed.tls &&
+    tlsAcceptor(observed.tls, { alpn: ["http/1.1"] }, (socket, security) => {
+      access.secured(socket, security);
+      sockets.serve(socket);
+    });
+  server.on("connection", (raw) => (handshakes ? handshakes.handle(raw) : sockets.serve(raw)));
+  const open = limitConnections(server);
   const port = Number(address.slice(address.lastIndexOf(":") + 1));
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", reject);
-    server.listen({ host: hostOf(address), port }, resolve);
-  });
-  const bound = server.address();
+  const listening = await sockets.listen({ host: hostOf(address), port });
+  const bound = listening.address();
   const boundPort = typeof bound === "object" && bound !== null ? bound.port : port;
   return {
     address: `${address.slice(0, address.lastIndexOf(":"))}:${boundPort}`,
     close: () =>
       new Promise((resolve) => {
-        server.close(() => resolve());
+        listening.close(() => resolve());
         handshakes?.close();
         server.closeAllConnections();
+        for (const socket of open) socket.destroy();
       }),
   };
 }
 
-function limitConnections(server: Server): void {
+/** @returns the open connections. */
+function limitConnections(server: Server): ReadonlySet<Socket> {
   const sockets = new Set<Socket>();
   server.on("connection", (socket: Socket) => {
     sockets.add(socket.once("close", () => sockets.delete(socket)));
@@ -70,18 +76,7 @@ function limitConnections(server: Server): void {
     sockets.delete(oldest);
     oldest.destroy();
   });
-}
-
-/** Puts the handshake before the server's own connection handler. An `https.Server` could not also serve plaintext. */
-async function serveOverTls(server: Server, tls: ServerTls, access: HttpAccess): Promise<{ close(): void }> {
-  const { tlsAcceptor } = await import("@varve/runtime/node");
-  const handlers = server.listeners("connection");
-  const acceptor = tlsAcceptor(tls, { alpn: ["http/1.1"] }, (socket, security) => {
-    access.secured(socket, security);
-    for (const handler of handlers) handler.call(server, socket);
-  });
-  server.removeAllListeners("connection").on("connection", (raw) => acceptor.handle(raw));
-  return acceptor;
+  return sockets;
 }
 
 async function respond(

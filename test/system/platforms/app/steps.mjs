@@ -4,9 +4,10 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { get } from "node:http";
-import { createConnection } from "node:net";
+import { createConnection, createServer } from "node:net";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { connect as connectTls } from "node:tls";
 import { connect } from "@varve/client";
 import { runCommand, startServer, tryCommand, withClient, withServer } from "./processes.mjs";
 import { checkSdkData, checkStorageData, readAll, useQueue, useSdk, useStorage } from "./workload.mjs";
@@ -35,6 +36,55 @@ async function useTls(address) {
     withClient(address, { tls: stranger }, (varve) => varve.admin.describeTopic("secrets")),
     /not signed by a trusted CA/,
   );
+}
+
+async function freeAddress() {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address();
+  await once(server.close(), "close");
+  return `127.0.0.1:${port}`;
+}
+
+/** Sends each request over one TLS connection, once the response to the one before has matched. */
+async function converse(address, ...exchanges) {
+  const [host, port] = address.split(":");
+  const socket = connectTls({ host, port: Number(port), ...adminTls() });
+  const chunks = socket[Symbol.asyncIterator]();
+  for (const [request, expected] of exchanges) {
+    socket.write(request, "latin1");
+    for (let received = ""; !expected.test(received); ) {
+      const { done, value } = await chunks.next();
+      assert.ok(!done, `the server closed the connection after: ${received}`);
+      received += value;
+    }
+  }
+  socket.destroy();
+}
+
+/** Uses the health listener, the HTTP API and its WebSocket over TLS, beside a request that never ends. */
+async function useHttps(healthAddress, gatewayAddress) {
+  const request = (path, ...headers) =>
+    [`GET ${path} HTTP/1.1`, `Host: ${gatewayAddress}`, ...headers, "\r\n"].join("\r\n");
+  const stalled = converse(gatewayAddress, ["GET /v1/topics HTTP/1.1\r\n", /^HTTP\/1.1 200/]);
+  const timedOut = assert.rejects(stalled, /closed the connection|ECONNRESET/);
+  await converse(healthAddress, [request("/metrics"), /^HTTP\/1.1 200/]);
+  await converse(
+    gatewayAddress,
+    [request("/v1/topics"), /secrets/],
+    [request("/v1/topics/secrets/records?from=start"), /x"/],
+  );
+  const upgrade = [
+    "Connection: Upgrade",
+    "Upgrade: websocket",
+    "Sec-WebSocket-Version: 13",
+    `Sec-WebSocket-Key: ${"A".repeat(22)}==`,
+  ];
+  const message = JSON.stringify({ type: "produce", id: 1, topic: "secrets", records: [{ value: 1 }] });
+  // A text frame with a mask of zeros.
+  const frame = String.fromCharCode(0x81, 0x80 + message.length, 0, 0, 0, 0) + message;
+  await converse(gatewayAddress, [request("/v1/socket", ...upgrade), /^HTTP\/1.1 101/], [frame, /"ack"/]);
+  await timedOut;
 }
 
 /** Sends HTTP/2's preface in pieces, then empty settings and a ping, which the server must echo. */
@@ -110,8 +160,12 @@ const steps = {
   "tls-client": useTls,
 
   async "tls-server"() {
-    const server = await startServer("tls-data", { flags: ["--config", "secure.json"] });
+    const gatewayAddress = await freeAddress();
+    const server = await startServer("tls-data", {
+      flags: ["--config", "secure.json", "--gateway-listener", gatewayAddress],
+    });
     await Promise.race([useTls(server.address), server.unexpectedExit]);
+    await Promise.race([useHttps(server.httpAddress, gatewayAddress), server.unexpectedExit]);
     server.child.kill("SIGKILL");
     await server.exited;
     const flags = ["--tls-cert-file", "certs/node-1.crt", "--tls-key-file", "certs/node-1.key"];

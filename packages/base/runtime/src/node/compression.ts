@@ -2,6 +2,7 @@
 // docs/decisions/0003-codecs.md for the choice of libraries.
 
 import { createRequire } from "node:module";
+import { basename } from "node:path";
 import {
   constants,
   createGunzip,
@@ -16,6 +17,7 @@ import {
 } from "node:zlib";
 import { ClusterError, type Compression, crc32cInScript, DecompressionError } from "@varve/model";
 import { type Fold, foldedBytesMin, loadFold } from "./crc32c-fold.ts";
+import { bundlePaths, nativeCodeHint } from "./engine.ts";
 import { gzipBytesBound } from "./gzip-size.ts";
 import { decodeBlock, lz4BytesBound, lz4Pieces } from "./lz4-frame.ts";
 import { compressXerial, snappyBytesBound, snappyPieces } from "./snappy-blocks.ts";
@@ -180,15 +182,20 @@ function loadFoldIfAvailable(): Fold {
 }
 
 function loadCodec<Library>(codec: string, name: string, load: (require: NodeJS.Require) => Library): Library {
-  try {
-    return load(createRequire(import.meta.url));
-  } catch (cause) {
-    const [reason] = (cause as Error).message.split(/\n|\. /);
-    const message =
-      `${codec} needs a native package that did not load on ${process.platform} ${process.arch}; run ` +
-      `\`npm install --include=optional ${name}\` on the machine that lacks it, or use gzip (${reason})`;
-    throw new ClusterError("UNSUPPORTED_COMPRESSION_TYPE", message, { cause });
+  const program = process.argv[1] ?? process.execPath;
+  let cause: unknown;
+  for (const from of [import.meta.url, ...bundlePaths()]) {
+    try {
+      return load(createRequire(from));
+    } catch (error) {
+      cause ??= error;
+    }
   }
+  const [reason] = (cause as Error).message.split(/\n|\. /);
+  const message =
+    `${codec} needs a native package that the program ${basename(program)} could not load on ${process.platform} ${process.arch}; ` +
+    `${nativeCodeHint()}run \`npm install --include=optional ${name}\` where that client or broker is installed, or use gzip (${reason})`;
+  throw new ClusterError("UNSUPPORTED_COMPRESSION_TYPE", message, { cause });
 }
 
 /** In the CommonJS packages, an import that this Node lacks is undefined. */

@@ -12,3 +12,23 @@ export function isNode(): boolean {
 export function canServeHttp2(): boolean {
   return process.versions.deno === undefined;
 }
+
+/**
+ * Whether node:http reads its port in native code, as Bun's does. That bypasses the listeners of "connection",
+ * and its idle timeout also ends streams that are in use.
+ */
+export function hasNativeHttpServer(): boolean {
+  return process.versions.bun !== undefined;
+}
+
+/** The paths that the running bundle may have. Bun's bundler fixes a module's own path at that of the build. */
+export function bundlePaths(): readonly string[] {
+  return [...process.argv.slice(1, 2), ...(process.versions.bun === undefined ? [] : [process.execPath])];
+}
+
+/** What to try first when a native package does not load, if the runtime may be the cause. */
+export function nativeCodeHint(): string {
+  // The sources of a compiled Bun executable lie in a virtual directory.
+  if (/\$bunfs|~BUN/.test(process.argv[1] ?? "")) return "build it with --compile-autoload-package-json, and ";
+  return process.versions.deno === undefined ? "" : "give Deno --allow-ffi, --allow-read and --allow-sys, or ";
+}

@@ -13,6 +13,7 @@ export { nodeHeap } from "./heap.ts";
 export { tuneHeapGrowth } from "./heap-growth.ts";
 export { retryWhileHeld } from "./held-files.ts";
 export { nodeHttpPost } from "./http-post.ts";
+export { type HttpSockets, interceptHttpSockets } from "./http-sockets.ts";
 export { loadLevel } from "./level.ts";
 export { lockHolder } from "./lock.ts";
 export { LogOutput } from "./log-output.ts";

@@ -1,6 +1,7 @@
 // Loads LevelDB, whose package classic-level has no prebuilt binary for some platforms.
 
 import type { Level } from "level";
+import { nativeCodeHint } from "./engine.ts";
 
 /** @throws an error of one line that says what to do, if the native code is missing or does not load. */
 export async function loadLevel(): Promise<typeof Level> {
@@ -11,6 +12,6 @@ export async function loadLevel(): Promise<typeof Level> {
     const [reason] = (cause as Error).message.split("\n");
     const rebuild = "install Python and a C++ toolchain, and run `npm rebuild classic-level` where Varve is installed";
     const remedy = platform === "win32" && arch === "arm64" ? `use Node for x64, or ${rebuild}` : rebuild;
-    throw new Error(`LevelDB did not load on ${platform} ${arch}; ${remedy} (${reason})`, { cause });
+    throw new Error(`LevelDB did not load on ${platform} ${arch}; ${nativeCodeHint()}${remedy} (${reason})`, { cause });
   }
 }

@@ -39,7 +39,7 @@ export function serveProtocolSockets(server: Server, options: HttpGatewayOptions
     const { address, isTls, certificate, isLoopback } = connections.handOver(socket, source);
     const client = {
       remoteAddress: address,
-      security: { isTls, certificate },
+      security: { isTls, certificate, serverName: security.serverName },
       isLoopback: source.isForwarded ? isLoopback : undefined,
     };
     socket.setTimeout(0).write(response);
