@@ -11,6 +11,7 @@ export {
   type LoadedConfig,
   loadServerConfig,
 } from "./config/load.ts";
+export { objectStoreProblems } from "./config/object-store.ts";
 export { routeProblems } from "./config/routes.ts";
 export { type ExitReason, exitCodes } from "./exit-codes.ts";
 export type { HttpListener, Observed, ReadinessCheck } from "./observed.ts";

@@ -3,7 +3,8 @@
 import { Repository } from "@varve/backup";
 import { defaults, type Property, parseValue, type ServerConfig, serverConfigTable } from "@varve/model";
 import { keepSlabs, nodeClock, nodeCompression, nodeEntropy, nodeMetrics } from "@varve/runtime/node";
-import { ConfigError, objectStoreProblems, openObjectStore } from "@varve/server/object-store";
+import { ConfigError, objectStoreProblems } from "@varve/server";
+import { loadObjectStore } from "@varve/server/node";
 import { UsageError } from "../definition/command.ts";
 import { parseTopicSettings } from "../parsing/topic-settings.ts";
 
@@ -41,7 +42,7 @@ export async function openRepository(
     new UsageError(all.map((problem) => problem.replaceAll(`${prefix}url`, flag).replaceAll(prefix, "--store ")));
   problems.push(...objectStoreProblems(config));
   if (problems.length > 0) throw usageError(problems);
-  const objectStore = await openObjectStore(config, Object.fromEntries(environment)).catch((error: unknown) => {
+  const objectStore = await loadObjectStore(config, Object.fromEntries(environment)).catch((error: unknown) => {
     throw error instanceof ConfigError ? usageError([error.message]) : error;
   });
   keepSlabs(unusedSlabBytesMax);
