@@ -28,6 +28,8 @@ export interface LocalBroker {
   addHealthSource(source: () => Iterable<GatewayFinding>): void;
   /** The first address that a broker advertises to the SDK. */
   addressOf(nodeId: NodeId): string | undefined;
+  /** Every `host:port` that any broker advertises to clients. */
+  advertisedAddresses(): readonly string[];
   /**
    * Undefined if the log does not remember the producer.
    * @throws {ClusterError} unless this node leads the partition in that epoch.

@@ -11,28 +11,28 @@ const virtualHostPrefix = "vhost:";
 /** Clients choose the names, so health remembers only this many. */
 const findingsMax = 100;
 const ipAddress = /^(?:\d{1,3}(?:\.\d{1,3}){3}|\[?[\da-f]*:[\da-f]*:[\da-f:.]*\]?)$/;
+/** Only a right on all topics covers it. */
+const prefixOfNoTopic = "\0";
+const unknown = "is neither a known server name nor a virtual host that the user may open";
 const remedy = `if it names the server, add it to stomp.server.names or send "/"; otherwise prefix it with "${virtualHostPrefix}"`;
 
 export class HostHeaders {
+  readonly #context: ProtocolContext;
   readonly #exchanges: Exchanges;
-  readonly #hasEnforcedAcls: boolean;
   readonly #listedNames: ReadonlySet<string>;
-  readonly #ownNames: ReadonlySet<string>;
-  /** The unclear names that this node has accepted below the feature level. */
-  readonly #findings = new Map<string, GatewayFinding>();
+  /** The unclear headers that this node has accepted, by their text. */
+  readonly #unclear = new Map<string, { readonly finding: GatewayFinding; readonly isUnknown: boolean }>();
 
-  constructor({ config, broker }: ProtocolContext, exchanges: Exchanges) {
+  constructor(context: ProtocolContext, exchanges: Exchanges) {
+    this.#context = context;
     this.#exchanges = exchanges;
-    this.#hasEnforcedAcls = config["access.control"] === "enforce";
-    this.#listedNames = new Set(config["stomp.server.names"].map(normalize));
-    const addresses = [...config.listener, ...config["advertised.listener"], ...config["advertised.kafka.listener"]];
-    this.#ownNames = new Set(["localhost", ...addresses.map(normalize)]);
-    broker.addHealthSource(() => (exchanges.enforcesHostRights ? [] : this.#findings.values()));
+    this.#listedNames = new Set(context.config["stomp.server.names"].map(normalize));
+    context.broker.addHealthSource(() => this.#findings());
   }
 
   /**
-   * A plain name is clear if it is either a known name of the server, or a virtual host that the user may open.
-   * Where tenants are kept apart, any other name is rejected: a guess could send messages to the wrong tenant.
+   * Where tenants are kept apart, a plain name must be a known name of the server, or a virtual host that the user may
+   * open. A guess could send messages to the wrong tenant.
    * @param dialledName the server name of the client's TLS handshake.
    * @throws {ExchangeError} the same for a denied virtual host as for an absent one.
    */
@@ -41,25 +41,44 @@ export class HostHeaders {
     if (header.startsWith("/")) return header;
     const name = normalize(header);
     if (name === "" || this.#listedNames.has(name)) return "/";
-    const isServer = this.#ownNames.has(name) || ipAddress.test(name) || name === dialledName?.toLowerCase();
     const isVirtualHost = await this.#exchanges.hasVirtualHost(caller, header);
-    if (isServer && isVirtualHost) this.#rejectOrReport(caller, header, "both the server's name and a virtual host");
-    if (!isServer && !isVirtualHost)
-      this.#rejectOrReport(caller, header, "neither a known server name nor a virtual host that the user may open");
+    const isServer = name === dialledName?.toLowerCase() || this.#isOwnName(name);
+    const isEnforced = this.#exchanges.enforcesHostRights;
+    if (!isServer && !isVirtualHost) {
+      if (isEnforced) throw new ExchangeError("not-found", `host ${quoted(header)} ${unknown}; ${remedy}`);
+      this.#report(caller, header, true);
+    }
+    // A user with a right on all topics has no tie to the virtual host, whose creator could otherwise capture it.
+    if (isServer && isVirtualHost && caller.session.permissions.isGrantedUnder(prefixOfNoTopic)) {
+      this.#report(caller, header, false);
+      if (isEnforced) return "/";
+    }
     return isVirtualHost ? header : "/";
   }
 
-  #rejectOrReport({ session }: BusCaller, header: string, meaning: string): void {
-    const problem = `host ${quoted(header)} is ${meaning}`;
-    if (this.#exchanges.enforcesHostRights) throw new ExchangeError("not-found", `${problem}; ${remedy}`);
-    if (!this.#hasEnforcedAcls || this.#findings.size >= findingsMax) return;
-    this.#findings.set(quoted(header), {
+  #isOwnName(name: string): boolean {
+    if (name === "localhost" || ipAddress.test(name)) return true;
+    return this.#context.broker.advertisedAddresses().some((address) => normalize(address) === name);
+  }
+
+  #report({ session }: BusCaller, header: string, isUnknown: boolean): void {
+    if (this.#context.config["access.control"] !== "enforce" || this.#unclear.size >= findingsMax) return;
+    const meaning = isUnknown ? `${unknown}, and is rejected` : "names both the server and a virtual host, and means /";
+    const sender = principalOf(session.principal.user);
+    const finding: GatewayFinding = {
       kind: "unclear-stomp-host",
       severity: "warning",
-      what: `STOMP logins of ${principalOf(session.principal.user)} will fail from feature level ${featureLevels.virtualHostRights}: ${problem}`,
+      what: `${sender} has sent the STOMP host ${quoted(header)}, which ${meaning} from feature level ${featureLevels.virtualHostRights}`,
       next: remedy,
       resources: [hostResourceOf(header)],
-    });
+    };
+    this.#unclear.set(quoted(header), { finding, isUnknown });
+  }
+
+  /** Once an unknown name is rejected, its client gets the advice itself. */
+  *#findings(): Iterable<GatewayFinding> {
+    for (const { finding, isUnknown } of this.#unclear.values())
+      if (!isUnknown || !this.#exchanges.enforcesHostRights) yield finding;
   }
 }
 

@@ -20,6 +20,11 @@ export function localBroker(broker: Broker, hashing: Hashing | undefined): Local
       hashing !== undefined && isPasswordOf(hashing, broker.image.users.get(user)?.credentials ?? [], password),
     addHealthSource: (source) => broker.addHealthSource(source),
     addressOf: (nodeId) => broker.image.brokers.get(nodeId)?.addresses[0],
+    advertisedAddresses: () =>
+      [...broker.image.brokers.values()].flatMap(({ addresses, listeners = [] }) => [
+        ...addresses,
+        ...listeners.map(({ address }) => address),
+      ]),
     endOfEpoch(id, epoch) {
       const partition = broker.partition(id);
       const history = partition?.role === "leader" ? partition.history : undefined;

@@ -28,7 +28,8 @@ async function twoTenants(serverNames: string[]) {
 
   const countOf = async (topic: string) => (await stage.run(stage.varve.admin.listOffsets(topic, "latest")))[0]!.offset;
   const advertisedName = (await stage.run(stage.varve.admin.describeCluster())).brokers[0]!.address;
-  return { ann, bill, wide, advertisedName, errorsOfSending, countOf };
+  const findings = async () => (await stage.run(stage.varve.admin.describeHealth())).findings.map(({ what }) => what);
+  return { findings, ann, bill, wide, advertisedName, errorsOfSending, countOf };
 }
 
 const [byDefault, withList] = [await twoTenants([]), await twoTenants(["Broker"])];
@@ -46,13 +47,14 @@ test("a denied virtual host and an unknown server name get the same error, and n
   expect([await countOf("orders"), await countOf("broker.orders")]).toEqual([serverNames.length, 2]);
 });
 
-test("a virtual host with the server's name takes over no client, and locks out no other tenant", async () => {
+test("a virtual host with the server's name neither takes over nor locks out the clients of others", async () => {
   const { ann, bill, wide, errorsOfSending, countOf } = byDefault;
   expect(await errorsOfSending(wide, "localhost")).toEqual([]);
   expect(await errorsOfSending(bill, "vhost:localhost")).toEqual([]);
-  expect(await errorsOfSending(wide, "localhost")).toEqual([expect.stringContaining("both the server's name and")]);
-  expect(await errorsOfSending(ann, "localhost")).toEqual([]);
-  expect(await countOf("localhost.orders")).toBe(1);
+  const before = await countOf("orders");
+  for (const user of [wide, ann, bill]) expect(await errorsOfSending(user, "localhost")).toEqual([]);
+  expect([await countOf("orders"), await countOf("localhost.orders")]).toEqual([before + 2, 2]);
+  expect(await byDefault.findings()).toContainEqual(expect.stringMatching(/User:wide.*"localhost".*names both/));
 });
 
 test("a listed name means the default host for every user, whatever exists", async () => {
