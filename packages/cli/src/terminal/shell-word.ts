@@ -4,6 +4,6 @@ import { posixWord } from "@varve/model";
 import { usualShell } from "@varve/runtime/node";
 
 export function shellWord(text: string): string {
-  if (usualShell() === "windows") return /^[\w.,:/\\=@+-]+$/.test(text) ? text : `"${text}"`;
+  if (usualShell() === "windows") return /^(?!@)[\w.,:/\\=@+-]+$/.test(text) ? text : `"${text}"`;
   return posixWord(text);
 }

@@ -56,7 +56,11 @@ function enforceTimeouts(server: HttpServer): (socket: Socket) => void {
     });
   });
   // A first listener would make the server hand over upgrades instead of responding to them.
-  if (server.listenerCount("upgrade") > 0) server.prependListener("upgrade", ({ socket }) => disarm(socket));
+  if (server.listenerCount("upgrade") > 0)
+    server.prependListener("upgrade", ({ socket }) => {
+      latestRequests.delete(socket);
+      disarm(socket);
+    });
   return (socket) => {
     arm(socket, server.headersTimeout);
     socket.setTimeout(server.timeout).on("timeout", () => socket.destroy());
