@@ -10,7 +10,7 @@ const firstPlaceholder = 2 ** 53;
  * @throws {SyntaxError}
  */
 export function parseJsonExactly(text: string, convert?: (object: object) => unknown): unknown {
-  if (convert === undefined && !/\d{16}/.test(text)) return JSON.parse(text);
+  if (convert === undefined && !mayHaveLargeInteger(text)) return JSON.parse(text);
   const largeNumbers = new Map<unknown, bigint | number>();
   const replaced = text.replace(stringOrNumber, (token) => {
     if (token.startsWith('"') || Math.abs(Number(token)) < firstPlaceholder) return token;
@@ -22,4 +22,9 @@ export function parseJsonExactly(text: string, convert?: (object: object) => unk
     if (typeof value === "number") return largeNumbers.get(value) ?? value;
     return convert !== undefined && typeof value === "object" && value !== null ? convert(value) : value;
   });
+}
+
+/** The first search is fast. The second rules out the long runs of digits in fractions and in most strings. */
+function mayHaveLargeInteger(text: string): boolean {
+  return /\d{16}/.test(text) && /(?:^|[\s:,[])-?\d{16}/.test(text);
 }
