@@ -16,14 +16,15 @@ const program = join(import.meta.dirname, "..", "load", "copy-topic.ts");
 export const replay: Row = {
   name: "replay",
   about:
-    "replay of 900,000 records of 1 KiB in 6 partitions, fsync: speed against an SDK copy loop, memory against a third of the range",
+    "replay of 900,000 records of 1 KiB in 6 partitions, fsync: speed against an SDK copy loop, also with a filter on a JSON field that half pass, and memory against a third of the range",
   measures: {
-    throughput: { unit: "records/s", goal: { kind: "ratio at least", ratio: 0.7 } },
+    throughput: { unit: "records/s", goal: { kind: "ratio at least", ratio: 2 } },
+    filtered: { unit: "records/s", goal: { kind: "ratio at least", ratio: 1 } },
     "peak memory": { unit: "MB", goal: { kind: "ratio at most", ratio: 1.25 } },
   },
   pairs: 3,
-  async open({ directory, isQuick }) {
-    const perPartition = isQuick ? 3_000 : 150_000;
+  async open({ directory, isQuick, megabytes = 900 }) {
+    const perPartition = isQuick ? 3_000 : 3 * Math.round((megabytes * 1_000) / partitions / 3);
     const records = perPartition * partitions;
     await using setup = new AsyncDisposableStack();
     const state = setup.use(await mkdtempDisposable(join(directory || tmpdir(), "varve-replay-")));
@@ -34,15 +35,23 @@ export const replay: Row = {
     const varve = setup.use(await connect(broker.address));
     await retry(() => varve.admin.createTopic({ name: "source", partitions }));
     const producer = varve.producer();
-    const value = randomBytes(1_024);
+    const note = randomBytes(750).toString("base64");
+    const values = Array.from({ length: 100 }, (_, total) =>
+      Buffer.from(JSON.stringify({ total, note }).padEnd(1_024)),
+    );
     for (let at = 0; at < records; at += 1) {
+      const value = values[at % values.length]!;
       if (!producer.post("source", { key: `key-${at}`, value, partition: at % partitions })) await producer.ready();
     }
     await producer.close();
 
-    async function copy(method: "replay" | "loop", until: number): Promise<{ seconds: number; peakMb: number }> {
+    async function copy(
+      method: "replay" | "loop",
+      until: number,
+      selection = "all",
+    ): Promise<{ seconds: number; peakMb: number }> {
       await varve.admin.createTopic({ name: "target", partitions });
-      const args = [program, method, broker.address, "source", "target", String(until), state.path];
+      const args = [program, method, broker.address, "source", "target", String(until), state.path, selection];
       const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 300_000 });
       await varve.admin.deleteTopic("target");
       return JSON.parse(stdout);
@@ -56,7 +65,12 @@ export const replay: Row = {
           () => copy("loop", perPartition),
         ] as const);
         const third = await copy("replay", perPartition / 3);
+        const [filtered, filteredLoop] = await interleaved(at, [
+          () => copy("replay", perPartition, "filtered"),
+          () => copy("loop", perPartition, "filtered"),
+        ] as const);
         return {
+          filtered: { value: records / filtered.seconds, floor: records / filteredLoop.seconds },
           throughput: { value: records / whole.seconds, floor: records / loop.seconds },
           "peak memory": { value: whole.peakMb, floor: third.peakMb },
         };

@@ -39,6 +39,8 @@ const kafkaProperties = {
   "metadata.max.idle.interval.ms": 0,
 };
 
+const retentionCheckMs = 1_000;
+
 interface Addresses {
   readonly kafka: string;
   readonly grpc: string;
@@ -48,6 +50,8 @@ interface Addresses {
 export interface ClusterOptions {
   /** More settings for Kafka. */
   readonly properties?: Properties;
+  /** Applies retention every second. */
+  readonly checksRetention?: boolean;
   /** Makes clients use TLS. Only for a single node. */
   readonly tls?: TlsFiles | undefined;
 }
@@ -57,11 +61,14 @@ export class Cluster implements AsyncDisposable {
   readonly directory: string;
   readonly nodes: readonly Addresses[];
   readonly tls: TlsFiles | undefined;
+  readonly checksRetention: boolean;
   readonly #properties: Properties;
   readonly #processes: Subprocess[] = [];
 
   private constructor(system: System, directory: string, nodes: readonly Addresses[], options: ClusterOptions) {
-    this.#properties = { ...kafkaProperties, ...options.properties };
+    this.checksRetention = options.checksRetention ?? false;
+    const retention = this.checksRetention ? { "log.retention.check.interval.ms": retentionCheckMs } : undefined;
+    this.#properties = { ...kafkaProperties, ...retention, ...options.properties };
     this.tls = options.tls;
     this.system = system;
     this.directory = directory;
@@ -130,6 +137,7 @@ export class Cluster implements AsyncDisposable {
         controllers.length === 1 ? "" : controllers.map((address, at) => `${at + 1}@${address}`).join(","),
       "http-listener": "",
       "log-level": "warn",
+      ...(this.checksRetention && { "log-retention-check-interval-ms": retentionCheckMs }),
       ...(this.tls && { "tls-cert-file": this.tls.cert, "tls-key-file": this.tls.key }),
     };
     const flags = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);

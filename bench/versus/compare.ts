@@ -17,7 +17,6 @@ import { rows } from "./rows/index.ts";
 import { Testbed } from "./testbed.ts";
 
 interface CompareOptions extends Flags {
-  readonly pairs: number;
   readonly seconds: number;
 }
 
@@ -26,7 +25,6 @@ export async function compare(flags: Flags): Promise<void> {
   const selected = selectRows(rows, flags.rows);
   const options = {
     ...flags,
-    pairs: flags.pairs ?? (flags.isQuick ? 1 : 5),
     seconds: flags.seconds ?? (flags.isQuick ? 0.3 : 2),
   };
   // kafkajs sets a negative timeout when its request queue is empty.
@@ -73,7 +71,8 @@ async function runRow(
   testbed: Testbed,
   options: CompareOptions,
 ): Promise<readonly Series[]> {
-  const { pairs, seconds, isQuick } = options;
+  const { seconds, isQuick } = options;
+  const pairs = options.pairs ?? (isQuick ? 1 : (row.pairs ?? 5));
   await using resources = new AsyncDisposableStack();
   const prepared = [];
   for (const contender of contenders) {

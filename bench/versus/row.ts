@@ -4,9 +4,10 @@ import type { Machine } from "../machine.ts";
 import type { Contender } from "./contenders.ts";
 import type { Testbed } from "./testbed.ts";
 
-/** Lower is better for all but `recordsPerSecond`. */
+/** Lower is better for all but the rates. */
 export const metricLabels = {
   recordsPerSecond: "records/s",
+  readsPerSecond: "records/s of the paced reader",
   cpuSecondsPerGb: "broker CPU s/GB",
   cores: "broker cores",
   residentMb: "memory, MB per node",
@@ -51,6 +52,8 @@ export interface Row {
   readonly metrics: readonly Metric[];
   /** The metrics that the chart shows. */
   readonly charted: readonly Metric[];
+  /** Replaces the default number of runs, unless --pairs is given. */
+  readonly pairs?: number;
   prepare(contender: Contender, context: RowContext): Promise<Preparation & { run(pair: number): Promise<Sample> }>;
 }
 

@@ -17,6 +17,7 @@ const settledCpuSecondsMax = 0.015;
 export interface ClusterShape {
   readonly nodeCount: number;
   readonly hasTls?: boolean;
+  readonly checksRetention?: boolean;
 }
 
 export class Testbed {
@@ -57,12 +58,14 @@ export class Testbed {
   }
 
   /** Stops any clusters of another shape. */
-  async cluster(system: System, { nodeCount, hasTls }: ClusterShape): Promise<Cluster> {
+  async cluster(system: System, { nodeCount, hasTls, checksRetention = false }: ClusterShape): Promise<Cluster> {
     if (hasTls) this.#tlsFiles ??= await writeTlsFiles(this.directory);
     const tls = hasTls ? this.#tlsFiles : undefined;
-    if (this.#clusters.values().some((one) => one.nodes.length !== nodeCount || one.tls !== tls))
-      await this.stopClusters();
-    const cluster = this.#clusters.get(system) ?? (await Cluster.start(system, nodeCount, this.directory, { tls }));
+    const fits = (one: Cluster) =>
+      one.nodes.length === nodeCount && one.tls === tls && one.checksRetention === checksRetention;
+    if (!this.#clusters.values().every(fits)) await this.stopClusters();
+    const cluster =
+      this.#clusters.get(system) ?? (await Cluster.start(system, nodeCount, this.directory, { tls, checksRetention }));
     this.#clusters.set(system, cluster);
     if (tls !== undefined && system === "Varve") await checkCipherSuite(cluster.nodes[0]!.grpc, tls);
     return cluster;

@@ -16,10 +16,16 @@ export interface Topic extends AsyncDisposable {
 }
 
 /** Creates a topic with a replica on every node, and resolves once each partition has a record. */
-export async function createTopic(cluster: Cluster, partitions: number, fsync: boolean): Promise<Topic> {
+export async function createTopic(
+  cluster: Cluster,
+  partitions: number,
+  fsync: boolean,
+  settings: Readonly<Record<string, number>> = {},
+): Promise<Topic> {
   const name = `bench-${++topicCount}`;
   const replicationFactor = cluster.nodes.length;
   const configEntries = [{ name: "min.insync.replicas", value: String(Math.min(2, replicationFactor)) }];
+  for (const [key, value] of Object.entries(settings)) configEntries.push({ name: key, value: String(value) });
   if (cluster.system === "Varve") configEntries.push({ name: "durability", value: fsync ? "fsync" : "replicated" });
   else if (fsync) configEntries.push({ name: "flush.messages", value: "1" });
   await untilAdmin(cluster, `the creation of ${name}`, async (admin) => {
@@ -47,7 +53,7 @@ export function untilInSync(cluster: Cluster, { name }: Topic): Promise<void> {
 export function untilWritable(cluster: Cluster, { name, partitions }: Topic): Promise<void> {
   const messages = Array.from({ length: partitions }, (_, partition) => ({ partition, value: "probe" }));
   return until(`a write to ${name}`, async () => {
-    const producer = client(cluster).producer({
+    const producer = kafkajsClient(cluster).producer({
       allowAutoTopicCreation: false,
       createPartitioner: kafkajs.Partitioners.DefaultPartitioner,
     });
@@ -76,7 +82,7 @@ export function untilEmpty({ directory, system }: Cluster): Promise<void> {
 
 function untilAdmin(cluster: Cluster, what: string, attempt: (admin: Admin) => Promise<unknown>): Promise<void> {
   return until(what, async () => {
-    const admin = client(cluster).admin({ retry: { retries: 0 } });
+    const admin = kafkajsClient(cluster).admin({ retry: { retries: 0 } });
     try {
       await admin.connect();
       return await attempt(admin);
@@ -86,11 +92,11 @@ function untilAdmin(cluster: Cluster, what: string, attempt: (admin: Admin) => P
   });
 }
 
-function client(cluster: Cluster): Kafka {
+export function kafkajsClient(cluster: Cluster, retries = 0): Kafka {
   return new kafkajs.Kafka({
     brokers: cluster.bootstrap("kafka"),
     ssl: cluster.tls !== undefined && { ca: readFileSync(cluster.tls.ca) },
     logLevel: kafkajs.logLevel.NOTHING,
-    retry: { retries: 0 },
+    retry: { retries },
   });
 }

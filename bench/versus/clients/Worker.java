@@ -1,7 +1,9 @@
 // The process behind java.ts: runs jobs with Kafka's Java client, as node-worker.ts does for Node.
 // One JVM runs all jobs, so that the client stays compiled. See client.ts for the protocol.
 
+import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -9,6 +11,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Random;
 import java.util.Scanner;
+import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.LongStream;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -25,7 +29,8 @@ public class Worker implements AutoCloseable {
   private final byte[] value;
   private KafkaProducer<byte[], byte[]> producer;
   private KafkaConsumer<byte[], byte[]> consumer;
-  private LongStream.Builder latencies;
+  private DefaultClients defaults;
+  private volatile LongStream.Builder latencies;
   private volatile Exception failure;
 
   /** Each input line is a job: its field names and values, separated by tabs. */
@@ -56,7 +61,8 @@ public class Worker implements AutoCloseable {
 
   private String run() throws Exception {
     String kind = job.get("kind");
-    if (!kind.equals("consume")) openProducer(kind.equals("produce"));
+    if (job.containsKey("producers")) defaults = new DefaultClients(kind);
+    else if (!kind.equals("consume")) openProducer(kind.equals("produce"));
     if (kind.equals("consume") || kind.equals("e2e")) openConsumer();
     long recordsMax = (long) number("recordsMax");
     if (kind.equals("consume")) recordsMax -= receive();
@@ -79,6 +85,7 @@ public class Worker implements AutoCloseable {
     long interval = (long) (1e9 / number("pacedPerSecond"));
     long start = System.nanoTime();
     long end = start + (long) (seconds * 1e9);
+    if (defaults != null) return defaults.load(kind, start, end, interval, recordsMax);
     long records = 0;
     Callback onAck = (metadata, error) -> fail(error);
     for (long now = start; now < end && records < recordsMax; now = System.nanoTime()) {
@@ -157,7 +164,8 @@ public class Worker implements AutoCloseable {
   }
 
   @Override
-  public void close() {
+  public void close() throws InterruptedException {
+    if (defaults != null) defaults.close();
     if (producer != null) producer.close();
     if (consumer != null) consumer.close();
   }
@@ -176,5 +184,116 @@ public class Worker implements AutoCloseable {
 
   private static String format(String pattern, Object... values) {
     return String.format(Locale.ROOT, pattern, values);
+  }
+
+  /** Several clients with their default settings, as in default-loads.ts. */
+  private class DefaultClients {
+    private final List<KafkaProducer<byte[], byte[]>> producers = new ArrayList<>();
+    private final List<Thread> readers = new ArrayList<>();
+    private final byte[][] keys = new byte[(int) number("keys")][];
+    private final AtomicLong undelivered = new AtomicLong();
+    private volatile boolean isClosed;
+
+    DefaultClients(String kind) {
+      Arrays.setAll(keys, at -> ("key-" + at).getBytes());
+      Map<String, Object> config = withConnection(kind.equals("ack") ? Map.of("linger.ms", "0") : Map.of());
+      while (producers.size() < number("producers")) {
+        var added = new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer());
+        producers.add(added);
+        added.partitionsFor(topic);
+      }
+      while (readers.size() < number("readers")) readers.add(startThread(this::read));
+    }
+
+    long load(String kind, long start, long end, long interval, long recordsMax) throws Exception {
+      long records = switch (kind) {
+        case "produce" -> flood(end, recordsMax);
+        case "ack" -> oneInFlightEach(end);
+        default -> paced(start, end, interval);
+      };
+      for (var each : producers) each.flush();
+      while (undelivered.get() > 0 && failure == null) Thread.sleep(1);
+      if (failure != null) throw failure;
+      return records;
+    }
+
+    private long flood(long end, long recordsMax) {
+      Callback onAck = (metadata, error) -> fail(error);
+      long sent = 0;
+      while (System.nanoTime() < end && sent < recordsMax) producers.get(0).send(keyed(sent++, value), onAck);
+      return sent;
+    }
+
+    private long oneInFlightEach(long end) throws InterruptedException {
+      AtomicLong sent = new AtomicLong();
+      List<Thread> threads = producers.stream().map(each -> startThread(() -> {
+        for (long now = System.nanoTime(); now < end; now = System.nanoTime()) {
+          each.send(keyed(sent.getAndIncrement(), value)).get();
+          recordLatency(now);
+        }
+        return null;
+      })).toList();
+      for (Thread thread : threads) thread.join();
+      return sent.get();
+    }
+
+    private long paced(long start, long end, long interval) {
+      long sent = 0;
+      for (long now = start; now < end; now = System.nanoTime()) {
+        long due = start + sent * interval;
+        if (due > now) {
+          LockSupport.parkNanos(1_000_000);
+          continue;
+        }
+        undelivered.addAndGet(readers.size());
+        var record = keyed(sent, ByteBuffer.wrap(value.clone()).putLong(due).array());
+        producers.get((int) (sent++ % producers.size())).send(record, (metadata, error) -> {
+          if (readers.isEmpty()) recordLatency(due);
+          fail(error);
+        });
+      }
+      return sent;
+    }
+
+    private Void read() {
+      Map<String, Object> config = withConnection(Map.of("auto.offset.reset", "earliest"));
+      try (var reader = new KafkaConsumer<>(config, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+        reader.assign(reader.partitionsFor(topic).stream().map(one -> new TopicPartition(topic, one.partition())).toList());
+        while (!isClosed) {
+          for (var record : reader.poll(Duration.ofMillis(100))) {
+            if (record.value().length != value.length) continue;
+            recordLatency(ByteBuffer.wrap(record.value()).getLong());
+            undelivered.decrementAndGet();
+          }
+        }
+      }
+      return null;
+    }
+
+    private ProducerRecord<byte[], byte[]> keyed(long at, byte[] bytes) {
+      return new ProducerRecord<>(topic, keys[(int) (at % keys.length)], bytes);
+    }
+
+    private synchronized void recordLatency(long since) {
+      latencies.add(System.nanoTime() - since);
+    }
+
+    private Thread startThread(Callable<Void> work) {
+      Thread thread = new Thread(() -> {
+        try {
+          work.call();
+        } catch (Exception error) {
+          fail(error);
+        }
+      });
+      thread.start();
+      return thread;
+    }
+
+    void close() throws InterruptedException {
+      isClosed = true;
+      for (var each : producers) each.close();
+      for (Thread reader : readers) reader.join();
+    }
   }
 }

@@ -16,10 +16,25 @@ export const workload = {
   maxWaitMs: 100,
   /** Untimed load at the start of a job, which opens the connections. */
   leadInSeconds: 0.2,
+  /** The distinct keys of `DefaultClients`. */
+  keys: 10_007,
 } as const;
 
 export type NodeClientName = "Varve SDK" | "kafkajs" | "@platformatic/kafka";
 export type ClientName = "Java" | NodeClientName;
+
+/**
+ * Clients with their default settings and keyed records, each with its own connections. In `ack`, each producer has
+ * one record in flight and does not linger. In `paced`, readers time the deliveries in place of the acks.
+ */
+export interface DefaultClients {
+  readonly valueBytes: number;
+  readonly partitions: number;
+  readonly producers: number;
+  readonly readers: number;
+  /** Over all producers. */
+  readonly pacedPerSecond: number;
+}
 
 export interface Job {
   /**
@@ -37,6 +52,8 @@ export interface Job {
   readonly recordsMax: number;
   /** For `produce`. */
   readonly batchBytes: number;
+  /** Replaces the tuned client. Only for the SDK and the Java client. */
+  readonly defaults?: DefaultClients | undefined;
 }
 
 export interface JobResult {

@@ -10,8 +10,8 @@ const jvmOptions = ["-Xms512m", "-Xmx512m", "-XX:+UseParallelGC"];
 
 export async function startJavaClient(): Promise<Client> {
   const subprocess = await startJava(join(import.meta.dirname, "Worker.java"), [], jvmOptions);
-  return clientOf("Java", subprocess, (job) =>
-    Object.entries({ ...workload, cipherSuite, ...job })
+  return clientOf("Java", subprocess, ({ defaults, ...job }) =>
+    Object.entries({ ...workload, cipherSuite, ...job, ...defaults })
       .flat()
       .join("\t"),
   );

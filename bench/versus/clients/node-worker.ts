@@ -76,13 +76,20 @@ const loads: Readonly<Record<Job["kind"], (session: Session, job: Job) => Load |
   paced,
 };
 
+async function openLoad(job: Job, resources: AsyncDisposableStack): Promise<Load> {
+  if (job.defaults === undefined)
+    return loads[job.kind](await libraries[process.argv[2] as NodeClientName](job, resources), job);
+  const { openDefaultLoad } = await import("./default-loads.ts");
+  return openDefaultLoad(job, job.defaults, resources, recordLatency);
+}
+
 async function run(job: Job): Promise<JobResult> {
   function after(seconds: number): IsOver {
     const endMs = performance.now() + seconds * 1_000;
     return (records) => records >= job.recordsMax || performance.now() >= endMs;
   }
   await using resources = new AsyncDisposableStack();
-  const load = await loads[job.kind](await libraries[process.argv[2] as NodeClientName](job, resources), job);
+  const load = await openLoad(job, resources);
   if (job.kind !== "consume") await load(after(workload.leadInSeconds));
   latencies.clear();
 

@@ -69,13 +69,14 @@ function cell(series: Series | undefined, metric: Metric): string {
   return `**${formatNumber(median)}** (${formatNumber(min)}–${formatNumber(max)})${coldMark(series)}`;
 }
 
-/** Compares the first contender's median with the best of the others. */
+/** Compares the first contender's median with the best of the others, if those have warmed up. */
 function verdict(row: MeasuredRow, contenders: readonly Contender[], metric: Metric): string {
   const compared = contenders.map((contender) => seriesOf(row, contender));
   const medians = compared.map((series) => (series === undefined ? 0 : summarize(series, metric).median));
   if (medians.some((median) => median <= 0)) return "";
+  if (compared.slice(1).some((series) => series?.isWarm === false)) return "no claim";
   const [varve, ...others] = medians;
-  const ratio = metric === "recordsPerSecond" ? varve! / Math.max(...others) : Math.min(...others) / varve!;
+  const ratio = metric.endsWith("PerSecond") ? varve! / Math.max(...others) : Math.min(...others) / varve!;
   const factor = Math.max(ratio, 1 / ratio).toFixed(1);
   return factor === "1.0" ? "level" : `${factor}× ${ratio > 1 ? "better" : "worse"}`;
 }

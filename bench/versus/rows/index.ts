@@ -1,5 +1,6 @@
 // All rows of the comparison, ordered so that each cluster is started and warmed once.
 
+import { type DefaultClients, workload } from "../clients/client.ts";
 import {
   javaOnKafka,
   javaOnVarve,
@@ -13,6 +14,7 @@ import { measureFailover } from "./failover.ts";
 import { prepareLoad } from "./load.ts";
 import type { Load } from "./load-runner.ts";
 import { measureStart } from "./start.ts";
+import { prepareSteady } from "./steady.ts";
 
 /** Kafka's long warm-up comes first, because it also compiles the Java client. */
 const mainContenders = [javaOnKafka, sdkOnVarve, javaOnVarve];
@@ -55,6 +57,30 @@ function tlsRow(name: string, kind: Load["kind"]): Row {
   });
 }
 
+function defaultsRow(name: string, title: string, kind: Load["kind"], changes: Partial<DefaultClients>): Row {
+  const { valueBytes, partitions, pacedPerSecond } = workload;
+  const defaults = { valueBytes, partitions, pacedPerSecond, producers: 1, readers: 0, ...changes };
+  return loadRow(1, kind, "no fsync", {
+    name: `defaults-${name}`,
+    group: "1 node, default clients",
+    title,
+    metrics: kind === "ack" ? [...kinds.produce.metrics, "p99Ms"] : kinds[kind].metrics,
+    charted: [kind === "paced" ? "p99Ms" : "recordsPerSecond"],
+    prepare: (contender, context) =>
+      prepareLoad({ kind, fsync: false, defaults }, { nodeCount: 1 }, contender, context),
+  });
+}
+
+function steadyRow(nodeCount: 1 | 3): Row {
+  return loadRow(nodeCount, "produce", "no fsync", {
+    name: `steady-${nodeCount === 1 ? "one" : "three"}`,
+    title: "Steady state",
+    metrics: [...kinds.produce.metrics, "readsPerSecond"],
+    pairs: 3,
+    prepare: (contender, context) => prepareSteady(nodeCount, contender, context),
+  });
+}
+
 export const operations = "Operations";
 
 export const rows: readonly Row[] = [
@@ -66,6 +92,12 @@ export const rows: readonly Row[] = [
   }),
   loadRow(1, "ack", "fsync"),
   loadRow(1, "e2e", "fsync", { contenders: withNodeClients }),
+  defaultsRow("small", "100 B on 100 partitions", "produce", { valueBytes: 100, partitions: 100 }),
+  defaultsRow("large", "1 KiB on 100 partitions", "produce", { partitions: 100 }),
+  defaultsRow("producers", "20 producers at 5,000/s", "paced", { producers: 20, pacedPerSecond: 5_000 }),
+  defaultsRow("no-linger", "8 producers, no linger", "ack", { producers: 8 }),
+  defaultsRow("readers", "10 readers at the tail", "paced", { readers: 10 }),
+  steadyRow(1),
   tlsRow("tls-produce", "produce"),
   tlsRow("tls-read", "consume"),
   loadRow(3, "produce", "no fsync"),
@@ -75,6 +107,7 @@ export const rows: readonly Row[] = [
   }),
   loadRow(3, "paced", "fsync"),
   loadRow(3, "e2e", "no fsync"),
+  steadyRow(3),
   {
     name: "ops-failover",
     group: operations,

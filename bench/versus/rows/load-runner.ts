@@ -1,7 +1,7 @@
 // Runs one job of a contender on a quiet machine, and measures the brokers meanwhile.
 
 import { residentBytes } from "../../load/proc.ts";
-import { type Client, type Job, workload } from "../clients/client.ts";
+import { type Client, type DefaultClients, type Job, workload } from "../clients/client.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Contender } from "../contenders.ts";
 import { watchMemory } from "../memory.ts";
@@ -12,6 +12,7 @@ import { createTopic, type Topic, untilEmpty } from "../topics.ts";
 export interface Load {
   readonly kind: Job["kind"];
   readonly fsync: boolean;
+  readonly defaults?: DefaultClients;
 }
 
 /** The records that `consume` jobs read. */
@@ -63,11 +64,22 @@ export class LoadRunner {
   }
 
   /** Runs the load on a new topic, and deletes the topic. */
-  async write({ kind, fsync }: Load, seconds: number, batchBytes: number = defaultBatchBytes): Promise<LoadSample> {
-    const topic = await createTopic(this.cluster, kind === "ack" || kind === "e2e" ? 1 : workload.partitions, fsync);
-    const sample = await this.#measure({ kind, topic: topic.name, seconds, recordsMax: this.#recordsMax, batchBytes });
+  async write(
+    { kind, fsync, defaults }: Load,
+    seconds: number,
+    batchBytes: number = defaultBatchBytes,
+  ): Promise<LoadSample> {
+    const partitions = defaults?.partitions ?? (kind === "ack" || kind === "e2e" ? 1 : workload.partitions);
+    const topic = await createTopic(this.cluster, partitions, fsync);
+    const recordsMax = Math.floor((this.#recordsMax * workload.valueBytes) / (defaults ?? workload).valueBytes);
+    const sample = await this.#measure({ kind, topic: topic.name, seconds, recordsMax, batchBytes, defaults });
     await this.delete(topic);
     return sample;
+  }
+
+  /** Produces without a limit on the records, so the topic needs retention. */
+  writeFor({ name }: Topic, seconds: number, batchBytes: number = defaultBatchBytes): Promise<LoadSample> {
+    return this.#measure({ kind: "produce", topic: name, seconds, recordsMax: Number.MAX_SAFE_INTEGER, batchBytes });
   }
 
   /** The caller deletes the topic. */
@@ -88,8 +100,8 @@ export class LoadRunner {
     });
   }
 
-  async delete(topic: Topic): Promise<void> {
-    await topic[Symbol.asyncDispose]();
+  async delete(...topics: readonly Topic[]): Promise<void> {
+    for (const topic of topics) await topic[Symbol.asyncDispose]();
     await untilEmpty(this.cluster);
   }
 
@@ -109,7 +121,7 @@ export class LoadRunner {
     return {
       recordsPerSecond: records / seconds,
       ...latencies,
-      cpuSecondsPerGb: brokerSeconds / ((records * workload.valueBytes) / 1e9),
+      cpuSecondsPerGb: brokerSeconds / ((records * (job.defaults ?? workload).valueBytes) / 1e9),
       cores: brokerSeconds / seconds,
       residentMb: brokers.reduce((sum, pid) => sum + residentBytes(pid), 0) / brokers.length / 1e6,
       ...stopWatching(),

@@ -43,7 +43,7 @@ export async function prepareLoad(
   const isWarm = isKafkaBaseline
     ? await warmUpKafka(runner, options, kafkaLimits(runner).row * seconds)
     : await warmUp({ ...options, secondsMax: (isLatency ? otherWarmUp.latencyLimit : otherWarmUp.limit) * seconds });
-  if (load.kind !== "produce") return { isWarm, run: () => run(seconds) };
+  if (load.kind !== "produce" || load.defaults !== undefined) return { isWarm, run: () => run(seconds) };
 
   // Kafka may still be getting faster. Trying the sizes in both directions cancels that trend.
   const trials = isKafkaBaseline ? [...batchSizes, ...batchSizes.toReversed()] : batchSizes;
