@@ -1,7 +1,7 @@
 // `DiskFile` over a file descriptor. libuv retries on EINTR; this file retries short reads and
 // writes.
 
-import { close, fdatasync, fstatSync, ftruncate, read, write, writeSync } from "node:fs";
+import { close, closeSync, fdatasync, fstatSync, ftruncate, read, write, writeSync } from "node:fs";
 import { promisify } from "node:util";
 import { InvariantError } from "@varve/model";
 import { type DiskError, type DiskFile, syncWriteBytesMax } from "../disk.ts";
@@ -31,6 +31,7 @@ export class NodeFile implements DiskFile {
   readonly path: string;
   readonly #descriptor: number;
   #size: number;
+  #hasUnsyncedWrites = false;
   #state: "open" | "closed" = "open";
   // `close` waits for running calls, which could otherwise hit another file that reuses the
   // descriptor.
@@ -108,6 +109,7 @@ export class NodeFile implements DiskFile {
     return this.#run(`truncate to ${length} bytes`, async () => {
       await setLength(this.#descriptor, length);
       this.#size = length;
+      this.#hasUnsyncedWrites = true;
     });
   }
 
@@ -130,13 +132,28 @@ export class NodeFile implements DiskFile {
     this.#state = "closed";
     if (this.#running > 0) await new Promise<void>((resolve) => (this.#whenIdle = resolve));
     try {
-      await closeDescriptor(this.#descriptor);
+      if (this.#closesAtOnce()) closeSync(this.#descriptor);
+      else await closeDescriptor(this.#descriptor);
     } catch (error) {
       throw diskError(error, this.path, "close");
     }
   }
 
+  /**
+   * Whether closing needs no I/O, and so no trip through the thread pool. A network file system writes dirty pages
+   * back on close, the last close of a deleted file frees its blocks, and on Windows a virus scanner may run.
+   */
+  #closesAtOnce(): boolean {
+    if (this.#hasUnsyncedWrites || this.#syncFailure !== undefined || process.platform === "win32") return false;
+    try {
+      return fstatSync(this.#descriptor).nlink > 0;
+    } catch {
+      return false;
+    }
+  }
+
   #startSync(): void {
+    this.#hasUnsyncedWrites = false;
     this.#currentSync = this.#nextSync;
     this.#nextSync = undefined;
     if (this.#syncFailure === undefined) fdatasync(this.#descriptor, this.#syncEnded);
@@ -171,6 +188,7 @@ export class NodeFile implements DiskFile {
   }
 
   #grow(end: number): void {
+    this.#hasUnsyncedWrites = true;
     if (end > this.#size) this.#size = end;
   }
 
