@@ -23,6 +23,8 @@ export function watchFeatureLevel(
     level = featureLevel;
     logger.info("cluster feature level", { featureLevel });
     // Not fatal: the log store raises the format itself before it writes anything new.
-    logs.raiseFormat().catch((error: Error) => logger.warn("could not raise the data directory format", { error }));
+    logs
+      .raiseFormat(featureLevel)
+      .catch((error: Error) => logger.warn("could not raise the data directory format", { error }));
   };
 }

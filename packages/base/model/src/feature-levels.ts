@@ -151,6 +151,8 @@ export const featureLevels = {
   policyDenies: 7,
   /** The catalog lists the SNS copies that their queues have yet to take. */
   snsOutbox: 7,
+  /** The data directory has the marker that lets crash recovery skip the fsyncs of idle logs. */
+  settledMarker: 7,
 } as const;
 
 /** Both bounds are inclusive. */

@@ -325,8 +325,9 @@ export interface LogStore {
    * Marks the data directory as format 2, which releases without compaction do not open. From
    * then on, `create` leaves a new directory to the background sync.
    * Idempotent; durable when it resolves. @throws {DiskError}
+   * @param featureLevel the cluster's level, which may allow further files until the store closes.
    */
-  raiseFormat(): Promise<void>;
+  raiseFormat(featureLevel?: number): Promise<void>;
   /** Syncs everything, writes the clean-shutdown marker and unlocks the directory. */
   close(): Promise<void>;
 }

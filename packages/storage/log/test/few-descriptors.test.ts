@@ -2,7 +2,8 @@
 
 import { sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { append, appendDurably, contents, machine, open, partition, topicConfig } from "./harness.ts";
+import { deferredFileBytesMax } from "../src/segments/deferred-writes.ts";
+import { append, appendDurably, batch, contents, machine, open, partition, topicConfig } from "./harness.ts";
 
 test.each(["clean", "process", "power"] as const)(
   "150 partitions work with 80 descriptors, also after a %s stop",
@@ -63,7 +64,7 @@ test("running out of descriptors is reported until writes work again", async () 
     const log = await store.create(partition(0), "orders", topicConfig);
     await store.create(partition(1), "orders", topicConfig);
     host.disk.openFilesMax = 0;
-    await expect(append(log)).rejects.toThrow("KAFKA_STORAGE_ERROR");
+    await expect(append(log, batch(1, deferredFileBytesMax))).rejects.toThrow("KAFKA_STORAGE_ERROR");
     expect(store.descriptorShortage).toContain("files are open");
     host.disk.openFilesMax = 100;
     await sleep(ports.clock, 11_000);

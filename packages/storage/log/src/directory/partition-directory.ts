@@ -7,6 +7,7 @@ import { mapConcurrently } from "../io/map-concurrently.ts";
 import { isCorruption, readWithRetries } from "../io/read-retries.ts";
 import { partitionDirectoryPattern } from "./identity.ts";
 import { partitionMetadataFile, readPartitionMetadata } from "./partition-metadata.ts";
+import { settledMarkerFile } from "./settled-marker.ts";
 
 /** A complete partition directory. */
 export interface FoundPartition {
@@ -20,6 +21,8 @@ export interface PartitionDirectories {
   readonly found: readonly FoundPartition[];
   /** Directories of logs that were never synced, or whose creation or deletion was interrupted. */
   readonly incomplete: readonly string[];
+  /** Whether the listing also showed the marker of settled-marker.ts. */
+  readonly hasSettledMarker: boolean;
 }
 
 /** @returns undefined unless `name` is `<topic id>-<partition>`. */
@@ -38,11 +41,12 @@ export async function listPartitionDirectories(
 ): Promise<PartitionDirectories> {
   const found: FoundPartition[] = [];
   const incomplete: string[] = [];
-  const directories = (await disk.list("")).flatMap((name) => {
+  const names = await disk.list("");
+  const directories = names.flatMap((name) => {
     const id = parseDirectoryName(name);
     return id === undefined ? [] : [{ name, id }];
   });
-  const incarnations = await mapConcurrently(directories, ({ name, id }) =>
+  const incarnations = await mapConcurrently(disk, directories, ({ name, id }) =>
     readWithRetries(clock, () => readPartitionMetadata(disk, name, id)).catch((error: unknown) => {
       if (!hasPeers || !isCorruption(error)) throw error;
       return undefined;
@@ -53,7 +57,7 @@ export async function listPartitionDirectories(
     if (incarnation === undefined) incomplete.push(name);
     else found.push({ id, key: partitionKey(id), incarnation });
   }
-  return { found, incomplete };
+  return { found, incomplete, hasSettledMarker: names.includes(settledMarkerFile) };
 }
 
 /** Deletes the directory and its files, if it exists. Durable once the data directory is synced. */

@@ -1,12 +1,25 @@
 // Runs a step of startup for many logs, a few at a time.
 
+import type { Disk } from "@varve/runtime";
 import { isCorruption } from "./read-retries.ts";
 
-/** The maximum number of logs listed, opened or synced concurrently. */
-const recoveriesAtOnceMax = 8;
+const [logsAtOnceMin, logsAtOnceMax] = [8, 32];
+/** Each log briefly opens a few files outside the pools, so a low `ulimit -n` allows fewer logs. */
+const descriptorsPerLog = 64;
 
-/** At most `recoveriesAtOnceMax` at a time; results in order. */
+/**
+ * How many logs are listed, opened, synced or closed concurrently. With more calls than threads, the pool's threads
+ * do not sleep between calls, and waking one costs more than most calls do.
+ */
+export function logsAtOnce(disk: Disk, logCount: number): number {
+  if (logCount <= logsAtOnceMin) return logCount;
+  const affordable = Math.floor((disk.descriptorLimit?.() ?? 0) / descriptorsPerLog);
+  return Math.min(logsAtOnceMax, Math.max(logsAtOnceMin, affordable));
+}
+
+/** At most `logsAtOnce` at a time; results in order. */
 export async function mapConcurrently<Item, Result>(
+  disk: Disk,
   items: readonly Item[],
   work: (item: Item) => Promise<Result>,
 ): Promise<readonly Result[]> {
@@ -26,7 +39,7 @@ export async function mapConcurrently<Item, Result>(
     }
   };
   // Startup continues after corruption, so all workers must be done with the files first.
-  await Promise.all(Array.from({ length: Math.min(recoveriesAtOnceMax, items.length) }, worker));
+  await Promise.all(Array.from({ length: logsAtOnce(disk, items.length) }, worker));
   if (failure !== undefined) throw failure.error;
   return results;
 }

@@ -33,21 +33,35 @@ export interface FlusherOptions {
 /** While the journal has all unsynced data, the timer is set for at least this share of `unsyncedMsMax`. */
 const timerShareMin = 0.2;
 
+/**
+ * Journaled data is already durable, and syncing it only shortens recovery and shutdown. So it waits one `unsyncedMsMax`
+ * for every this many dirty logs, which keeps their fsyncs out of a burst of creations or a catch-up.
+ */
+const dirtyLogsPerInterval = 1_000;
+/** The longest wait of journaled data, in multiples of `unsyncedMsMax`. */
+const intervalsMax = 12;
+
 export class Flusher {
   readonly #options: FlusherOptions;
   /** When each partition with unsynced bytes became dirty, oldest first. */
   readonly #dirty = new Map<JournalPartition, number>();
+  /** When each partition of `#dirty` first had data that the journal lacks, oldest first. */
+  readonly #exposed = new Map<JournalPartition, number>();
   /** Partitions that keep the oldest journal file in use. */
   readonly #pinning = new Backlog(
     () => this.#options.ring.oldest?.newest.keys() ?? [],
     (partition) => this.#isPinning(partition),
   );
   readonly #unjournaled = new Backlog(
-    () => this.#dirty.keys(),
+    () => this.#exposed.keys(),
     (partition) => partition.unjournaledBytes > 0,
   );
+  readonly #agedExposed = new Backlog(
+    () => this.#agedPartitions(this.#exposed),
+    (partition) => this.#isAged(partition),
+  );
   readonly #aged = new Backlog(
-    () => this.#agedPartitions(),
+    () => this.#agedPartitions(this.#dirty),
     (partition) => this.#isAged(partition),
   );
   #unjournaledBytes = 0;
@@ -75,6 +89,7 @@ export class Flusher {
       this.#timer ??= this.#options.clock.setTimer(this.#options.tuning.unsyncedMsMax, this.#onTimer);
     }
     if (partition.writesFrames) return;
+    if (!this.#exposed.has(partition)) this.#exposed.set(partition, this.#options.clock.monotonicMs());
     partition.unjournaledBytes += bytes;
     this.#unjournaledBytes += bytes;
     if (this.#unjournaledBytes > this.#options.tuning.unsyncedBytesMax) this.check();
@@ -129,6 +144,7 @@ export class Flusher {
 
   #markClean(partition: JournalPartition): void {
     this.#dirty.delete(partition);
+    this.#exposed.delete(partition);
     this.#unjournaledBytes -= partition.unjournaledBytes;
     partition.unjournaledBytes = 0;
   }
@@ -147,7 +163,10 @@ export class Flusher {
     this.#timer = undefined;
     this.#isTimerPaused = false;
     if (oldest.done === true || this.#state === "stopped") return onIdle();
-    const waitMs = oldest.value + tuning.unsyncedMsMax - clock.monotonicMs();
+    const nowMs = clock.monotonicMs();
+    // A partition may get unjournaled data at any time, and `markDirty` leaves a running timer alone.
+    const exposedMs = this.#exposed.values().next().value ?? nowMs;
+    const waitMs = Math.min(oldest.value + this.#dirtyMsMax, exposedMs + tuning.unsyncedMsMax) - nowMs;
     const waitMsMin = waitMs > 0 && this.#unjournaledBytes === 0 ? timerShareMin * tuning.unsyncedMsMax : 1;
     if (waitMs <= 0 && this.#state === "running") this.#isTimerPaused = true;
     else this.#timer = clock.setTimer(Math.max(waitMsMin, waitMs), this.#onTimer);
@@ -170,31 +189,41 @@ export class Flusher {
   }
 
   #hasPressure(): boolean {
-    const oldest = this.#dirty.keys().next().value;
     return (
       this.#ringIsFull() ||
       this.#unjournaledBytes > this.#options.tuning.unsyncedBytesMax ||
-      (oldest !== undefined && this.#isAged(oldest))
+      this.#isAged(this.#exposed.keys().next().value) ||
+      this.#isAged(this.#dirty.keys().next().value)
     );
   }
 
   #ringIsFull(): boolean {
     const { ring } = this.#options;
-    return this.#options.isStarved() || ring.used.length > this.#options.tuning.usedFilesTarget;
+    return this.#options.isStarved() || (ring.used.length > this.#options.tuning.usedFilesTarget && !ring.hasSlack);
   }
 
   /** The partitions whose sync is overdue, oldest first. */
-  *#agedPartitions(): Generator<JournalPartition> {
-    for (const partition of this.#dirty.keys()) {
+  *#agedPartitions(partitions: ReadonlyMap<JournalPartition, number>): Generator<JournalPartition> {
+    for (const partition of partitions.keys()) {
       if (!this.#isAged(partition)) return;
       yield partition;
     }
   }
 
-  #isAged(partition: JournalPartition): boolean {
+  /** How long a partition may stay dirty if the journal has all its data. */
+  get #dirtyMsMax(): number {
+    const intervals = Math.min(intervalsMax, Math.max(1, this.#dirty.size / dirtyLogsPerInterval));
+    return intervals * this.#options.tuning.unsyncedMsMax;
+  }
+
+  #isAged(partition: JournalPartition | undefined): boolean {
+    if (partition === undefined) return false;
     const { clock, tuning } = this.#options;
-    const sinceMs = this.#dirty.get(partition);
-    return sinceMs !== undefined && clock.monotonicMs() - sinceMs >= tuning.unsyncedMsMax;
+    const nowMs = clock.monotonicMs();
+    return (
+      nowMs - (this.#dirty.get(partition) ?? Number.POSITIVE_INFINITY) >= this.#dirtyMsMax ||
+      nowMs - (this.#exposed.get(partition) ?? Number.POSITIVE_INFINITY) >= tuning.unsyncedMsMax
+    );
   }
 
   /** Whether a sync now would release the partition's frames in the oldest journal file. */
@@ -220,7 +249,9 @@ export class Flusher {
       if (chosen.length > 0 || this.#countFreeable() > 0) return chosen;
     }
     const unjournaled = this.#unjournaledBytes > tuning.unsyncedBytesMax ? this.#unjournaled.take(1) : [];
-    return unjournaled.length > 0 ? unjournaled : this.#aged.take(tuning.syncsAtOnceMax);
+    if (unjournaled.length > 0) return unjournaled;
+    const exposed = this.#agedExposed.take(tuning.syncsAtOnceMax);
+    return exposed.length > 0 ? exposed : this.#aged.take(tuning.syncsAtOnceMax);
   }
 
   /**

@@ -15,6 +15,11 @@ const growthFactor = 4;
 /** They also grow to this size per log, since reusing a file takes a checkpoint of every log. */
 export const fileBytesPerLogMin = 256;
 
+/** Recovery reads this much per log in less time than it takes to open the log. */
+const cheapBytesPerLog = 1_024;
+/** The free files that commits need while the oldest file's logs are synced. */
+const spareFilesMin = 3;
+
 export interface RingFile {
   readonly name: string;
   readonly file: DiskFile;
@@ -101,6 +106,11 @@ export class Ring {
     );
   }
 
+  /** Whether the used files can stay in use: they add little to a recovery, and commits have enough others. */
+  get hasSlack(): boolean {
+    return this.#free.length >= spareFilesMin && this.usedBytes < this.#options.logCount() * cheapBytesPerLog;
+  }
+
   /** Files that hold frames, oldest first; the last one is being written. */
   get used(): readonly RingFile[] {
     return this.#used;
@@ -145,9 +155,11 @@ export class Ring {
   noteLoad(bytes: number): boolean {
     const { files, fileBytes, logCount } = this.#options;
     this.#lapBytes += bytes;
-    if (this.#lapBytes < files * this.#targetBytes) return false;
+    const isSmallForLogs = this.#targetBytes < Math.min(fileBytes, logCount() * fileBytesPerLogMin);
+    // Many logs fill small files quickly, and reusing one would take an fsync of each.
+    if (this.#lapBytes < (isSmallForLogs ? 1 / growthFactor : files) * this.#targetBytes) return false;
     const nowMs = this.#ports.clock.monotonicMs();
-    const isSmall = nowMs - this.#lapStartedMs < lapMsMin || this.#targetBytes < logCount() * fileBytesPerLogMin;
+    const isSmall = nowMs - this.#lapStartedMs < lapMsMin || isSmallForLogs;
     const mustGrow = isSmall && this.#targetBytes < fileBytes;
     if (mustGrow) this.#targetBytes = Math.min(fileBytes, this.#targetBytes * growthFactor);
     this.#lapBytes = 0;

@@ -18,7 +18,7 @@ export interface JournalTuning {
   readonly directSyncsAtOnceMax: number;
   /** How long a recovery point waits for a commit to carry it. */
   readonly markDelayMsMax: number;
-  /** Segment writes are synced after at most this long, or a fifth more if the journal has them all. */
+  /** Segment writes are synced after this long. Journaled writes wait longer if many logs have some; see flusher.ts. */
   readonly unsyncedMsMax: number;
   /** Unjournaled bytes that trigger a sync. With more, the kernel would throttle the writer. */
   readonly unsyncedBytesMax: number;

@@ -157,6 +157,7 @@ export class JournaledLog implements PartitionLog {
       return ignoreClusterError(this.#changes.atEnd(() => this.#roller.roll()));
     const ready = this.#options.journal.checkCapacity(this.partition, batchBytes);
     if (ready !== true || this.segments.isWritable) return ready;
+    if (this.partition.writesFrames && this.segments.canDefer(batchBytes)) return true;
     return ignoreClusterError(this.#changes.handleDiskErrors(() => this.segments.makeWritable()));
   }
 

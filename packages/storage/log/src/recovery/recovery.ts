@@ -13,7 +13,6 @@ import { journalDirectory } from "../journal/ring.ts";
 import { replayRuns, type Scan, type ScanPorts, scanJournal } from "../journal/scan.ts";
 import { releaseHandles, type SegmentContext } from "../segments/context.ts";
 import { openSegmentedLog } from "../segments/disk-segmented-log.ts";
-import { segmentPath } from "../segments/names.ts";
 import type { Trusted } from "../segments/position.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
 import { readLostLogs, recordLostLogs } from "./lost-logs.ts";
@@ -44,12 +43,14 @@ export interface RecoveryOptions {
   readonly hasPeers: boolean;
   /** If false, every log's directory was synced before the log was used. */
   readonly isFormatRaised: boolean;
+  /** Whether the previous process left its marker; see settled-marker.ts. */
+  readonly isSettled: boolean;
   readonly found: readonly FoundPartition[];
   /** See `PartitionDirectories.incomplete`. */
   readonly incomplete: readonly string[];
 }
 
-/** Opens the logs after a clean shutdown, reading only listings and side files. */
+/** Opens the logs after a clean shutdown, reading only listings, side files and short tails. */
 export async function openClean(options: RecoveryOptions, lastLsn: number): Promise<Recovery> {
   const missing = await declareLost(options, findMissing(options, new Set(), []));
   await removeIncomplete(options, options.incomplete, missing);
@@ -58,7 +59,7 @@ export async function openClean(options: RecoveryOptions, lastLsn: number): Prom
       options.context,
       key,
       options.configOf(id),
-      { kind: "all" },
+      { kind: "all", end: endOf(options, key, incarnation) },
       startOf(options, key, incarnation),
     );
     return { id, segments };
@@ -104,7 +105,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
   const redo = new RedoWriter(opened, fold.redo());
   await replayRuns(ports, points.generation, scan, (frame) => redo.add(frame));
   await redo.flush();
-  await mapConcurrently(logs, ({ segments, outcome }) => makeDurable(ports.disk, segments, outcome));
+  await mapConcurrently(ports.disk, logs, ({ segments, outcome }) => makeDurable(segments, outcome));
   // The partition directories must be durable before a checkpoint names them.
   await ports.disk.syncDirectory("");
   return { logs, nextLsn: nextLsnOf(options, scan.newestLsn), lost };
@@ -123,7 +124,7 @@ async function findRestorable(
 
 /** @returns the options that a new listing of the data directory would give. */
 async function restoreDirectories(options: RecoveryOptions, logs: readonly FoundPartition[]): Promise<RecoveryOptions> {
-  await mapConcurrently(logs, (log) => restoreDirectory(options.ports.disk, log));
+  await mapConcurrently(options.ports.disk, logs, (log) => restoreDirectory(options.ports.disk, log));
   options.logger.info("restored the directories of new partitions from the journal", { partitions: logs.length });
   const keys = new Set(logs.map(({ key }) => key));
   return {
@@ -140,7 +141,7 @@ async function openEach<Partition extends FoundPartition, Log>(
   open: (partition: Partition) => Promise<Log>,
 ): Promise<{ readonly logs: readonly Log[]; readonly lost?: readonly PartitionId[] }> {
   const corrupt = new Set<string>();
-  const opened = await mapConcurrently(partitions, async (partition) => {
+  const opened = await mapConcurrently(options.ports.disk, partitions, async (partition) => {
     try {
       return await readWithRetries(options.ports.clock, () =>
         open(partition).catch(async (error: unknown) => {
@@ -225,7 +226,7 @@ async function openAt(
     options.context,
     key,
     options.configOf(id),
-    trusted,
+    trusted.kind === "position" ? { ...trusted, isSettled: options.isSettled && !isBounded } : trusted,
     Math.min(logStart, offsetOf(trusted)) as Offset,
   );
   try {
@@ -249,33 +250,22 @@ async function openAt(
   return segments;
 }
 
-async function makeDurable(
-  disk: Disk,
-  segments: SegmentedLog,
-  { logStart }: RecoveryPlan & { kind: "present" },
-): Promise<void> {
+async function makeDurable(segments: SegmentedLog, { logStart }: RecoveryPlan & { kind: "present" }): Promise<void> {
   if (logStart > segments.logEnd) await segments.reset(logStart);
   else segments.raiseStart(logStart);
-  await syncActiveLength(disk, segments);
-  await segments.sync();
-  // The previous process may not have synced the directory entries.
-  await disk.syncDirectory(segments.directory);
-}
-
-/** Sets the length even if it looks right: the previous process may not have synced a truncation. */
-async function syncActiveLength(disk: Disk, { directory, activeBase, activeBytes }: SegmentedLog): Promise<void> {
-  const file = await disk.open(segmentPath(directory, activeBase, "log"), "write");
-  try {
-    await file.truncate(activeBytes);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
+  // The length may only look right: the previous process may not have synced a truncation.
+  await segments.rewriteLength();
+  if (segments.isDirty) await segments.sync();
 }
 
 function offsetOf(trusted: Trusted): number {
   if (trusted.kind === "all") return Number.POSITIVE_INFINITY;
   return trusted.kind === "position" ? trusted.position.offset : trusted.offset;
+}
+
+function endOf({ points }: RecoveryOptions, key: string, incarnation: number): Offset | undefined {
+  const point = points.recoveryPoints.get(key);
+  return point !== undefined && point.coveredLsn >= incarnation ? point.position.offset : undefined;
 }
 
 function startOf({ starts }: RecoveryOptions, key: string, incarnation: number): Offset {

@@ -61,7 +61,7 @@ export class RedoWriter {
 
 /** Appends a copy, because the log keeps the bytes. */
 async function append(segments: SegmentedLog, batches: Uint8Array): Promise<void> {
-  while (!segments.isWritable) await segments.makeWritable();
+  while (!segments.isWritable && !segments.canDefer(batches.length)) await segments.makeWritable();
   segments.appendStamped(batches.slice());
 }
 

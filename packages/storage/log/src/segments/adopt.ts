@@ -12,6 +12,8 @@ import { quiesce, truncateLog } from "./truncate.ts";
 
 /** See `SegmentedLog.adoptTail`. */
 export async function adoptTail(state: LogState): Promise<AdoptedTail> {
+  if (state.residue === undefined && !state.unsynced.active)
+    return { end: state.active.end, keptBytes: 0, truncatedBytes: 0, truncationReason: undefined };
   await quiesce(state);
   const foundBytes = residueBytes(state);
   const initialBytes = state.closedBytes + state.active.bytes;

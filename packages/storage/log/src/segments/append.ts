@@ -16,7 +16,8 @@ export function appendStamped(state: LogState, batches: Uint8Array): void {
   const { unsynced } = state;
   unsynced.active = true;
   unsynced.contentBytes += batches.length;
-  const { verified } = state.context.files;
+  // A deferred append is not in the page cache.
+  const verified = state.file.isOpen ? state.context.files.verified : undefined;
   verified?.beforeWrite(active.path, state.file);
   try {
     write(state, batches);

@@ -1,4 +1,4 @@
-// Closes a log so that it reopens without a scan, or deletes it.
+// Closes a log so that it reopens with at most a short scan, or deletes it.
 
 import { DiskError } from "@varve/runtime";
 import { unlinkIfExists } from "../io/files.ts";
@@ -9,12 +9,15 @@ import type { LogState } from "./state.ts";
 import { syncLog } from "./sync.ts";
 import { quiesce, truncateLog } from "./truncate.ts";
 
+/** Reading this much at startup costs less than writing two indexes and a snapshot at shutdown. */
+export const rescannedBytesMax = 16_384;
+
 /** See `SegmentedLog.close`. */
 export async function closeLog(state: LogState): Promise<void> {
   await quiesce(state);
   if (state.residue?.isDiscardable === true) await truncateLog(state, state.active.end);
   const { active, context } = state;
-  if (state.residue === undefined && active.bytes > 0) {
+  if (state.residue === undefined && active.bytes > 0 && !prefersRescan(state)) {
     // As in Kafka, the time index ends with the segment's max timestamp.
     active.indexMaxTimestamp();
     if (state.version !== state.closedVersion) {
@@ -27,6 +30,15 @@ export async function closeLog(state: LogState): Promise<void> {
   state.tail.clear();
   dropIndexes(state);
   await state.file.close();
+}
+
+/**
+ * Whether the next startup should read the batches after the newest snapshot, instead of a new snapshot. A truncation may
+ * have deleted that snapshot. Transactions always get one, since a corrupt marker would otherwise change an outcome.
+ */
+function prefersRescan({ context, active, checkpointBytes, generation, producers }: LogState): boolean {
+  const scanBytes = active.bytes - (generation === 0 ? checkpointBytes : 0);
+  return context.hasManyLogs && scanBytes <= rescannedBytesMax && producers.transactions.ended === undefined;
 }
 
 /** See `SegmentedLog.drop`. */

@@ -32,6 +32,10 @@ export interface SegmentContext {
   readonly checkpointIntervalBytes: number;
   /** Called with the directory of a log found to be corrupt. Set by the store. */
   onCorruption: (directory: string) => void;
+  /** Awaited before the bytes of a failed append are truncated, which no journal frame records. Set by the store. */
+  beforeDiscard: () => Promise<void>;
+  /** Whether the broker has had at least `writeFiles.idleFilesMax` logs since it started. Set by the store. */
+  hasManyLogs: boolean;
 }
 
 /** @param options see `LogStoreOptions`; `checkpointIntervalBytes` is for tests. */
@@ -51,6 +55,7 @@ export function createSegmentContext(
   const limit = ports.disk.descriptorLimit?.() ?? Number.POSITIVE_INFINITY;
   const available = limit - reservedDescriptors - (options.promisedDescriptors ?? 0);
   const share = (divisor: number) => Math.max(4, Math.floor(available / divisor));
+  const writeFiles = new WriteFiles(ports, options.writeFilesMax ?? share(2));
   return {
     ports,
     tail: new TailPool(options.tailBytesMax),
@@ -58,13 +63,16 @@ export function createSegmentContext(
       ports.disk,
       Math.min(options.openFilesMax, share(8)),
       ports.disk.canMap ? new VerifiedRanges(ports.clock) : undefined,
+      writeFiles.deferred,
     ),
-    writeFiles: new WriteFiles(ports, options.writeFilesMax ?? share(2)),
+    writeFiles,
     producerBudget: new ProducerBudget(options.brokerProducersMax),
     indexes: new IndexCache(indexCacheBytesMax),
     producerExpiryMs: options.producerExpiryMs,
     checkpointIntervalBytes: options.checkpointIntervalBytes ?? checkpointIntervalBytes,
     onCorruption: () => {},
+    beforeDiscard: async () => {},
+    hasManyLogs: false,
   };
 }
 

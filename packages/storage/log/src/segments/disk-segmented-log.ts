@@ -16,7 +16,7 @@ import type { SegmentContext } from "./context.ts";
 import type { CorruptRange } from "./corrupt-ranges.ts";
 import type { EpochStart } from "./epochs.ts";
 import { findByTime } from "./find-by-time.ts";
-import { createLog, openLog } from "./open.ts";
+import { createLog, openLog, type PendingDirectory } from "./open.ts";
 import type { AdoptedTail, LogPosition, SyncScope, Trusted } from "./position.ts";
 import type { ProducerCheck } from "./producers.ts";
 import { producersAt } from "./producers-at.ts";
@@ -112,6 +112,15 @@ class DiskSegmentedLog implements SegmentedLog {
 
   configure(config: TopicConfig): void {
     this.#state.config = config;
+  }
+
+  canDefer(bytes: number): boolean {
+    return this.#state.file.canDefer(bytes);
+  }
+
+  async rewriteLength(): Promise<void> {
+    const { unsynced, file, active } = this.#state;
+    if (unsynced.active) await file.truncate(active.bytes);
   }
 
   makeWritable(): Promise<void> {
@@ -258,16 +267,16 @@ class DiskSegmentedLog implements SegmentedLog {
   }
 
   roll(): Promise<void> {
-    return this.#change(() => roll(this.#state), ["end"]);
+    return this.#changeFiles(() => roll(this.#state), ["end"]);
   }
   truncate(end: Offset): Promise<Offset> {
-    return this.#change(() => truncateLog(this.#state, end));
+    return this.#changeFiles(() => truncateLog(this.#state, end));
   }
   reset(start: Offset): Promise<void> {
-    return this.#change(() => resetLog(this.#state, start));
+    return this.#changeFiles(() => resetLog(this.#state, start));
   }
   seedProducers(snapshot: Uint8Array | undefined): Promise<void> {
-    return this.#change(() => seedProducers(this.#state, snapshot));
+    return this.#changeFiles(() => seedProducers(this.#state, snapshot));
   }
   deleteBelowStart(): Promise<number> {
     return this.#change(() => deleteBelowStart(this.#state), ["start"]);
@@ -276,10 +285,16 @@ class DiskSegmentedLog implements SegmentedLog {
     return this.#change(() => adoptTail(this.#state));
   }
   close(): Promise<void> {
-    return this.#change(() => closeLog(this.#state));
+    return this.#changeFiles(() => closeLog(this.#state));
   }
   drop(dispose?: (directory: string) => Promise<void>): Promise<void> {
     return this.#change(() => dropLog(this.#state, dispose));
+  }
+
+  /** Runs a change that needs the log's directory, and every append in its segment. */
+  #changeFiles<Value>(run: () => Promise<Value>, sides?: readonly LogSide[]): Promise<Value> {
+    const { file } = this.#state;
+    return this.#change(file.isDeferred ? () => file.flush().then(run) : run, sides);
   }
 
   async #change<Value>(run: () => Promise<Value>, sides: readonly LogSide[] = ["start", "end"]): Promise<Value> {
@@ -300,9 +315,7 @@ class DiskSegmentedLog implements SegmentedLog {
 }
 
 /**
- * Creates an empty log in an existing directory, without syncing.
- * @param completeDirectory runs in the log's first sync, before the directory's fsync, and again in
- * the next sync if that one fails.
+ * Creates an empty log, without syncing.
  * @throws {DiskError} exists.
  */
 export async function createSegmentedLog(
@@ -310,9 +323,9 @@ export async function createSegmentedLog(
   directory: string,
   config: TopicConfig,
   logStart: Offset,
-  completeDirectory?: () => Promise<void>,
+  pending: PendingDirectory = {},
 ): Promise<SegmentedLog> {
-  return new DiskSegmentedLog(await createLog(context, directory, config, logStart, completeDirectory));
+  return new DiskSegmentedLog(await createLog(context, directory, config, logStart, pending));
 }
 
 /**

@@ -1,6 +1,7 @@
 // An LRU pool of read handles, shared by all logs. write-files.ts pools the write handles.
 
 import { type CachedPages, type Disk, DiskError, type DiskFile } from "@varve/runtime";
+import { contentOf, type DeferredRange, type DeferredWrites } from "./deferred-writes.ts";
 import type { VerifiedRanges } from "./verified-ranges.ts";
 
 interface Entry {
@@ -17,6 +18,7 @@ export class OpenFiles {
   readonly verified: VerifiedRanges | undefined;
   readonly #disk: Disk;
   readonly #filesMax: number;
+  readonly #deferred: DeferredWrites | undefined;
   /** Least recently used first. */
   readonly #entries = new Map<string, Entry>();
   readonly #closing = new Set<Promise<void>>();
@@ -24,7 +26,8 @@ export class OpenFiles {
   readonly #bypassed = new Set<string>();
 
   /** @param filesMax at least 1; exceeded only while more files are being read concurrently. */
-  constructor(disk: Disk, filesMax: number, verified?: VerifiedRanges) {
+  constructor(disk: Disk, filesMax: number, verified?: VerifiedRanges, deferred?: DeferredWrites) {
+    this.#deferred = deferred;
     this.verified = verified;
     this.#disk = disk;
     this.#filesMax = filesMax;
@@ -35,10 +38,27 @@ export class OpenFiles {
   }
 
   /**
-   * See `DiskFile.read`.
+   * See `DiskFile.read`. Deferred appends count as part of the file.
    * @throws {DiskError} with a missing file reported as unreadable.
    */
-  async read(path: string, into: Uint8Array, position: number): Promise<number> {
+  read(path: string, into: Uint8Array, position: number): Promise<number> {
+    const range = this.#deferred?.get(path);
+    return range === undefined
+      ? this.#readFile(path, into, position)
+      : this.#readWithDeferred(path, into, position, range);
+  }
+
+  async #readWithDeferred(path: string, into: Uint8Array, position: number, range: DeferredRange): Promise<number> {
+    const stored = into.subarray(0, Math.max(0, range.position - position));
+    const storedBytes = stored.length === 0 ? 0 : await this.#readFile(path, stored, position);
+    if (position + storedBytes < range.position) return storedBytes;
+    const from = position + storedBytes - range.position;
+    const deferred = contentOf(range).subarray(from, from + into.length - storedBytes);
+    into.set(deferred, storedBytes);
+    return storedBytes + deferred.length;
+  }
+
+  async #readFile(path: string, into: Uint8Array, position: number): Promise<number> {
     const entry = this.#acquire(path);
     try {
       const file = await entry.opening;
@@ -53,8 +73,9 @@ export class OpenFiles {
     }
   }
 
-  /** Valid until the caller next awaits. Undefined unless a `read` has left the file open. */
+  /** Valid until the caller next awaits. Undefined unless a `read` has left the file open, and it has all its appends. */
   pagesOf(path: string): CachedPages | undefined {
+    if (this.#deferred?.get(path) !== undefined) return undefined;
     const entry = this.#entries.get(path);
     if (entry !== undefined) this.#touch(entry);
     return entry?.pages;

@@ -18,19 +18,30 @@ import { dropSnapshots } from "./side-files.ts";
 import { scanSkippingCorrupt } from "./skip-corrupt.ts";
 import { LogState, type SegmentView } from "./state.ts";
 
+/** The steps that a new log's directory still needs. A step that fails runs again. */
+export interface PendingDirectory {
+  /** Makes the directory before the segment's first use. If omitted, the directory exists and the segment is created at once. */
+  readonly make?: (() => Promise<void>) | undefined;
+  /** Runs in the log's first sync, before the directory's fsync. */
+  readonly complete?: () => Promise<void>;
+}
+
 /** See `createSegmentedLog`. */
 export async function createLog(
   context: SegmentContext,
   directory: string,
   config: TopicConfig,
   logStart: Offset,
-  completeDirectory: (() => Promise<void>) | undefined,
+  { make, complete }: PendingDirectory,
 ): Promise<LogState> {
   const active = new ActiveSegment(directory, logStart, context.ports.clock.wallMs());
-  const file = await context.writeFiles.open(active.path, (disk, path) => disk.open(path, "create"));
+  const file =
+    make === undefined
+      ? await context.writeFiles.open(active.path, (disk, path) => disk.open(path, "create"))
+      : context.writeFiles.createLater(active.path, make);
   const state = new LogState(context, directory, config, logStart, active, file);
   state.unsynced.directory = true;
-  state.unsynced.completeDirectory = completeDirectory;
+  state.unsynced.completeDirectory = complete;
   return state;
 }
 
@@ -46,7 +57,11 @@ export async function openLog(
   const trusted = outsideSealed(recoveryPoint, inventory.cleaner.checkpoint);
   const endSegment = findEndSegment(inventory, trusted, logStart);
   const nowMs = context.ports.clock.wallMs();
-  const file = await context.writeFiles.open(segmentPath(directory, endSegment.base, "log"), openOrCreate);
+  const path = segmentPath(directory, endSegment.base, "log");
+  const file =
+    context.hasManyLogs && endSegment.found !== undefined
+      ? context.writeFiles.openLater(path, endSegment.found.bytes)
+      : await context.writeFiles.open(path, openOrCreate);
   const state = new LogState(
     context,
     directory,
@@ -67,6 +82,11 @@ export async function openLog(
   );
   await restoreActive(state, trusted, endSegment.found?.bytes ?? 0);
   setResidue(state, inventory);
+  if (!endSegment.isMissing && endsAtSettledPoint(state, trusted)) {
+    state.unsynced.active = false;
+    // Compaction and repair rename closed segments, and an empty log's first sync may have been interrupted.
+    state.unsynced.directory = state.closed.length > 0 || state.active.bytes === 0;
+  }
   // Snapshots past the trusted end describe batches that may be replaced.
   await dropSnapshots(state, (offset) => offset > state.active.end);
   if (trusted.kind === "all" && state.residue !== undefined) {
@@ -85,6 +105,13 @@ export async function openLog(
     await state.cleaner.reset();
   }
   return state;
+}
+
+/** Whether a crash has left nothing after the log's recovery point, in the page cache or on disk. */
+function endsAtSettledPoint({ active, file, residue, snapshots }: LogState, trusted: Trusted): boolean {
+  if (trusted.kind !== "position" || trusted.isSettled !== true || residue !== undefined) return false;
+  const { segmentBase, bytes } = trusted.position;
+  return active.base === segmentBase && file.size === bytes && snapshots.every((offset) => offset <= active.end);
 }
 
 /** The segment that holds the trusted end. */
@@ -177,11 +204,11 @@ async function restoreActive(state: LogState, trusted: Trusted, fileBytes: numbe
 }
 
 /**
- * The shutdown snapshot's offset, the recovery point, or the truncation offset unless a batch spans
+ * The log end at shutdown, the recovery point, or the truncation offset unless a batch spans
  * it.
  */
 function expectedEndOf(trusted: Trusted, snapshot: TakenSnapshot, done: ScanEnd, active: ActiveSegment): number {
-  if (trusted.kind === "all") return snapshot.offset;
+  if (trusted.kind === "all") return Math.max(snapshot.offset, trusted.end ?? 0);
   if (trusted.kind === "position") return trusted.position.offset;
   return done.kind === "stopped" ? active.end : trusted.offset;
 }

@@ -11,10 +11,10 @@ export interface LogPosition {
 
 /** The part of a log that `openSegmentedLog` assumes to be intact. */
 export type Trusted =
-  /** After a clean shutdown. */
-  | { readonly kind: "all" }
-  /** Everything below the recovery point. */
-  | { readonly kind: "position"; readonly position: LogPosition }
+  /** After a clean shutdown, at which the log ended at `end`. */
+  | { readonly kind: "all"; readonly end?: Offset | undefined }
+  /** Everything below the recovery point. With `isSettled`, a log that ends there also does so on disk. */
+  | { readonly kind: "position"; readonly position: LogPosition; readonly isSettled?: boolean }
   /**
    * Everything below an offset whose byte position is unknown: the start of a log without a
    * recovery point, or a batch boundary to which the log was truncated below its recovery point.

@@ -42,8 +42,10 @@ export interface SegmentedLog {
   readonly dirtyBytes: number;
   /** Rolled segments that stay open until the next `sync`. */
   readonly sealedFiles: number;
-  /** Whether the active segment holds a descriptor, which `appendStamped` requires. */
+  /** Whether the active segment holds a descriptor, which `appendStamped` requires unless `canDefer`. */
   readonly isWritable: boolean;
+  /** Whether `appendStamped` can keep this many bytes in memory until the next sync. A process crash loses them. */
+  canDefer(bytes: number): boolean;
   /** Makes `isWritable` true until at least the next turn of the event loop. @throws {DiskError} */
   makeWritable(): Promise<void>;
   /** Whether bytes past the log end must be adopted or truncated before the next append. */
@@ -192,7 +194,10 @@ export interface SegmentedLog {
   /** Loads the snapshot, and saves and syncs it at the base of the empty log. */
   seedProducers(snapshot: Uint8Array | undefined): Promise<void>;
 
-  /** Flushes the indexes, writes a producer snapshot, syncs everything and closes all files. */
+  /** Sets the active segment's length again unless it is known to be durable, so that the next sync covers it. */
+  rewriteLength(): Promise<void>;
+
+  /** Writes the indexes and a producer snapshot unless a scan is cheaper, syncs everything and closes all files. */
   close(): Promise<void>;
   /**
    * Closes the log and deletes its directory; can be retried. The caller syncs the parent.

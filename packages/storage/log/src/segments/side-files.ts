@@ -17,7 +17,7 @@ const olderSnapshotsKept = 1;
 
 /** Starts `writeCheckpoint` if enough was appended since the last one and none is running. */
 export function checkpointWhenDue(state: LogState): Promise<void> | undefined {
-  if (state.changing.size > 0 || state.checkpointing !== undefined) return undefined;
+  if (state.changing.size > 0 || state.checkpointing !== undefined || !state.file.exists) return undefined;
   if (state.active.bytes - state.checkpointBytes < state.context.checkpointIntervalBytes) return undefined;
   const { logger } = state.context.ports;
   const done = writeCheckpoint(state).catch((error: unknown) => {

@@ -45,8 +45,10 @@ async function syncFiles(state: LogState, unsynced: Unsynced, before: Promise<vo
   const waits: Promise<void>[] = unsynced.sealed.map((file) => file.sync());
   if (unsynced.sideFiles.length > 0) waits.push(syncSideFiles(state, unsynced.sideFiles));
   if (unsynced.active) waits.push(state.file.sync());
-  if (epochs !== undefined) waits.push(replaceEpochs(state, epochs, before));
-  if (unsynced.completeDirectory !== undefined) waits.push(unsynced.completeDirectory());
+  // A deferred segment makes the directory that the other files need.
+  const inDirectory = (write: () => Promise<void>) => (state.file.exists ? write() : state.file.flush().then(write));
+  if (epochs !== undefined) waits.push(inDirectory(() => replaceEpochs(state, epochs, before)));
+  if (unsynced.completeDirectory !== undefined) waits.push(inDirectory(unsynced.completeDirectory));
   try {
     // A transient error on a side file must not hide a fatal one.
     await settleUnlessFatal(waits);

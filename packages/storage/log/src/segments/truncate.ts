@@ -159,6 +159,7 @@ async function truncateTo(state: LogState, point: TruncationPoint): Promise<void
 
 async function removeResidue(state: LogState): Promise<void> {
   if (state.residue === undefined) return;
+  if (state.residue.isDiscardable) await state.context.beforeDiscard();
   await truncateFiles(state, (offset) => offset > state.active.end);
   markDirty(state, state.active.bytes);
 }

@@ -1,11 +1,12 @@
 // Bounds the descriptors that all logs hold for writing. A segment's file gives up its descriptor when
-// another needs one or when it is idle, and reopens on demand.
+// another needs one or when it is idle, and reopens on demand. Meanwhile small appends are deferred.
 //
 // A file with unsynced writes is synced before its descriptor is closed, and a failure of that sync
 // fails every later call: the kernel may not report the write-back error to a new descriptor.
 
 import { invariant } from "@varve/model";
 import { type Clock, type Disk, DiskError, type DiskFile } from "@varve/runtime";
+import { contentOf, DeferredWrites } from "./deferred-writes.ts";
 
 /** Evictions share the thread pool with the journal's syncs. */
 const evictionsAtOnceMax = 2;
@@ -23,6 +24,7 @@ export class WriteFiles {
   readonly ports: { readonly disk: Disk; readonly clock: Clock };
   /** Called when a file opens while `isCrowded`. */
   onCrowded: () => void = () => {};
+  readonly deferred: DeferredWrites = new DeferredWrites();
   readonly #filesMax: number;
   /** Eviction starts above this, so that one stalled sync does not block the next open. */
   readonly #filesTarget: number;
@@ -42,6 +44,11 @@ export class WriteFiles {
     this.#groupSize = Math.min(resumedAtOnceMax, Math.ceil(filesMax / 8));
   }
 
+  /** How many logs can keep their descriptor while they are idle. */
+  get idleFilesMax(): number {
+    return Math.max(0, Math.min(unusedFilesMax, this.#filesMax - evictionsAtOnceMax));
+  }
+
   /** Whether `closeUnused` may have work. */
   get isCrowded(): boolean {
     return this.#open.size > unusedFilesMax;
@@ -49,9 +56,21 @@ export class WriteFiles {
 
   /** Calls `open` once a slot is free. Close the result before renaming or deleting the file. */
   async open(path: string, open: (disk: Disk, path: string) => Promise<DiskFile>): Promise<WriteFile> {
-    const file = new WriteFile(this, await this.acquire(() => open(this.ports.disk, path)));
+    const handle = await this.acquire(() => open(this.ports.disk, path));
+    const file = new WriteFile(this, path, { handle });
     this.opened(file);
     return file;
+  }
+
+  /** Returns an existing file of `size` bytes, which opens on first use. */
+  openLater(path: string, size: number): WriteFile {
+    return new WriteFile(this, path, { size });
+  }
+
+  /** Returns an empty file, which is created on first use. Each attempt calls `makeDirectory` first. */
+  createLater(path: string, makeDirectory: () => Promise<void>): WriteFile {
+    this.deferred.missing.add(path);
+    return new WriteFile(this, path, { makeDirectory });
   }
 
   /** Takes a slot, which the caller gives back with `release` unless this throws. */
@@ -139,13 +158,23 @@ export class WriteFiles {
   }
 }
 
-/** A `DiskFile` whose asynchronous calls reopen it as needed. `writeSync` requires `isOpen`. */
+/** How a `WriteFile` starts: open, closed with a known length, or not created yet. */
+interface InitialFile {
+  readonly handle?: DiskFile;
+  readonly size?: number;
+  readonly makeDirectory?: () => Promise<void>;
+}
+
+/** A `DiskFile` whose asynchronous calls reopen it as needed. `writeSync` requires `isOpen` or `canDefer`. */
 export class WriteFile implements DiskFile {
   readonly path: string;
   readonly #pool: WriteFiles;
-  /** The latest handle; closed or closing unless `#isOpen`. */
-  #handle: DiskFile;
-  #isOpen = true;
+  /** The latest handle; closed or closing unless `#isOpen`, and undefined before the first open. */
+  #handle: DiskFile | undefined;
+  readonly #initialSize: number;
+  /** Set until the file exists. */
+  #makeDirectory: (() => Promise<void>) | undefined;
+  #isOpen: boolean;
   #isClosed = false;
   #eviction: Promise<void> | undefined;
   #reopening: Promise<void> | undefined;
@@ -159,14 +188,36 @@ export class WriteFile implements DiskFile {
   #syncedChanges: number | undefined;
   #failure: unknown;
 
-  constructor(pool: WriteFiles, handle: DiskFile) {
-    this.path = handle.path;
+  constructor(pool: WriteFiles, path: string, { handle, size = 0, makeDirectory }: InitialFile) {
+    this.path = path;
     this.#pool = pool;
     this.#handle = handle;
+    this.#isOpen = handle !== undefined;
+    this.#initialSize = size;
+    this.#makeDirectory = makeDirectory;
   }
 
   get size(): number {
-    return this.#handle.size;
+    return this.#pool.deferred.get(this.path)?.end ?? this.#handle?.size ?? this.#initialSize;
+  }
+
+  get exists(): boolean {
+    return this.#makeDirectory === undefined;
+  }
+
+  /** Whether the file's creation or some of its appends are waiting for `flush`. */
+  get isDeferred(): boolean {
+    return !this.exists || this.#pool.deferred.get(this.path) !== undefined;
+  }
+
+  /** Whether `writeSync` can append this many bytes without a descriptor. */
+  canDefer(bytes: number): boolean {
+    return this.#failure === undefined && this.#pool.deferred.hasCapacity(this.path, bytes);
+  }
+
+  /** Creates the file and writes its deferred appends, as every other asynchronous call but `close` does first. */
+  flush(): Promise<void> {
+    return this.#use(async () => {});
   }
 
   get isOpen(): boolean {
@@ -201,46 +252,49 @@ export class WriteFile implements DiskFile {
 
   /** Requires `isOpen`. 0 if no other process can write to the file. */
   modifiedMs(): number {
-    return this.#handle.modifiedMs?.() ?? 0;
+    return this.#handle!.modifiedMs?.() ?? 0;
   }
 
   writeSync(bytes: Uint8Array, position: number): void {
-    invariant(this.#isOpen, "a segment was written without reopening its file");
+    invariant(!this.#isClosed, "a segment was written after it was closed");
+    if (!this.#isOpen) return this.#pool.deferred.add(this.path, bytes, position);
     this.#changes += 1;
-    this.#handle.writeSync(bytes, position);
+    this.#handle!.writeSync(bytes, position);
   }
 
   write(bytes: Uint8Array, position: number): Promise<void> {
-    return this.#use(() => this.#handle.write(bytes, position).finally(() => this.#changes++));
+    return this.#use(() => this.#handle!.write(bytes, position).finally(() => this.#changes++));
   }
 
   truncate(length: number): Promise<void> {
-    return this.#use(() => this.#handle.truncate(length).finally(() => this.#changes++));
+    return this.#use(() => this.#handle!.truncate(length).finally(() => this.#changes++));
   }
 
   read(into: Uint8Array, position: number): Promise<number> {
-    return this.#use(() => this.#handle.read(into, position));
+    return this.#use(() => this.#handle!.read(into, position));
   }
 
   sync(): Promise<void> {
     const isSynced = !this.#isOpen && this.#failure === undefined && this.#syncedChanges === this.#changes;
-    return isSynced ? Promise.resolve() : this.#use(() => this.#sync());
+    return isSynced && !this.isDeferred ? Promise.resolve() : this.#use(() => this.#sync());
   }
 
+  /** Discards any deferred appends. */
   async close(): Promise<void> {
     invariant(!this.#isClosed, `${this.path}: closed twice`);
     this.#isClosed = true;
     await Promise.allSettled([this.#eviction, ...this.#calls]);
+    this.#pool.deferred.delete(this.path);
     if (!this.#isOpen) return;
     this.#isOpen = false;
-    await this.#handle.close().finally(() => this.#pool.release(this));
+    await this.#handle!.close().finally(() => this.#pool.release(this));
   }
 
   /** Gives up the descriptor of an idle file. Never rejects: the next call reports a failure. */
   evict(): Promise<void> {
     this.#isOpen = false;
     this.#eviction = (this.isDirty ? this.#sync() : Promise.resolve())
-      .finally(() => this.#handle.close())
+      .finally(() => this.#handle!.close())
       .catch((error: unknown) => {
         this.#failure ??= error;
       });
@@ -251,7 +305,7 @@ export class WriteFile implements DiskFile {
     if (this.#failure !== undefined) throw this.#failure;
     const changes = this.#changes;
     try {
-      await this.#handle.sync();
+      await this.#handle!.sync();
     } catch (error) {
       this.#failure ??= error;
       throw error;
@@ -279,8 +333,9 @@ export class WriteFile implements DiskFile {
   async #reopen(): Promise<void> {
     await this.#eviction;
     if (this.#failure !== undefined) throw this.#failure;
-    const open = () => this.#pool.ports.disk.open(this.path, "write");
-    this.#handle = await this.#pool.acquire(() =>
+    if (this.#makeDirectory !== undefined) await this.#makeDirectory();
+    const open = () => this.#pool.ports.disk.open(this.path, this.exists ? "write" : "create");
+    const handle = await this.#pool.acquire(() =>
       open().catch(async (error: unknown) => {
         if (!(error instanceof DiskError) || error.kind !== "too-many-files") throw error;
         // Connections have taken more than their share: make do with fewer files.
@@ -288,7 +343,25 @@ export class WriteFile implements DiskFile {
         return open();
       }),
     );
+    this.#handle = handle;
+    this.#makeDirectory = undefined;
+    try {
+      this.#writeDeferred(handle);
+    } catch (error) {
+      // The appends stay deferred, and the next attempt overwrites any part that was written.
+      await handle.close().finally(() => this.#pool.release());
+      throw error;
+    }
     this.#isOpen = true;
     this.#pool.opened(this);
+  }
+
+  #writeDeferred(handle: DiskFile): void {
+    const range = this.#pool.deferred.get(this.path);
+    if (range !== undefined) {
+      this.#changes += 1;
+      handle.writeSync(contentOf(range), range.position);
+    }
+    this.#pool.deferred.delete(this.path);
   }
 }

@@ -23,6 +23,8 @@ export interface NewLog {
   readonly config: TopicConfig;
   /** Whether recovery would restore the directory. If not, it is synced before the log is used. */
   readonly isRestorable: boolean;
+  /** Whether a restorable log may wait until its first sync to make its directory. */
+  readonly mayDefer: boolean;
 }
 
 export class LogCreator {
@@ -39,7 +41,11 @@ export class LogCreator {
    */
   readonly #leftovers = new Set<string>();
 
-  constructor(disk: Disk, context: SegmentContext, journal: Pick<Journal, "create">) {
+  /** See `OpenedDirectory.incomplete`. */
+  readonly #incomplete: ReadonlySet<string>;
+
+  constructor(disk: Disk, context: SegmentContext, journal: Pick<Journal, "create">, incomplete: readonly string[]) {
+    this.#incomplete = new Set(incomplete);
     this.#disk = disk;
     this.#context = context;
     this.#journal = journal;
@@ -54,17 +60,26 @@ export class LogCreator {
    * @throws {DiskError}
    */
   async create<Log>(log: NewLog, register: (segments: SegmentedLog, incarnation: number) => Log): Promise<Log> {
-    const { id, key, topicName, config, isRestorable } = log;
-    const entry = await this.#makeDirectory(key);
+    const { id, key, topicName, config, isRestorable, mayDefer } = log;
+    const isDeferred = mayDefer && isRestorable && !this.#leftovers.has(key) && !this.#incomplete.has(key);
+    let entry = isDeferred ? undefined : await this.#makeDirectory(key);
+    const make = async () => {
+      if (entry !== undefined) return;
+      await this.#disk.makeDirectory(key);
+      entry = this.#entries.added();
+    };
     let incarnation = 0;
-    const completeDirectory = () =>
+    const complete = () =>
       settleUnlessFatal([
         writePartitionMetadata(this.#disk, key, id, topicName, incarnation),
-        this.#entries.sync(entry),
+        this.#entries.sync(entry!),
       ]);
     let segments: SegmentedLog | undefined;
     try {
-      const created = await createSegmentedLog(this.#context, key, config, offsetZero, completeDirectory);
+      const created = await createSegmentedLog(this.#context, key, config, offsetZero, {
+        make: isDeferred ? make : undefined,
+        complete,
+      });
       segments = created;
       // The frame follows the steps that can be rejected, or recovery would restore a failed log.
       incarnation = await this.#journal.create(id, (coveredLsn) => {

@@ -13,6 +13,7 @@ import { type CleanMarker, readCleanMarker, removeCleanMarker } from "../directo
 import { readGenerations, writeGenerations } from "../directory/generation-history.ts";
 import { generateIdentity, lockDirectory, readIdentity, writeIdentity } from "../directory/identity.ts";
 import { listPartitionDirectories } from "../directory/partition-directory.ts";
+import { takeSettledMarker } from "../directory/settled-marker.ts";
 import type { LogStore, LogStoreOptions } from "../log.ts";
 import { quarantineDataDirectory } from "../recovery/lost-logs.ts";
 import { openClean, type Recovery, type RecoveryOptions, recover } from "../recovery/recovery.ts";
@@ -56,6 +57,8 @@ async function open(ports: LogPorts, options: LogStoreOptions, lock: DiskLock, s
   const directories = await listPartitionDirectories(ports, hasPeers);
   const starts = await readLogStarts(disk, compression);
   signal.throwIfAborted();
+  context.hasManyLogs = directories.found.length >= context.writeFiles.idleFilesMax;
+  const isSettled = directories.hasSettledMarker && (await takeSettledMarker(disk, points.generation));
   const { configOf } = options;
   const recoveryOptions: RecoveryOptions = {
     context,
@@ -64,6 +67,7 @@ async function open(ports: LogPorts, options: LogStoreOptions, lock: DiskLock, s
     configOf,
     hasPeers,
     isFormatRaised,
+    isSettled,
     points,
     starts,
     ...directories,
@@ -92,6 +96,7 @@ async function open(ports: LogPorts, options: LogStoreOptions, lock: DiskLock, s
     mayLackUnsynced,
     generation,
     recovery,
+    incomplete: directories.incomplete,
     starts,
   };
   const store = await JournaledLogStore.start({ ...opened, generations });

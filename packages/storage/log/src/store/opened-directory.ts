@@ -32,6 +32,8 @@ export interface OpenedDirectory {
   readonly generations: readonly Generation[];
   /** The recovered logs, already durable. */
   readonly recovery: Recovery;
+  /** The partition directories that were incomplete at startup. Those with records may still exist. */
+  readonly incomplete: readonly string[];
   /** The content of the log start checkpoint, by partition key. */
   readonly starts: ReadonlyMap<string, LogStartPoint>;
 }

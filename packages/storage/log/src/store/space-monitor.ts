@@ -26,6 +26,8 @@ export interface SpaceMonitorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly freeBytesMin: number;
+  /** The space that accepted writes have yet to take, which does not count as free. */
+  readonly owedBytes: () => number;
   /** Writes that failed earlier should be retried now. */
   readonly onRetry: () => void;
   readonly onFailure: (error: unknown) => void;
@@ -105,7 +107,8 @@ export class SpaceMonitor {
   /** Measures free space, and rejects or resumes appends accordingly. */
   async check(): Promise<void> {
     const totalBefore = this.#totalBytes;
-    const { freeBytes } = await this.#options.disk.space();
+    const space = await this.#options.disk.space();
+    const freeBytes = Math.max(0, space.freeBytes - this.#options.owedBytes());
     if (this.#isClosed) return;
     const { freeBytesMin } = this.#options;
     this.#freeBytes = freeBytes - (this.#totalBytes - totalBefore);

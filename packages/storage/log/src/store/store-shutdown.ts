@@ -4,6 +4,7 @@ import type { Failure } from "@varve/model";
 import type { DiskError } from "@varve/runtime";
 import { writeCleanMarker } from "../directory/clean-marker.ts";
 import { settleUnlessFatal } from "../io/disk-errors.ts";
+import { logsAtOnce } from "../io/map-concurrently.ts";
 import type { Journal } from "../journal/journal.ts";
 import type { LogStore } from "../log.ts";
 import type { JournaledLog } from "../partition-log/journaled-log.ts";
@@ -28,9 +29,6 @@ export interface StoreShutdownOptions {
   readonly creator: LogCreator;
   readonly checkpoints: CheckpointWriter;
 }
-
-/** The maximum number of logs closed concurrently. */
-const closesAtOnceMax = 8;
 
 export class StoreShutdown {
   readonly #options: StoreShutdownOptions;
@@ -57,8 +55,7 @@ export class StoreShutdown {
     space.close();
     await creator.clear();
     const logs = [...this.#options.logs.values()];
-    for (let at = 0; at < logs.length; at += closesAtOnceMax)
-      await settleUnlessFatal(logs.slice(at, at + closesAtOnceMax).map((log) => log.close()));
+    await closeAll(logs, logsAtOnce(ports.disk, logs.length));
     await journal.close();
     const lastLsn = journal.nextLsn - 1;
     for (const { partition } of logs)
@@ -115,4 +112,17 @@ export class StoreShutdown {
     const log = logs.get(key);
     if (log !== undefined && log.offline === undefined) await log.quiesce();
   }
+}
+
+/** Closes the logs, a few at a time, and starts on no further log after an error. */
+function closeAll(logs: readonly JournaledLog[], closesAtOnceMax: number): Promise<void> {
+  let next = 0;
+  const closeRest = async () => {
+    try {
+      while (next < logs.length) await logs[next++]!.close();
+    } finally {
+      next = logs.length;
+    }
+  };
+  return settleUnlessFatal(Array.from({ length: closesAtOnceMax }, closeRest));
 }

@@ -3,6 +3,7 @@
 import {
   ClusterError,
   type Failure,
+  featureLevels,
   type Generation,
   type PartitionId,
   partitionKey,
@@ -13,6 +14,7 @@ import { DiskError, sleep } from "@varve/runtime";
 import { LogCleaner } from "../compaction/log-cleaner.ts";
 import { raiseFormat } from "../directory/identity.ts";
 import { markDirectoryIncomplete } from "../directory/partition-directory.ts";
+import { SettledMarker } from "../directory/settled-marker.ts";
 import { isTransient } from "../io/disk-errors.ts";
 import { Journal } from "../journal/journal.ts";
 import { defaultTuning } from "../journal/tuning.ts";
@@ -21,6 +23,7 @@ import type { OffsetRange } from "../log-repair.ts";
 import { JournaledLog } from "../partition-log/journaled-log.ts";
 import type { JournaledLogOptions } from "../partition-log/options.ts";
 import { readQuarantined } from "../repair/read-quarantined.ts";
+import { emptyLogBytes } from "../segments/deferred-writes.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
 import { CheckpointWriter } from "./checkpoint-writer.ts";
 import { LogCreator } from "./log-creator.ts";
@@ -32,8 +35,6 @@ import { StoreShutdown } from "./store-shutdown.ts";
 
 /** Backoff after a deletion hits a transient disk error. */
 const dropRetryMs = 1_000;
-/** About what the directory and files of an empty log occupy. */
-const emptyLogBytes = 16_384;
 
 export class JournaledLogStore implements LogStore {
   readonly identity: LogStoreIdentity;
@@ -51,8 +52,10 @@ export class JournaledLogStore implements LogStore {
   readonly #creator: LogCreator;
   readonly #checkpoints: CheckpointWriter;
   readonly #shutdown: StoreShutdown;
+  readonly #settled: SettledMarker;
   #raisingFormat: Promise<void> | undefined;
   #isFormatRaised: boolean;
+  #mayWriteSettled = false;
   #lostLogs: readonly PartitionId[];
   /** The keys in the file of lost logs, which stays until shutdown. */
   readonly #lostKeys: ReadonlySet<string>;
@@ -69,7 +72,9 @@ export class JournaledLogStore implements LogStore {
     this.#mayLackUnsynced = opened.mayLackUnsynced;
     this.#opened = opened;
     this.#journal = journal;
-    this.#creator = new LogCreator(ports.disk, opened.context, journal);
+    this.#creator = new LogCreator(ports.disk, opened.context, journal, opened.incomplete);
+    this.#settled = new SettledMarker(ports.disk, opened.generation);
+    opened.context.beforeDiscard = () => this.#settled.revoke();
     this.#isFormatRaised = opened.isFormatRaised;
     this.#lostLogs = opened.recovery.lost;
     this.#lostKeys = new Set(opened.recovery.lost.map(partitionKey));
@@ -77,6 +82,7 @@ export class JournaledLogStore implements LogStore {
     this.#space = new SpaceMonitor({
       ...ports,
       freeBytesMin: options.diskFreeBytesMin,
+      owedBytes: () => opened.context.writeFiles.deferred.diskBytes,
       onRetry: () => this.#resumeWrites(),
       onFailure,
     });
@@ -190,6 +196,8 @@ export class JournaledLogStore implements LogStore {
 
   /** Starts background work, once the data directory is ready for appends. */
   async startBackgroundTasks(): Promise<void> {
+    // A log is dirty if opening it after a clean shutdown had to change its files.
+    if (this.#opened.recovery.logs.some(({ segments }) => segments.isDirty)) await this.#settled.revoke();
     await this.#space.check();
     this.#journal.grow();
     this.#maintenance.start();
@@ -279,7 +287,9 @@ export class JournaledLogStore implements LogStore {
     this.#onSyncStall = listener;
   }
 
-  raiseFormat(): Promise<void> {
+  raiseFormat(featureLevel = 0): Promise<void> {
+    this.#mayWriteSettled ||= featureLevel >= featureLevels.settledMarker;
+    this.#noteLogCount();
     this.#raisingFormat ??= raiseFormat(this.#opened.ports.disk, this.identity).then(
       () => {
         this.#isFormatRaised = true;
@@ -305,6 +315,7 @@ export class JournaledLogStore implements LogStore {
       else this.#fail(cause);
     }
     await this.#raisingFormat?.catch(() => {});
+    await this.#settled.close();
     if (this.#failure !== undefined) throw this.#failure;
     this.#state = "closed";
     await this.#opened.lock.release();
@@ -319,14 +330,25 @@ export class JournaledLogStore implements LogStore {
   ): Promise<PartitionLog> {
     const rejection = this.#space.rejectionOf(writeClass);
     if (rejection !== undefined) throw new ClusterError(rejection.code, rejection.message);
-    if (this.#space.rejection !== undefined) this.#space.appended(emptyLogBytes, writeClass);
     // Releases that open format 1 restore no directories, and no release restores a lost log's.
     const isRestorable = this.#isFormatRaised && !this.#lostKeys.has(key);
-    return this.#creator.create({ id, key, topicName, config, isRestorable }, (segments, incarnation) => {
+    const mayDefer =
+      this.#opened.context.hasManyLogs && config.durability === "fsync" && this.#space.rejection === undefined;
+    if (mayDefer || this.#space.rejection !== undefined) this.#space.appended(emptyLogBytes, writeClass);
+    return this.#creator.create({ id, key, topicName, config, isRestorable, mayDefer }, (segments, incarnation) => {
       const log = this.#add(id, segments, config, incarnation);
       if (segments.isDirty) this.#journal.syncLater(log.partition);
+      this.#noteLogCount();
       return log;
     });
+  }
+
+  /** Updates `SegmentContext.hasManyLogs`, and writes the marker that speeds up their recovery. */
+  #noteLogCount(): void {
+    const { context } = this.#opened;
+    context.hasManyLogs ||= this.#logs.size >= context.writeFiles.idleFilesMax;
+    if (context.hasManyLogs && this.#mayWriteSettled && this.#state === "open")
+      this.#settled.write().catch((error: unknown) => this.#fail(error));
   }
 
   #add(id: PartitionId, segments: SegmentedLog, config: TopicConfig, coveredLsn: number): JournaledLog {

@@ -2,6 +2,7 @@
 // restart.
 
 import { setImmediate } from "node:timers";
+import { featureLevels } from "@varve/model";
 import { DiskError, sleep } from "@varve/runtime";
 import {
   batchedTurn,
@@ -205,7 +206,7 @@ async function live(
   if (store === "refused") return "restart";
   if (store === "failed") return "failed";
   const living = verify(state, store)
-    .then(() => (plan.raisesFormat === true ? store.raiseFormat() : undefined))
+    .then(() => (plan.raisesFormat === true ? store.raiseFormat(featureLevels.settledMarker) : undefined))
     .then(() => goOn(plan, options, machine, state, ports, store));
   return Promise.race([failed, living.catch((error: unknown) => unlessFailed(state, error))]);
 }

@@ -32,6 +32,8 @@ export class SyncedFiles {
     if (seen?.synced === synced) return;
     this.#seen.set(log, { synced, endings });
     if ((seen?.endings ?? 0) !== endings) return;
+    // Nothing lies below offset 0, and a new log may have no directory yet.
+    if (synced.position.offset === 0) return;
     const { segmentBase, bytes } = synced.position;
     const { directory: logDirectory } = log.segments;
     for (const base of this.#basesOf(logDirectory)) {

@@ -18,7 +18,15 @@ const inFormat2 = shortHistories.map((history) => ({
   raisesFormat: true,
 }));
 
-for (const history of [...shortHistories, ...inFormat2]) {
+/** With so few descriptors, a store defers its creations and small appends, and recovers idle logs without an fsync. */
+const withManyLogs = shortHistories.map((history) => ({
+  ...history,
+  name: `${history.name}, with many logs`,
+  raisesFormat: true,
+  store: { ...history.store, writeFilesMax: 2 },
+}));
+
+for (const history of [...shortHistories, ...inFormat2, ...withManyLogs]) {
   test(`${history.name}: no crash loses acked data or restores truncated data`, async () => {
     // The default store is created in the same way whatever follows, so one history of each format covers that.
     const skipsCreation = history.store === undefined && history.steps !== shortHistories[0]!.steps;

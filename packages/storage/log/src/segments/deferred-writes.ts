@@ -1,0 +1,75 @@
+// Keeps small appends in memory while their segment has no descriptor. The journal makes them durable,
+// so a write to an idle log opens no file. Rules: docs/formats/journal.md, "Many logs".
+
+import { invariant } from "@varve/model";
+
+/** A segment that would defer more than this opens its file instead. */
+export const deferredFileBytesMax = 16_384;
+/** The memory that the deferred appends of all segments may take. */
+const deferredBytesMax = 33_554_432;
+/** About what the objects around one append take in memory. */
+const appendOverheadBytes = 256;
+/** About what the directory and files of an empty log occupy. */
+export const emptyLogBytes = 16_384;
+
+/** The bytes [position, end) of a segment, which its file lacks. */
+export interface DeferredRange {
+  readonly position: number;
+  end: number;
+  readonly appends: Uint8Array[];
+}
+
+export class DeferredWrites {
+  /** The deferred end of each segment, by path. */
+  readonly #ranges = new Map<string, DeferredRange>();
+  #memoryBytes = 0;
+  /** The paths of the new logs' segments that are not created yet. */
+  readonly missing: Set<string> = new Set();
+
+  /** About how much disk space the deferred creations and appends will take. */
+  get diskBytes(): number {
+    return this.missing.size * emptyLogBytes + this.#memoryBytes;
+  }
+
+  get(path: string): DeferredRange | undefined {
+    return this.#ranges.get(path);
+  }
+
+  hasCapacity(path: string, bytes: number): boolean {
+    const range = this.#ranges.get(path);
+    const deferredBytes = range === undefined ? 0 : range.end - range.position;
+    return deferredBytes + bytes <= deferredFileBytesMax && this.#memoryBytes + bytes <= deferredBytesMax;
+  }
+
+  /** Keeps a copy of `bytes`. */
+  add(path: string, bytes: Uint8Array, position: number): void {
+    const range = this.#ranges.get(path) ?? { position, end: position, appends: [] };
+    invariant(bytes.length <= deferredFileBytesMax, "a segment was written without reopening its file");
+    invariant(position === range.end, "a deferred append does not continue the previous one");
+    this.#ranges.set(path, range);
+    range.appends.push(new Uint8Array(bytes));
+    range.end += bytes.length;
+    this.#memoryBytes += bytes.length + appendOverheadBytes;
+  }
+
+  /** Forgets a segment that is now complete, or closed. */
+  delete(path: string): void {
+    this.missing.delete(path);
+    const range = this.#ranges.get(path);
+    if (range === undefined) return;
+    this.#ranges.delete(path);
+    this.#memoryBytes -= range.end - range.position + range.appends.length * appendOverheadBytes;
+  }
+}
+
+/** The content of a deferred range. Later appends do not change the result. */
+export function contentOf({ position, end, appends }: DeferredRange): Uint8Array {
+  if (appends.length === 1) return appends[0]!;
+  const content = new Uint8Array(end - position);
+  let at = 0;
+  for (const bytes of appends) {
+    content.set(bytes, at);
+    at += bytes.length;
+  }
+  return content;
+}

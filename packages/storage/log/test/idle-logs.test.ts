@@ -1,0 +1,160 @@
+// The disk operations that each further log of a broker with many logs costs, and the safety of skipping the others.
+
+import { featureLevels, partitionKey } from "@varve/model";
+import { sleep } from "@varve/runtime";
+import type { DiskOnly, MachinePorts } from "@varve/sim";
+import { expect, test, vi } from "vitest";
+import { settledMarkerFile } from "../src/directory/settled-marker.ts";
+import type { LogStore, LogStoreOptions } from "../src/log.ts";
+import { deferredFileBytesMax } from "../src/segments/deferred-writes.ts";
+import { append, appendDurably, batch, contents, machine, open, partition, topicConfig } from "./harness.ts";
+
+const directory = partitionKey(partition(0));
+const segment = `${directory}/00000000000000000000.log`;
+/** With so few descriptors, any number of logs counts as many. */
+const fewFiles = { writeFilesMax: 2 };
+const syncedAfterMs = 10_000;
+
+/** Runs one incarnation of the store, and kills its process. */
+async function run<Value>(
+  host: DiskOnly,
+  use: (store: LogStore, ports: MachinePorts) => Value | Promise<Value>,
+  options: Partial<LogStoreOptions> = {},
+  featureLevel: number = featureLevels.settledMarker,
+): Promise<Value> {
+  const outcome = await host.run(async (ports) => {
+    const store = await open(ports, { ...fewFiles, ...options });
+    await store.raiseFormat(featureLevel);
+    return use(store, ports);
+  });
+  if (outcome.kind !== "finished") throw new Error("the machine died");
+  host.kill("process");
+  return outcome.value;
+}
+
+async function createAndWrite(store: LogStore, ports: MachinePorts, number = 0): Promise<void> {
+  await appendDurably(ports, await store.create(partition(number), "orders", topicConfig), batch(1, 1));
+}
+
+/** Returns a machine whose process crashed after it had synced one log with one record. */
+async function crashedIdle(featureLevel?: number): Promise<DiskOnly> {
+  const host = machine();
+  const use = (store: LogStore, ports: MachinePorts) =>
+    createAndWrite(store, ports).then(() => sleep(ports.clock, syncedAfterMs));
+  await run(host, use, {}, featureLevel);
+  return host;
+}
+
+/** Collects the kinds of all later changes and fsyncs in partition directories. */
+function recordEffects({ disk }: DiskOnly): string[] {
+  const kinds: string[] = [];
+  disk.onEffect = (_, kind, path) => {
+    if (path.startsWith(partition(0).topicId)) kinds.push(kind);
+  };
+  return kinds;
+}
+
+const logOf = (store: LogStore) => store.get(partition(0))!;
+const countBatches = async (store: LogStore) => (await contents(logOf(store))).length;
+
+test("creating a log and writing to it touches only the journal, and survives a power loss", async () => {
+  const host = machine();
+  const effects = recordEffects(host);
+  await run(host, createAndWrite);
+  expect(effects).toEqual([]);
+  host.kill("power", "drop");
+  expect(await run(host, countBatches)).toBe(1);
+});
+
+test("recovering an idle log takes three opens, and catching up changes none of its files", async () => {
+  const host = await crashedIdle();
+  const effects = recordEffects(host);
+  const opened = await host.run(async (ports) => {
+    using opens = vi.spyOn(ports.disk, "open");
+    await appendDurably(ports, logOf(await open(ports, fewFiles)));
+    return opens.mock.calls.filter(([path]) => path.startsWith(directory)).length;
+  });
+  expect(opened).toEqual({ kind: "finished", value: 3 });
+  expect(effects).toEqual([]);
+});
+
+test("a shutdown takes one write and one fsync for a log with new records, and none for an idle one", async () => {
+  const host = await crashedIdle();
+  const effects = recordEffects(host);
+  await run(host, (store) => store.close());
+  expect(effects).toEqual([]);
+  await run(host, (store, ports) => appendDurably(ports, logOf(store)).then(() => store.close()));
+  expect(effects).toEqual(["disk.write-sync", "disk.sync"]);
+  host.kill("power", "drop");
+  expect(await run(host, countBatches)).toBe(2);
+});
+
+test("below its feature level there is no marker, and recovery takes two fsyncs per log", async () => {
+  const host = await crashedIdle(featureLevels.settledMarker - 1);
+  expect(host.disk.root.names()).not.toContain(settledMarkerFile);
+  const effects = recordEffects(host);
+  await run(host, () => {});
+  expect(effects).toEqual(["disk.truncate", "disk.sync", "disk.sync-folder"]);
+});
+
+test("a truncation that an interrupted recovery left unsynced is synced by the next", async () => {
+  const host = await crashedIdle();
+  const { length } = host.disk.contents(segment);
+  host.disk.overwriteLength(segment, length + 100);
+  host.disk.onEffect = (ordinal, kind) => {
+    if (kind === "disk.truncate") host.disk.dieAt(ordinal, "after", "process");
+  };
+  expect(await host.run((ports) => open(ports, fewFiles))).toMatchObject({ kind: "died" });
+  expect(host.disk.contents(segment, "durable")).toHaveLength(length + 100);
+  host.disk.onEffect = () => {};
+  await run(host, () => {});
+  expect(host.disk.contents(segment, "durable")).toHaveLength(length);
+});
+
+test("discarding a failed append removes the marker", async () => {
+  const host = await crashedIdle();
+  await run(host, async (store, { clock }) => {
+    await sleep(clock, 1_000);
+    expect(host.disk.root.names()).toContain(settledMarkerFile);
+    host.disk.failNext("disk.write-sync", segment, "no-space");
+    await expect(append(logOf(store), batch(1, deferredFileBytesMax))).rejects.toThrow("KAFKA_STORAGE_ERROR");
+    await sleep(clock, syncedAfterMs);
+  });
+  expect(host.disk.root.names()).not.toContain(settledMarkerFile);
+});
+
+test("deferred appends stay readable when the disk rejects them, and a later sync writes them", async () => {
+  const host = await crashedIdle();
+  const use = async (store: LogStore, ports: MachinePorts) => {
+    for (const _ of [1, 2]) await appendDurably(ports, logOf(store));
+    host.disk.failNext("disk.write-sync", segment, "no-space");
+    await expect(logOf(store).sync()).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
+    expect(await countBatches(store)).toBe(3);
+    await sleep(ports.clock, syncedAfterMs);
+    expect(host.disk.contents(segment, "durable")).toHaveLength(logOf(store).byteLength);
+  };
+  await run(host, use, { tailBytesMax: 0 });
+});
+
+test("a log that closed without a snapshot still reports the loss of its last records", async () => {
+  const host = await crashedIdle();
+  await run(host, (store) => store.close());
+  host.disk.overwriteLength(segment, 0);
+  const found = await run(host, (store) => ({ end: logOf(store).logEnd, isCorrupt: store.isCorrupt(partition(0)) }));
+  expect(found).toEqual({ end: 1, isCorrupt: true });
+});
+
+test("thousands of journaled logs wait longer for their sync, but an unjournaled one does not", async () => {
+  const host = machine(1, { eventsMax: 5_000_000 });
+  const use = async (store: LogStore, ports: MachinePorts) => {
+    await Promise.all(Array.from({ length: 2_000 }, (_, at) => store.create(partition(at), "orders", topicConfig)));
+    const unjournaled = await store.create(partition(2_000), "orders", { ...topicConfig, durability: "replicated" });
+    await append(unjournaled);
+    await sleep(ports.clock, 6_000);
+    expect(unjournaled.durableEnd).toBe(1);
+    expect(host.disk.root.names()).not.toContain(directory);
+    await sleep(ports.clock, 5_000);
+    expect(host.disk.root.names()).toContain(directory);
+  };
+  await run(host, use, { journalFileBytes: 1_048_576 });
+});
