@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Varve } from "@varve/client";
 import { LocalCluster, nodeFolder } from "@varve/local-cluster";
+import type { Program } from "../scripts/program.mjs";
 import { varveProgram } from "./broker-process.ts";
 import type { ServerEndpoint } from "./load/protocol.ts";
 
@@ -22,6 +23,8 @@ export interface ClusterOptions {
   readonly dataDirectory?: string;
   /** Environment variables for every node, such as `VARVE_LOG_LEVEL`. */
   readonly environment?: Readonly<Record<string, string>>;
+  /** What the nodes run, instead of the current sources. */
+  readonly program?: Program | undefined;
 }
 
 export interface ClusterProcesses extends Pick<LocalCluster, "bootstrap" | "layout" | "supervisor"> {
@@ -41,9 +44,9 @@ export async function startProcesses({
   directory,
   dataDirectory,
   environment = {},
+  program = varveProgram(),
 }: ClusterOptions): Promise<ClusterProcesses> {
   const clusterDirectory = dataDirectory ?? mkdtempSync(join(directory || tmpdir(), "varve-bench-cluster-"));
-  const program = varveProgram();
   const cluster = await LocalCluster.open({
     folder: clusterDirectory,
     brokers,

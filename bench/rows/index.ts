@@ -35,7 +35,8 @@ import {
 import { replay } from "./replay.ts";
 import { replicated, replicatedLatency } from "./replicated.ts";
 import { chartRestart } from "./rolling-update.ts";
-import { scale } from "./scale.ts";
+import { scale, scaleVersusRelease } from "./scale.ts";
+import { scaleVersusKafka } from "./scale-kafka.ts";
 import { schedules, schedulesSpread } from "./schedules.ts";
 import { oneInFlight } from "./sdk.ts";
 import { secureAcls, secureProduce } from "./security.ts";
@@ -76,6 +77,8 @@ export const rows: readonly Row[] = [
   createPartitions,
   balancePlan,
   scale,
+  scaleVersusRelease,
+  scaleVersusKafka,
   groupConsume,
   groupTakeover,
   idleGroups,

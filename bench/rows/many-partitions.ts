@@ -21,7 +21,8 @@ const pollMs = 5;
 const createMsMax = 60_000;
 const [created, quickCreated] = [10_000, 200];
 const syncPollMs = 100;
-const syncMsMax = 300_000;
+const listPollMs = 1_000;
+const syncMsMax = 900_000;
 
 const names = ["create", "idle cpu", "memory", "controller killed", "broker back"] as const;
 type Costs = Readonly<Record<(typeof names)[number], number>>;
@@ -59,11 +60,17 @@ async function createAndWrite({ servers }: ClusterProcesses, varve: Varve, parti
   );
 }
 
-/** Resolves when every log has synced its first record, which writes its leader epoch checkpoint. */
-export async function whenSynced({ nodeDirectories }: ClusterProcesses): Promise<void> {
+/** Resolves when each node has `partitions` logs, and every log has synced its first record, which writes its leader epoch checkpoint. */
+export async function whenSynced({ nodeDirectories }: ClusterProcesses, partitions: number): Promise<void> {
   const deadlineMs = performance.now() + syncMsMax;
   for (const node of nodeDirectories) {
-    for (const name of readdirSync(node).filter((entry) => /^[\w-]{22}-\d+$/.test(entry))) {
+    const logs = () => readdirSync(node).filter((entry) => /^[\w-]{22}-\d+$/.test(entry));
+    // A log may get its directory only with its first sync.
+    while (logs().length < partitions) {
+      if (performance.now() > deadlineMs) throw new Error(`${node} lacks logs after ${syncMsMax} ms`);
+      await delay(listPollMs);
+    }
+    for (const name of logs()) {
       while (!existsSync(join(node, name, "leader-epoch-checkpoint"))) {
         if (performance.now() > deadlineMs) throw new Error(`${join(node, name)} is not synced after ${syncMsMax} ms`);
         await delay(syncPollMs);
@@ -139,7 +146,7 @@ export const createPartitions: Row = rowOfPairs(
       const startMs = performance.now();
       await createAndWrite(cluster, varve, isQuick ? quickCreated : created);
       const ackedMs = performance.now() - startMs;
-      await whenSynced(cluster);
+      await whenSynced(cluster, isQuick ? quickCreated : created);
       return { acked: { value: ackedMs }, synced: { value: performance.now() - startMs } };
     } finally {
       await varve.close();

@@ -1,20 +1,27 @@
 // The life of a cluster with `--partitions` partitions of three replicas on three nodes. Each phase
 // also reports its CPU time, which shows superlinear costs even on a busy machine.
 
-import { readdirSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect, type Varve } from "@varve/client";
+import type { Program } from "../../scripts/program.mjs";
+import { level6ReleaseCommit } from "../../test/system/upgrade/release.ts";
 import { retry } from "../broker-process.ts";
 import { type ClusterProcesses, startCluster } from "../cluster-processes.ts";
 import type { Sample } from "../figures.ts";
 import { cpuSeconds, residentBytes } from "../load/proc.ts";
-import { type Row, type RunContext, rowOfPairs, type Samples, shown } from "../row.ts";
+import { releasedProgram } from "../released-program.ts";
+import { interleaved, type Row, type RunContext, rowOfPairs, type Samples, shown } from "../row.ts";
 import { whenSynced } from "./many-partitions.ts";
 
-const [partitionsPreset, quickPartitions] = [50_000, 200];
+const partitionsPreset = 50_000;
+export const quickPartitions = 300;
 const topicPartitions = 1_000;
 const phaseMsMax = 600_000;
 const pollMs = 50;
+/** Describing a topic more often would take a notable share of the CPU from the phase that is measured. */
+const describeMs = 200;
 /** A node samples its event loop ten times a second, so the p99 of this interval is the maximum. */
 const scrapeMs = 5_000;
 /** Lets the last checkpoints finish before the idle cost is measured. */
@@ -22,8 +29,10 @@ const settleMs = 6_000;
 
 const phases = ["create", "sync", "failover", "write", "rejoin", "shutdown", "restart"] as const;
 type Phase = (typeof phases)[number];
+/** The phases that have a goal against a baseline. */
+export const comparedPhases = ["create", "rejoin", "shutdown"] as const;
 
-interface Topic {
+export interface Topic {
   readonly name: string;
   readonly partitions: number;
 }
@@ -33,7 +42,7 @@ interface PartitionState {
   readonly inSyncReplicas: readonly number[];
 }
 
-function topicsFor(partitions: number): readonly Topic[] {
+export function topicsFor(partitions: number): readonly Topic[] {
   return Array.from({ length: Math.ceil(partitions / topicPartitions) }, (_, at) => ({
     name: `scale-${at}`,
     partitions: Math.min(topicPartitions, partitions - at * topicPartitions),
@@ -56,7 +65,7 @@ async function whenEach({ admin }: Varve, topics: readonly Topic[], holds: (stat
   for (const { name } of topics) {
     while (!(await retry(() => admin.describeTopic(name))).partitions.every(holds)) {
       if (performance.now() > deadlineMs) throw new Error(`${name} has not settled after ${phaseMsMax} ms`);
-      await delay(pollMs);
+      await delay(describeMs);
     }
   }
 }
@@ -123,9 +132,10 @@ class Meter {
   }
 }
 
-async function measure({ directory, isQuick, seconds, partitions }: RunContext): Promise<Samples> {
-  const topics = topicsFor(partitions ?? (isQuick ? quickPartitions : partitionsPreset));
-  const cluster = await startCluster({ directory });
+async function measure({ directory, isQuick, seconds, partitions }: RunContext, program?: Program): Promise<Samples> {
+  const partitionCount = partitions ?? (isQuick ? quickPartitions : partitionsPreset);
+  const topics = topicsFor(partitionCount);
+  const cluster = await startCluster({ directory, program });
   const { supervisor, servers } = cluster;
   const varve = await connect(cluster.bootstrap, { requestTimeoutMs: phaseMsMax });
   const meter = new Meter(cluster);
@@ -135,7 +145,7 @@ async function measure({ directory, isQuick, seconds, partitions }: RunContext):
       for (const topic of topics) await varve.admin.createTopic({ ...topic, replicationFactor: servers.length });
       await writeToEach(varve, topics);
     });
-    await meter.phase("sync", () => whenSynced(cluster));
+    await meter.phase("sync", () => whenSynced(cluster, partitionCount));
     if (!isQuick) await delay(settleMs);
     await meter.idle(seconds);
     const { controllerId: victim } = await varve.admin.describeCluster();
@@ -182,5 +192,35 @@ export const scale: Row = rowOfPairs(
     pairs: 1,
     longSeconds: 20,
   },
-  measure,
+  (context) => measure(context),
 );
+
+export const scaleVersusRelease: Row = {
+  ...scale,
+  name: "scale-release",
+  about: `${scale.about}; against release ${level6ReleaseCommit.slice(0, 8)}`,
+  measures: {
+    ...scale.measures,
+    ...Object.fromEntries(
+      comparedPhases.map((name) => [name, { unit: "s", goal: { kind: "ratio at most", ratio: 0.25 } }]),
+    ),
+  },
+  async open(context) {
+    const directory = mkdtempSync(join(context.directory, "varve-bench-release-"));
+    const remove = () => rmSync(directory, { recursive: true, force: true });
+    process.once("exit", remove);
+    const release = await releasedProgram(directory, level6ReleaseCommit);
+    return {
+      async pair(at) {
+        const [ours, released] = await interleaved(at, [
+          () => measure(context),
+          () => measure(context, release),
+        ] as const);
+        return Object.fromEntries(
+          Object.entries(ours).map(([name, { value }]) => [name, { value, floor: released[name]!.value }]),
+        );
+      },
+      close: async () => remove(),
+    };
+  },
+};
