@@ -2,6 +2,8 @@
 // Keys are relative to the prefix that the operator configured. The caller retries a call that
 // fails, and sets deadlines with the signal. An aborted call throws the signal's reason.
 
+import { byteLengthOf, type OutgoingMessage, partsOf } from "./outgoing-message.ts";
+
 /** `not-found` is the store's definite response. Every other failure is `unavailable`. */
 export type ObjectStoreErrorKind = "not-found" | "unavailable";
 
@@ -100,8 +102,8 @@ export function checkObjectPrefix(prefix: string): void {
   throw new RangeError(`invalid object prefix ${JSON.stringify(prefix)}`);
 }
 
-export function bodyOf(bytes: Uint8Array): ObjectBody {
-  return { length: bytes.length, chunks: [bytes] };
+export function bodyOf(bytes: OutgoingMessage): ObjectBody {
+  return { length: byteLengthOf(bytes), chunks: partsOf(bytes) };
 }
 
 /** The chunks of a body. @throws {RangeError} if they do not add up to its length. */

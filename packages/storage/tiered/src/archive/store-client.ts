@@ -4,7 +4,7 @@ import { ClusterError, type Compression } from "@varve/model";
 import { crc32c } from "@varve/record";
 import {
   Backoff,
-  byteLengthOf,
+  bodyOf,
   type Clock,
   type Counter,
   type ListedObject,
@@ -102,9 +102,9 @@ export class StoreClient {
    * @param checksums the CRC-32C of each part, for a caller that computes them anyway.
    */
   async put(key: string, bytes: OutgoingMessage, signal: AbortSignal, checksums?: readonly number[]): Promise<void> {
-    const body = { length: byteLengthOf(bytes), chunks: partsOf(bytes) };
+    const body = bodyOf(bytes);
     const digest = new PutDigest(this.compression);
-    for (const [at, part] of body.chunks.entries()) digest.add(part, checksums?.[at]);
+    for (const [at, part] of partsOf(bytes).entries()) digest.add(part, checksums?.[at]);
     for (let attempt = 1; ; attempt++) {
       const receipt = await this.#retry("put", key, signal, (deadline) => this.#store.put(key, body, deadline));
       this.#bytes.add(body.length, { operation: "put" });
