@@ -17,6 +17,7 @@ import { rethrow } from "../replay/errors.ts";
 import type { PlanFlags, runFlags } from "../replay/flags.ts";
 import { planSummary, progressLine } from "../replay/print.ts";
 import { specOf } from "../replay/spec.ts";
+import { barOf } from "../terminal/progress-bar.ts";
 import { counted, grouped, sized } from "../terminal/table.ts";
 import { run as showPlan } from "./replay-plan.ts";
 
@@ -64,7 +65,7 @@ async function runWithProgress(
     if (!isShown || progress.timeLeftMs === undefined || progress.remaining === 0) return;
     if (performance.now() - shownMs < (redraws ? terminalProgressMs : logProgressMs)) return;
     shownMs = performance.now();
-    if (redraws) redraw(progressLine(progress));
+    if (redraws) redraw(`${barOf(progress.total - progress.remaining, progress.total)} ${progressLine(progress)}`);
     else say(isText ? progressLine(progress) : JSON.stringify({ progress }));
   }
 

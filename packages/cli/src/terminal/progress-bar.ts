@@ -11,6 +11,9 @@ const barColumns = 20;
 export function progressBar(label: string, bytes: number, totalBytes: number | undefined): string {
   if (!totalBytes) return `${label}: ${sized(bytes)}`;
   const doneBytes = Math.min(bytes, totalBytes);
-  const bar = "#".repeat(Math.floor((barColumns * doneBytes) / totalBytes)).padEnd(barColumns, "-");
-  return `${label} [${bar}] ${Math.floor((100 * doneBytes) / totalBytes)}%  ${sized(doneBytes)} of ${sized(totalBytes)}`;
+  return `${label} ${barOf(doneBytes, totalBytes)} ${Math.floor((100 * doneBytes) / totalBytes)}%  ${sized(doneBytes)} of ${sized(totalBytes)}`;
+}
+
+export function barOf(done: number, total: number): string {
+  return `[${"#".repeat(Math.floor((barColumns * done) / total)).padEnd(barColumns, "-")}]`;
 }
