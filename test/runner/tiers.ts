@@ -2,6 +2,7 @@
 
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { join, posix, sep } from "node:path";
+import { getOrInsertComputed } from "../support/get-or-insert.ts";
 
 export const tiers = ["fast", "slow", "system"] as const;
 export type Tier = (typeof tiers)[number];
@@ -56,7 +57,7 @@ const knownImports = new Map<string, readonly string[]>();
 
 /** The files that `path` imports by a relative path, from the repository root. A deleted file imports none. */
 function importsOf(path: string): readonly string[] {
-  return knownImports.getOrInsertComputed(path, () => {
+  return getOrInsertComputed(knownImports, path, () => {
     const text = existsSync(join(root, path)) ? readFileSync(join(root, path), "utf8") : "";
     return [...text.matchAll(/ from "(\.[^"]+)";$/gm)].map((match) => posix.join(posix.dirname(path), match[1]!));
   });

@@ -69,7 +69,8 @@ describe("server", () => {
   });
 
   test("data.path=native exits with 78 without node:ffi, and auto says that it falls back", async () => {
-    const environment = { NODE_OPTIONS: "--no-experimental-ffi", VARVE_DATA_DIR: join(directory, "path") };
+    const withoutFfi = process.allowedNodeEnvironmentFlags.has("--experimental-ffi") ? "--no-experimental-ffi" : "";
+    const environment = { NODE_OPTIONS: withoutFfi, VARVE_DATA_DIR: join(directory, "path") };
     const forced = await run(["server", ...flags], { environment: { ...environment, VARVE_DATA_PATH: "native" } });
     expect(forced).toMatchObject({ code: 78, err: expect.stringContaining("data.path is native, but") });
     const chosen = await run(["server", ...flags], {

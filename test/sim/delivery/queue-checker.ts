@@ -1,5 +1,6 @@
 // Follows every job of one queue from its send through its deliveries to its end.
 
+import { getOrInsert } from "../../support/get-or-insert.ts";
 import { describeViolation, type InvariantId } from "../invariants/table.ts";
 import type { DeliveryPath } from "./paths.ts";
 
@@ -245,7 +246,7 @@ export class QueueChecker {
   }
 
   #job(id: number, isCopy: boolean, name: string): TrackedJob {
-    return this.#jobs.getOrInsert(name, { sent: this.#options.sent[id]!, isCopy, name, deliveries: [] });
+    return getOrInsert(this.#jobs, name, { sent: this.#options.sent[id]!, isCopy, name, deliveries: [] });
   }
 
   /** For the checks that assume one record per offset, and one offset per job. */

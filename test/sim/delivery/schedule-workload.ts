@@ -3,6 +3,7 @@
 import type { ScheduleOptions, Varve } from "@varve/client";
 import { scheduleHeaders } from "@varve/model";
 import { sleep } from "@varve/runtime";
+import { getOrInsert } from "../../support/get-or-insert.ts";
 import type { ClientContext } from "../clients/client.ts";
 import { describeViolation } from "../invariants/table.ts";
 import type { WorkloadHost } from "../workload-host.ts";
@@ -43,9 +44,9 @@ export class ScheduleWorkload {
   async audit(varve: Varve): Promise<void> {
     const ticksByName = new Map<string | undefined, number[]>();
     for await (const record of varve.consume(ticksTopic, { from: "earliest", until: "end" }))
-      ticksByName
-        .getOrInsert(record.header(scheduleHeaders.name), [])
-        .push(Number(record.header(scheduleHeaders.tick)));
+      getOrInsert(ticksByName, record.header(scheduleHeaders.name), []).push(
+        Number(record.header(scheduleHeaders.tick)),
+      );
     for (const { name, runs, missedTicks, missed } of (await varve.admin.schedules.list()).schedules) {
       const report = (what: string) => this.#sim.report(describeViolation("R1", `schedule ${name} ${what}`));
       const ticksMs = ticksByName.get(name) ?? [];

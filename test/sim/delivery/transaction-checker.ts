@@ -1,5 +1,6 @@
 // Compares what read-committed consumers see with what writers were told about their transactions.
 
+import { getOrInsert } from "../../support/get-or-insert.ts";
 import { describeViolation, type InvariantId } from "../invariants/table.ts";
 
 /** "open" has not asked to commit, so it counts as aborted if its writer dies. */
@@ -46,7 +47,7 @@ export class TransactionChecker {
     const read = new Map<number, string[]>();
     this.#reads.push(read);
     return (partition, value) => {
-      read.getOrInsert(partition, []).push(value);
+      getOrInsert(read, partition, []).push(value);
       this.checkVisible(value);
     };
   }

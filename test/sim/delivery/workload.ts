@@ -3,6 +3,7 @@
 import { CommitUnknownError, type Varve } from "@varve/client";
 import { ClusterError } from "@varve/model";
 import { sleep } from "@varve/runtime";
+import { getOrInsert } from "../../support/get-or-insert.ts";
 import { CatalogWorkload } from "../catalog/workload.ts";
 import { type ClientContext, SimClient } from "../clients/client.ts";
 import { connectWithRetry } from "../clients/producer.ts";
@@ -211,7 +212,7 @@ export class DeliveryWorkload {
 async function read(varve: Varve, topic: string): Promise<Map<number, string[]>> {
   const values = new Map<number, string[]>();
   for await (const record of varve.consume(topic, { from: "earliest", until: "end" }))
-    values.getOrInsert(record.partition, []).push(record.text());
+    getOrInsert(values, record.partition, []).push(record.text());
   return values;
 }
 

@@ -5,6 +5,7 @@
 import type { PartitionId, TopicId } from "@varve/model";
 import { partitionKey } from "@varve/model";
 import type { Random, SimDisk, SimNode, World } from "@varve/sim";
+import { getOrInsert } from "../../support/get-or-insert.ts";
 import type { ClusterObserver } from "../cluster-observer.ts";
 import type { SupervisedServer } from "../supervised-server.ts";
 import { type Holders, planSpread, whyUnreadable } from "./spread-corruption.ts";
@@ -140,7 +141,7 @@ export class CorruptionInjector {
   #record(server: SupervisedServer, directory: string, path: string): CorruptSegment {
     const { disk } = server.node;
     const file = disk.directory(directory).get(path.slice(directory.length + 1));
-    const segments = this.#segments.getOrInsert(directory, []);
+    const segments = getOrInsert(this.#segments, directory, []);
     const known = segments.find((one) => one.server === server && one.path === path && one.file === file);
     const segment = known ?? { server, path, entry: disk.root.get(directory), original: disk.contents(path), file };
     if (known === undefined) segments.push(segment);

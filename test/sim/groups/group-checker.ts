@@ -1,6 +1,7 @@
 // Checks one consumer group (CG1, CG2, CG4, CG5) from what its members observe, in the order of
 // simulated time. Responses can arrive late, so member epochs decide which owner is the newer one.
 
+import { getOrInsertComputed } from "../../support/get-or-insert.ts";
 import { describeViolation, type InvariantId } from "../invariants/table.ts";
 
 export interface Member {
@@ -164,7 +165,7 @@ export class GroupChecker {
   }
 
   #history(partition: string): PartitionHistory {
-    return this.#partitions.getOrInsertComputed(partition, () => ({
+    return getOrInsertComputed(this.#partitions, partition, () => ({
       owners: [],
       commits: [],
       processed: new Set(),

@@ -4,6 +4,7 @@
 import type { Varve } from "@varve/client";
 import { ClusterError, offsetsTopicName, toOffset } from "@varve/model";
 import { sleep } from "@varve/runtime";
+import { getOrInsertComputed } from "../../support/get-or-insert.ts";
 import { type ClientContext, SimClient } from "../clients/client.ts";
 import { dial } from "../clients/dial.ts";
 import { Operator } from "../clients/operator.ts";
@@ -40,7 +41,7 @@ export class GroupWorkload {
     this.#writer = new Writer(plan);
     this.members = plan.members.map((memberPlan, at) => {
       const name = `member-${at}`;
-      const checker = this.#checkers.getOrInsertComputed(memberPlan.group, (group) => this.#createChecker(group));
+      const checker = getOrInsertComputed(this.#checkers, memberPlan.group, (group) => this.#createChecker(group));
       const member = new GroupMember(name, memberPlan, checker);
       return this.#client(name, (context, varve) => this.#participate(context, varve, member));
     });

@@ -1,6 +1,7 @@
 // Writes keyed records and tombstones to the groups' topics, and remembers what readers must see.
 
 import type { ConsumerRecord, Varve } from "@varve/client";
+import { getOrInsert } from "../../support/get-or-insert.ts";
 import type { ClientContext } from "../clients/client.ts";
 import { describeViolation } from "../invariants/table.ts";
 import { eventsTopic, type GroupsPlan, tableTopic } from "./plan.ts";
@@ -32,7 +33,7 @@ export class Writer {
       const write: TableWrite = {
         value: random.chance(tombstoneShare) ? null : `${this.#sequence++}`.padEnd(random.below(300), "."),
       };
-      if (topic === tableTopic) this.#table.getOrInsert(key, []).push(write);
+      if (topic === tableTopic) getOrInsert(this.#table, key, []).push(write);
       write.offset = (await varve.send(topic, { key, value: write.value }, { compression: codec })).offset;
     });
     await Promise.all(sends);

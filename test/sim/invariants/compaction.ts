@@ -3,6 +3,7 @@
 
 import { attributesOf, isControl, isTransactional, producerIdOf, readControlBatch, readRecords } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
+import { getOrInsert } from "../../support/get-or-insert.ts";
 import type { StoredBatches } from "./stored-batches.ts";
 import { failInvariant } from "./table.ts";
 
@@ -75,7 +76,7 @@ export class CompactedHistory {
       this.#byOffset.set(record.offset, record);
       const { producerId, marker } = record;
       if (producerId === undefined) this.#publish(record);
-      else if (marker === undefined) this.#open.getOrInsert(producerId, []).push(record);
+      else if (marker === undefined) getOrInsert(this.#open, producerId, []).push(record);
       else {
         if (marker === "COMMIT") for (const written of this.#open.get(producerId) ?? []) this.#publish(written);
         this.#open.delete(producerId);

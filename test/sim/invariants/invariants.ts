@@ -5,6 +5,7 @@ import type { MetadataImage } from "@varve/metadata";
 import { emptyImage } from "@varve/metadata";
 import { offsetsTopicName, type PartitionId, partitionKey } from "@varve/model";
 import type { PartitionView, ServerView } from "@varve/server";
+import { getOrInsertComputed } from "../../support/get-or-insert.ts";
 import { partitionsThatChanged } from "../changed-partitions.ts";
 import type { ClusterObserver } from "../cluster-observer.ts";
 import type { LossTracker } from "../loss-tracker.ts";
@@ -145,7 +146,7 @@ export class Invariants {
     if (known === undefined) {
       const isCompacted = broker?.metadata.image.topics.get(id.topicId)?.config["cleanup.policy"].includes("compact");
       const history = isCompacted
-        ? this.#histories.getOrInsertComputed(partitionKey(id), () => new CompactedHistory())
+        ? getOrInsertComputed(this.#histories, partitionKey(id), () => new CompactedHistory())
         : undefined;
       const stored = new StoredBatches(server.node.disk, partitionKey(id));
       this.#replicas.set(log, { state: change.after, stored, readTo: 0, history, checkedAt: -1 });

@@ -1,6 +1,7 @@
 // Checks a classic group from the responses that its members receive: leaders, assignments, fencing
 // and committed offsets.
 
+import { getOrInsert } from "../../support/get-or-insert.ts";
 import { describeViolation, type InvariantId } from "../invariants/table.ts";
 
 export interface Membership {
@@ -35,7 +36,7 @@ export class GenerationChecker {
 
   joined({ generationId, memberId }: Membership, leaderId: string): void {
     const leader = this.#identityOf(leaderId);
-    const known = this.#generations.getOrInsert(generationId, { leader, assignments: new Map() });
+    const known = getOrInsert(this.#generations, generationId, { leader, assignments: new Map() });
     if (known.leader !== leader)
       this.#report("K3", `generation ${generationId} has the leaders ${known.leader} and ${leader}`);
     this.#memberIds.set(this.#identityOf(memberId), memberId);

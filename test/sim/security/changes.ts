@@ -3,6 +3,7 @@
 
 import { type AclSpec, ChangeError, type Varve } from "@varve/client";
 import { ClusterError } from "@varve/model";
+import { getOrInsert } from "../../support/get-or-insert.ts";
 import type { ClientContext } from "../clients/client.ts";
 import { dialAs } from "../clients/dial.ts";
 import { describeViolation } from "../invariants/table.ts";
@@ -47,7 +48,7 @@ export class SecurityChanges {
       if (isRemoval) return security.deleteUser(name);
       const password = `password-${serial}`;
       await (isNew ? security.createUser(name, password) : security.setPassword(name, password));
-      this.#passwords.getOrInsert(name, []).push(password);
+      getOrInsert(this.#passwords, name, []).push(password);
     });
   }
 

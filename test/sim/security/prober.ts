@@ -6,6 +6,7 @@ import { ClusterError, type ErrorCode, type PartitionId, toOffset } from "@varve
 import { BatchBuilder } from "@varve/record";
 import { sleep } from "@varve/runtime";
 import type { FetchCall, GrpcCaller, ProduceCall } from "@varve/transport-grpc";
+import { getOrInsertComputed } from "../../support/get-or-insert.ts";
 import type { ClientContext } from "../clients/client.ts";
 import { dialAs } from "../clients/dial.ts";
 import type { ClusterObserver } from "../cluster-observer.ts";
@@ -108,7 +109,7 @@ export class Prober implements AsyncDisposable {
 
   /** Opens both streams, so that a user who has only read so far already holds one for writing. */
   #linkTo(address: string): Link {
-    const link = this.#links.getOrInsertComputed(address, () => ({
+    const link = getOrInsertComputed(this.#links, address, () => ({
       caller: dialAs(this.#context, this.#login, address, timeoutMs),
     }));
     const eventsOf = (kind: "produce" | "fetch") => ({

@@ -1,6 +1,7 @@
 // A tiered topic that is written in transactions, and replayed from offset 0 and by time.
 
 import type { TopicSpec, Varve } from "@varve/client";
+import { getOrInsert } from "../../support/get-or-insert.ts";
 import type { ClientContext } from "../clients/client.ts";
 import { ledgerTopic, partitionCount } from "../delivery/topics.ts";
 import type { TransactionChecker } from "../delivery/transaction-checker.ts";
@@ -31,7 +32,7 @@ export async function replayLedger(
   const values = new Map<number, string[]>();
   for await (const record of varve.consume(ledgerTopic, { from: "earliest", until: "end", signal })) {
     check(record.partition, record.text());
-    values.getOrInsert(record.partition, []).push(record.text());
+    getOrInsert(values, record.partition, []).push(record.text());
   }
   return values;
 }

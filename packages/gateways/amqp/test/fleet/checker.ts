@@ -1,6 +1,7 @@
 // Checks what AMQP consumers receive against what publishers and declarers were told. A message is a
 // number that rises with each publish. Times count the events of all clients, so no clock matters.
 
+import { getOrInsert } from "../../../../../test/support/get-or-insert.ts";
 export type AmqpInvariant = "E1" | "E2" | "E3" | "E4" | "E5" | "E6" | "E8";
 
 export interface Sent {
@@ -114,7 +115,7 @@ export class AmqpChecker {
     if (!isFirst || route.isDeadLetters) return;
     if (route.unflagged.has(id)) return this.#report("E2", `${got} twice without the redelivered flag`);
     route.unflagged.add(id);
-    this.#arrivals.getOrInsert(consumer, { route, messages: [] }).messages.push(sent);
+    getOrInsert(this.#arrivals, consumer, { route, messages: [] }).messages.push(sent);
   }
 
   /** The first message that was confirmed while the queue was bound, and that no consumer has finished. */

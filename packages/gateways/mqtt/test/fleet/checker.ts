@@ -1,6 +1,7 @@
 // Checks what MQTT subscribers receive against what publishers were told. A message is a topic and a
 // sequence number that rises within that topic.
 
+import { getOrInsert } from "../../../../../test/support/get-or-insert.ts";
 export type MqttInvariant = "M1" | "M2" | "M3" | "M4" | "M5";
 
 interface Sent {
@@ -28,13 +29,13 @@ export class MqttChecker {
       sent.outcome = isAcked ? "acked" : "rejected";
       this.ackedCount += Number(isAcked);
     };
-    return [this.#sent.getOrInsert(topic, []).push(sent) - 1, settled];
+    return [getOrInsert(this.#sent, topic, []).push(sent) - 1, settled];
   }
 
   /** @param qos of the subscription. */
   received(subscriber: string, qos: 1 | 2, topic: string, sequence: number): void {
     const sent = this.#sent.get(topic)?.[sequence];
-    const seen = this.#received.getOrInsert(subscriber, new Map()).getOrInsert(topic, new Set());
+    const seen = getOrInsert(getOrInsert(this.#received, subscriber, new Map()), topic, new Set());
     if (sent === undefined) this.#report("M1", `${subscriber} got ${topic} ${sequence}, which was never sent`);
     else if (!seen.has(sequence)) seen.add(sequence);
     else if (qos === 2 && sent.qos === 2) this.#report("M2", `${subscriber} got ${topic} ${sequence} twice`);
