@@ -66,7 +66,9 @@ export class S3Upload {
     const part: Part = (await this.#parts.next()).value;
     const put: S3Call<Confirmation> = (client, options) =>
       client.send(new PutObjectCommand({ ...this.#objectFields, ...this.#bodyFields(part) }), options);
-    return this.#confirms(this.#withETag(await connection.send(key, put, signal)), part.checksum, "");
+    const response = this.#withETag(await connection.send(key, put, signal));
+    releaseAll(part.chunks);
+    return this.#confirms(response, part.checksum, "");
   }
 
   async #putParts(): Promise<boolean> {
