@@ -29,6 +29,7 @@ export interface SupervisedServerOptions {
   readonly world: World;
   readonly node: SimNode;
   readonly config: ServerConfig;
+  readonly writeFilesMax?: number | undefined;
   readonly history: History;
   readonly random: Random;
   /** Mean delay before a restart. */
@@ -215,6 +216,7 @@ export class SupervisedServer {
     if (crash !== undefined) this.scheduleCrash(crash.effectsAhead, crash.death);
     const hooks = {
       fatal: (reason: ExitReason, error: Error) => this.#fatal(reason, error),
+      writeFilesMax: this.#options.writeFilesMax,
       journalTuning: { directBytesPerPartitionMin: this.#options.random.stream("journal").pick(directBytesChoices) },
     };
     const watched: Ports =

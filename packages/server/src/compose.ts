@@ -54,6 +54,8 @@ export interface ServerHooks extends ProbeHooks {
   readonly loopDelayMs?: () => number;
   /** Lets the simulator reach the journal's bulk paths with small batches. */
   readonly journalTuning?: LogStoreOptions["tuning"];
+  /** Lets the simulator reach the paths for many logs with a few. */
+  readonly writeFilesMax?: number | undefined;
   readonly siblings?: Siblings | undefined;
 }
 
@@ -151,6 +153,7 @@ async function start(
     ...logStoreOptions(config, onStorageFailure),
     promisedDescriptors: descriptorBudget(config, ports).promised,
     tuning: { ...hooks.journalTuning },
+    ...(hooks.writeFilesMax !== undefined && { writeFilesMax: hooks.writeFilesMax }),
   };
   const opening = openLogStore(ports, storeOptions, signal);
   const logs = components.add(await reportSlowRecovery(ports, opening), (store) => store.close());

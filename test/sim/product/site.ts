@@ -143,6 +143,8 @@ export class Site {
       history: this.history,
       random: world.random.stream(`supervisor/${name}`),
       restartMs: 1_000,
+      // With so few descriptors a broker defers its creations and appends, as if it had many logs.
+      writeFilesMax: world.seed % 3 === 0 ? 6 : undefined,
       proof: undefined,
       losses: this.losses,
       mayFail: () => false,

@@ -86,6 +86,13 @@ export interface DiskFile {
   close(): Promise<void>;
 }
 
+export interface DiskSpace {
+  readonly totalBytes: number;
+  readonly freeBytes: number;
+  /** The free inodes, if the file system has a limited number. */
+  readonly freeFiles?: number | undefined;
+}
+
 export interface DiskLock {
   release(): Promise<void>;
 }
@@ -120,7 +127,7 @@ export interface Disk {
   syncDirectory(path: string): Promise<void>;
   /** When the file was last written, as wall-clock milliseconds. */
   modifiedMs(path: string): Promise<number>;
-  space(): Promise<{ readonly totalBytes: number; readonly freeBytes: number }>;
+  space(): Promise<DiskSpace>;
   /**
    * Locks the data directory. The kernel releases the lock on any process exit.
    * @throws {DiskError} locked.

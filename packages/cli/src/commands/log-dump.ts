@@ -20,7 +20,14 @@ import { nodeCompression } from "@varve/runtime/node";
 import type { Invocation } from "../definition/command.ts";
 import type { dumpFlags } from "../definition/consume-flags.ts";
 import type { formatFlags } from "../definition/flag-tables.ts";
-import { atByte, type FoundBatch, findSegments, readSegment, type SegmentFile } from "../log/segment-files.ts";
+import {
+  atByte,
+  type FoundBatch,
+  findSegments,
+  readSegment,
+  type SegmentFile,
+  warnOfJournal,
+} from "../log/segment-files.ts";
 import { jsonField } from "../parsing/line-formats.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 
@@ -32,7 +39,9 @@ export async function run({ args, flags, output, say, signal }: Invocation<Flags
   let left = flags.count ?? Number.POSITIVE_INFINITY;
   let problems = 0;
   let lastOffset = -1;
-  for (const segment of await findSegments(args[0]!)) {
+  const segments = await findSegments(args[0]!);
+  await warnOfJournal(segments[0]!, say);
+  for (const segment of segments) {
     if (segment.isBeingMerged && segment.baseOffset <= lastOffset) continue;
     const stream = readSegment(segment);
     for (let step = await stream.next(); left > 0; step = await stream.next()) {

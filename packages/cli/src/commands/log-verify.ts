@@ -3,13 +3,15 @@
 import type { Invocation } from "../definition/command.ts";
 import type { formatFlags } from "../definition/flag-tables.ts";
 import { checkSegments, type SegmentSummary } from "../log/segment-check.ts";
-import { findSegments } from "../log/segment-files.ts";
+import { findSegments, warnOfJournal } from "../log/segment-files.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 import { table } from "../terminal/table.ts";
 
 export async function run({ args, flags, output, say, signal }: Invocation<typeof formatFlags>): Promise<number> {
   const path = args[0]!;
-  const { segments, problems, tornTail } = await checkSegments(await findSegments(path), signal);
+  const files = await findSegments(path);
+  await warnOfJournal(files[0]!, say);
+  const { segments, problems, tornTail } = await checkSegments(files, signal);
   if (flags.format === "json") output.json({ path, segments, problems, tornTail: tornTail ?? null });
   else {
     output.print(

@@ -43,6 +43,13 @@ export async function findSegments(path: string): Promise<readonly SegmentFile[]
   );
 }
 
+/** Warns if the segment belongs to a node that is running or has crashed, since its journal may have later records. */
+export async function warnOfJournal({ path }: SegmentFile, say: (line: string) => void): Promise<void> {
+  const names = await readdir(join(path, "..", "..")).catch((): string[] => []);
+  if (names.includes("journal") && !names.includes(".varve_cleanshutdown"))
+    say("varve: this node is running or has crashed, so its newest records may be only in its journal");
+}
+
 const cleanerCheckpoint = "cleaner-checkpoint";
 
 async function pendingMerge(directory: string): Promise<{ base: number; end: number } | undefined> {

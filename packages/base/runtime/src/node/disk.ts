@@ -6,7 +6,7 @@ import { mkdir, readdir, rename, rmdir, stat, statfs, unlink } from "node:fs/pro
 import { dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { InvariantError } from "@varve/model";
-import type { Disk, DiskFile, DiskLock } from "../disk.ts";
+import type { Disk, DiskFile, DiskLock, DiskSpace } from "../disk.ts";
 import type { DataPath } from "./data-path.ts";
 import { descriptorLimit } from "./descriptors.ts";
 import { diskError } from "./disk-error.ts";
@@ -101,11 +101,17 @@ class NodeDisk implements Disk {
     return Math.trunc((await withDiskErrors(path, "stat the file", () => stat(this.#resolve(path)))).mtimeMs);
   }
 
-  async space(): Promise<{ readonly totalBytes: number; readonly freeBytes: number }> {
+  async space(): Promise<DiskSpace> {
     // Block counts are in units of frsize, which older Node versions omit. On virtiofs, bsize is far larger.
-    const { bsize, frsize, blocks, bavail } = await withDiskErrors("", "read free space", () => statfs(this.#root));
+    const { bsize, frsize, blocks, bavail, files, ffree } = await withDiskErrors("", "read free space", () =>
+      statfs(this.#root),
+    );
     const blockBytes = frsize || bsize;
-    return { totalBytes: blockBytes * blocks, freeBytes: blockBytes * bavail };
+    return {
+      totalBytes: blockBytes * blocks,
+      freeBytes: blockBytes * bavail,
+      freeFiles: files > 0 ? ffree : undefined,
+    };
   }
 
   async lock(): Promise<DiskLock> {

@@ -9,8 +9,12 @@ export const deferredFileBytesMax = 16_384;
 const deferredBytesMax = 33_554_432;
 /** About what the objects around one append take in memory. */
 const appendOverheadBytes = 256;
+/** Even a tiny append may take a new block of the file system. */
+const blockBytes = 4_096;
 /** About what the directory and files of an empty log occupy. */
 export const emptyLogBytes = 16_384;
+/** More than the inodes that a log with one segment takes. */
+export const filesPerLog = 10;
 
 /** The bytes [position, end) of a segment, which its file lacks. */
 export interface DeferredRange {
@@ -28,7 +32,7 @@ export class DeferredWrites {
 
   /** About how much disk space the deferred creations and appends will take. */
   get diskBytes(): number {
-    return this.missing.size * emptyLogBytes + this.#memoryBytes;
+    return this.missing.size * emptyLogBytes + this.#ranges.size * blockBytes + this.#memoryBytes;
   }
 
   get(path: string): DeferredRange | undefined {

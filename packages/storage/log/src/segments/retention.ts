@@ -115,6 +115,8 @@ async function isTooOld(state: LogState, segment: ClosedSegment, nowMs: number, 
 
 /** 0 for a segment whose file is gone. */
 async function lastWriteMs(state: LogState, segment: ClosedSegment): Promise<number> {
+  // A deferred append has yet to create the file, or to change its time.
+  if (segment.path === state.file.path && state.file.isDeferred) return state.context.ports.clock.wallMs();
   try {
     return await state.context.ports.disk.modifiedMs(segment.path);
   } catch (error) {

@@ -34,6 +34,8 @@ export interface SpaceMonitorOptions {
 }
 
 export class SpaceMonitor {
+  /** The free inodes at the last check. */
+  freeFiles: number = Number.POSITIVE_INFINITY;
   readonly #options: SpaceMonitorOptions;
   #rejection: Failure | undefined;
   /** A write hit a transient error. */
@@ -110,6 +112,7 @@ export class SpaceMonitor {
     const space = await this.#options.disk.space();
     const freeBytes = Math.max(0, space.freeBytes - this.#options.owedBytes());
     if (this.#isClosed) return;
+    this.freeFiles = space.freeFiles ?? Number.POSITIVE_INFINITY;
     const { freeBytesMin } = this.#options;
     this.#freeBytes = freeBytes - (this.#totalBytes - totalBefore);
     if (this.#rejection !== undefined && freeBytes >= freeBytesMin * resumeFactor)

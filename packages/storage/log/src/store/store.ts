@@ -23,7 +23,7 @@ import type { OffsetRange } from "../log-repair.ts";
 import { JournaledLog } from "../partition-log/journaled-log.ts";
 import type { JournaledLogOptions } from "../partition-log/options.ts";
 import { readQuarantined } from "../repair/read-quarantined.ts";
-import { emptyLogBytes } from "../segments/deferred-writes.ts";
+import { emptyLogBytes, filesPerLog } from "../segments/deferred-writes.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
 import { CheckpointWriter } from "./checkpoint-writer.ts";
 import { LogCreator } from "./log-creator.ts";
@@ -332,8 +332,9 @@ export class JournaledLogStore implements LogStore {
     if (rejection !== undefined) throw new ClusterError(rejection.code, rejection.message);
     // Releases that open format 1 restore no directories, and no release restores a lost log's.
     const isRestorable = this.#isFormatRaised && !this.#lostKeys.has(key);
-    const mayDefer =
-      this.#opened.context.hasManyLogs && config.durability === "fsync" && this.#space.rejection === undefined;
+    // Every log may have yet to make its files, and an acked creation can no longer be rejected.
+    const hasRoom = this.#space.rejection === undefined && this.#space.freeFiles > (this.#logs.size + 1) * filesPerLog;
+    const mayDefer = this.#opened.context.hasManyLogs && config.durability === "fsync" && hasRoom;
     if (mayDefer || this.#space.rejection !== undefined) this.#space.appended(emptyLogBytes, writeClass);
     return this.#creator.create({ id, key, topicName, config, isRestorable, mayDefer }, (segments, incarnation) => {
       const log = this.#add(id, segments, config, incarnation);
