@@ -62,7 +62,8 @@ test.each([
   ["darwin", "true", false],
   ["win32", "true", false],
 ] as const)("on %s with CI=%s, a skip is a failure: %s", (platform, CI, expected) => {
-  expect(mustRunEveryTest({ platform, env: { CI } })).toBe(expected);
+  expect(mustRunEveryTest({ platform, env: { CI }, versions: { node: "26.10.0" } })).toBe(expected);
+  expect(mustRunEveryTest({ platform, env: { CI }, versions: { node: "24.17.0" } })).toBe(false);
 });
 
 test("a nested run is counted by its last line, and as one failure without it", () => {

@@ -29,9 +29,13 @@ export function tallyOfSkip(name: string, reason: string): Tally {
   return { ...nothing, skipped: 1, skipReasons: [`${name}: ${reason}`] };
 }
 
-/** Whether a skip is a failure. Only Linux can run every test, so its CI catches a test that never runs. */
-export function mustRunEveryTest({ env, platform }: Pick<NodeJS.Process, "env" | "platform">): boolean {
-  return env.CI === "true" && platform === "linux";
+/** Whether a skip is a failure. Only Linux with Node 26 can run every test, so its CI catches a test that never runs. */
+export function mustRunEveryTest({
+  env,
+  platform,
+  versions,
+}: Pick<NodeJS.Process, "env" | "platform" | "versions">): boolean {
+  return env.CI === "true" && platform === "linux" && Number.parseInt(versions.node, 10) >= 26;
 }
 
 /** Counts skips as failures. */

@@ -144,8 +144,8 @@ test("on macOS a metadata write ends with an fsync by Node", async () => {
 test("free space counts fragments, not transfer blocks", async () => {
   using directory = temporary();
   const mount = { ...(await statfs(directory.path)), bsize: 1_048_576, frsize: 4_096, blocks: 100, bavail: 10 };
-  vi.mocked(statfs).mockResolvedValueOnce(mount);
-  expect(await nodeDisk(directory.path).space()).toEqual({ totalBytes: 409_600, freeBytes: 40_960 });
+  vi.mocked(statfs).mockResolvedValueOnce({ ...mount, files: 9, ffree: 7 });
+  expect(await nodeDisk(directory.path).space()).toEqual({ totalBytes: 409_600, freeBytes: 40_960, freeFiles: 7 });
 });
 
 test("EMFILE names the limit to raise", () => {
