@@ -148,6 +148,8 @@ export const adding: Record<string, Row> = {
       ].entries()) {
         await queue.addBulk(burst.map((data) => ({ name: "job", data, opts: options })));
         await after(at + 1);
+        // BullMQ's id can outlive the job's delay, and would then drop the next burst.
+        await until(async () => (await queue.getDeduplicationJobId("a")) === null);
       }
       return after(2);
     },
