@@ -31,8 +31,8 @@ const sortedKeys = (records) => records.map(({ key }) => key).sort();
 
 /** Uses each codec, a group, a pipeline and a queue. */
 export async function useSdk(varve) {
-  await varve.admin.createTopic({ name: "orders", partitions: 2 });
-  await varve.admin.createTopic({ name: "invoices", partitions: 1 });
+  await createTopic(varve, { name: "orders", partitions: 2 });
+  await createTopic(varve, { name: "invoices", partitions: 1 });
   for (const compression of codecs)
     await varve.send("orders", { key: compression, value: largeValue(compression) }, { compression });
   assert.deepEqual(sortedKeys(await readAll(varve, "orders", { group: "billing" })), codecs);
@@ -67,7 +67,7 @@ export async function useStorage(varve) {
     retained: { "retention.bytes": "400000", "segment.bytes": "200000" },
     deleted: {},
   };
-  for (const [name, config] of Object.entries(topics)) await varve.admin.createTopic({ name, partitions: 1, config });
+  for (const [name, config] of Object.entries(topics)) await createTopic(varve, { name, partitions: 1, config });
   let isWritten = false;
   const write = async () => {
     for (let round = 0; round < roundCount; round++) {
@@ -102,4 +102,15 @@ export async function checkStorageData(varve) {
     assert.deepEqual([...latest.values()], Array(keyCount).fill(compactedValue(roundCount - 1)));
   }
   await assert.rejects(varve.admin.describeTopic("deleted"), { code: "UNKNOWN_TOPIC_OR_PARTITION" });
+}
+
+/** Repeats a creation whose outcome is unknown, since three emulated nodes are slow enough to lose their controller. */
+async function createTopic(varve, spec, attempt = 1) {
+  try {
+    await varve.admin.createTopic(spec);
+  } catch (error) {
+    if (attempt > 1 && error.code === "TOPIC_ALREADY_EXISTS") return;
+    if (error.outcome !== "unknown" || attempt === 5) throw error;
+    await createTopic(varve, spec, attempt + 1);
+  }
 }

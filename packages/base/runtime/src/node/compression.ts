@@ -184,9 +184,10 @@ function loadFoldIfAvailable(): Fold {
 function loadCodec<Library>(codec: string, name: string, load: (require: NodeJS.Require) => Library): Library {
   const program = process.argv[1] ?? process.execPath;
   let cause: unknown;
-  for (const from of [import.meta.url, ...bundlePaths()]) {
+  for (const from of [undefined, ...bundlePaths()]) {
     try {
-      return load(createRequire(from));
+      // The packaging rewrites the first call, in exactly this form, for bundles that lack the module's URL.
+      return load(from === undefined ? createRequire(import.meta.url) : createRequire(from));
     } catch (error) {
       cause ??= error;
     }

@@ -65,5 +65,20 @@ function enforceTimeouts(server: HttpServer): (socket: Socket) => void {
     arm(socket, server.headersTimeout);
     socket.setTimeout(server.timeout).on("timeout", () => socket.destroy());
     socket.once("close", () => disarm(socket));
+    if (server.timeout > 0) closeWhenStalled(socket, server.timeout);
   };
+}
+
+/** Closes a socket whose peer has stopped reading. Bun's own timeout does not fire while output is waiting. */
+function closeWhenStalled(socket: Socket, intervalMs: number): void {
+  let waitingBytes = 0;
+  const timer = setInterval(() => {
+    // The owner of an upgraded socket turns the timeout off, and has limits of its own.
+    if (socket.timeout && waitingBytes > 0 && socket.writableLength >= waitingBytes) socket.destroy();
+    waitingBytes = socket.writableNeedDrain ? socket.writableLength : 0;
+  }, intervalMs).unref();
+  socket.on("drain", () => {
+    waitingBytes = 0;
+  });
+  socket.once("close", () => clearInterval(timer));
 }
