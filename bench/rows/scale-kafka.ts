@@ -6,6 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import kafkajs, { type Admin, type PartitionMetadata, type Producer } from "kafkajs";
 import { interleaved, type Row, type RunContext, rowOfPairs } from "../row.ts";
 import { Cluster, type System } from "../versus/cluster.ts";
+import { until } from "../versus/polling.ts";
 import { comparedPhases, quickPartitions, type Topic, topicsFor } from "./scale.ts";
 
 const partitionsPreset = 10_000;
@@ -20,17 +21,8 @@ const victim = nodeCount - 1;
 
 type PhaseSeconds = Readonly<Record<(typeof comparedPhases)[number], number>>;
 
-/** Calls `attempt` until it neither throws nor returns false. */
-async function poll(what: string, attempt: () => Promise<unknown>, intervalMs = pollMs): Promise<void> {
-  let cause: unknown;
-  for (const deadlineMs = performance.now() + phaseMsMax; performance.now() < deadlineMs; await delay(intervalMs)) {
-    try {
-      if ((await attempt()) !== false) return;
-    } catch (error) {
-      cause = error;
-    }
-  }
-  throw new Error(`timed out waiting for ${what}: ${cause}`);
+function poll(what: string, attempt: () => Promise<unknown>, intervalMs = pollMs): Promise<void> {
+  return until(what, attempt, { intervalMs, withinMs: phaseMsMax });
 }
 
 /** Uses a new client for each attempt, since kafkajs refreshes the metadata of every topic that it has seen. */

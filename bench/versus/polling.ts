@@ -6,9 +6,13 @@ const timeoutMs = 120_000;
 const backoffMs = 20;
 
 /** Calls `attempt` until it neither throws nor returns false. */
-export async function until(what: string, attempt: () => unknown): Promise<void> {
+export async function until(
+  what: string,
+  attempt: () => unknown,
+  { intervalMs = backoffMs, withinMs = timeoutMs }: { readonly intervalMs?: number; readonly withinMs?: number } = {},
+): Promise<void> {
   let cause: unknown;
-  for (const deadlineMs = performance.now() + timeoutMs; performance.now() < deadlineMs; await sleep(backoffMs)) {
+  for (const deadlineMs = performance.now() + withinMs; performance.now() < deadlineMs; await sleep(intervalMs)) {
     try {
       if ((await attempt()) !== false) return;
     } catch (error) {
