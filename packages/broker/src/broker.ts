@@ -231,7 +231,14 @@ export function createBroker(
     expiryGateOf: queues.expiryGateOf,
     refreshRole: (id) => topics.refreshRole(id),
   });
-  const mirrors: BrokerMirrors = hostMirrors(context, groups, options.startMirrors, lifetime.signal);
+  const mirrors: BrokerMirrors = hostMirrors(
+    context,
+    groups,
+    transactions.peerApi,
+    logger,
+    options.startMirrors,
+    lifetime.signal,
+  );
   const coordinators = [groups, catalog, transactions, queues];
   const draining: DrainingOptions = {
     clock,

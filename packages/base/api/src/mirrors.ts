@@ -230,6 +230,10 @@ export interface GroupRewind {
   readonly shards: readonly number[];
   /** How far the source has redriven the partition's dead letters. These groups go back at least as far. */
   readonly sourceRedrives: readonly { readonly groupId: string; readonly offset: Offset; readonly metadata: string }[];
+  /** Whether transactional output is about to be discarded. The groups that wrote to the topic then go back. */
+  readonly discardsTransactions: boolean;
+  /** The groups that hold the progress of redrives whose jobs are about to be discarded. */
+  readonly discardedRedrives: readonly string[];
 }
 
 /** Between brokers. */
@@ -239,7 +243,7 @@ export interface MirrorPeerApi extends MirrorSupervision {
   /** Goes to the groups' coordinator. @returns the groups that it left alone, because they have members. */
   storeMirroredOffsets(request: MirroredOffsets, signal: AbortSignal): Promise<readonly string[]>;
   /**
-   * Lowers the offsets that are past the copy's end, and removes those groups' members. From feature level 7.
+   * Takes back the progress of groups on discarded records, and removes those groups' members. From feature level 7.
    * @returns the ids of the groups that record how far the partition's dead letters have been redriven.
    */
   rewindGroups(request: GroupRewind, signal: AbortSignal): Promise<readonly string[]>;

@@ -1,6 +1,6 @@
 // Transactions: what clients ask of a coordinator, and what brokers ask of each other.
 
-import type { PartitionId } from "@varve/model";
+import type { PartitionId, TopicId } from "@varve/model";
 import type { MemberGeneration, NamedOffset } from "./coordinator-api.ts";
 import type { CommitOffsetsRequest, CoordinatorAddress } from "./groups.ts";
 import type { Outcome } from "./outcome.ts";
@@ -163,6 +163,8 @@ export interface TransactionMarker extends ProducerIdentity, TransactionStamp {
   /** As the coordinator knows it. A marker for another epoch is rejected. */
   readonly leaderEpoch: number;
   readonly outcome: TransactionOutcome;
+  /** In a commit marker for the offsets topic: the other topics of the transaction. From feature level 7. */
+  readonly topicIds?: readonly TopicId[] | undefined;
 }
 
 /** A transaction that has no marker in a partition yet. */
@@ -170,6 +172,8 @@ export interface OpenTransaction extends ProducerIdentity {
   readonly id: PartitionId;
   /** If the transaction has committed, the response waits for its markers. */
   readonly awaitsCommit?: boolean | undefined;
+  /** Whether the coordinator aborts the transaction, unless its outcome is decided. */
+  readonly aborts?: boolean | undefined;
 }
 
 /** Calls between brokers. */

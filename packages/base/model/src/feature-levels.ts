@@ -115,7 +115,7 @@ export const featureLevels = {
   provisionalOffsets: 7,
   /** A standby deletes the groups and offsets that its source has deleted. */
   deletedOffsets: 7,
-  /** A returning cluster lowers the offsets of groups that have read what it discards. */
+  /** A returning cluster lowers the offsets of groups that have read or written what it discards. */
   rewoundGroups: 7,
   /** Pausing and removing a mirror, and promoting some of its topics. */
   mirrorActions: 7,

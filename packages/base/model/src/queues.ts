@@ -163,3 +163,9 @@ export const acquireRecordsMax = 10_000;
 export const acknowledgementsMax = 10_000;
 /** The most held jobs for whose keys one acquire request may ask for further jobs (`AcquireRequest.follows`). */
 export const followedJobsMax = 1_000;
+
+/**
+ * The offset metadata that stops a pipeline whose state includes work that a mirror has discarded. It names
+ * no real changelog, so that an SDK which does not know it reports a lost changelog.
+ */
+export const discardedStateNote = 'varve-state {"changelog":"discarded"}';

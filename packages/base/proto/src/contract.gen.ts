@@ -4386,7 +4386,7 @@ export interface ReportDuplicateResponse {
 }
 
 /**
- * Lowers the offsets that are past the end of a returning cluster's log. From feature level 7.
+ * Takes back the progress of groups on records that a returning cluster discards. From feature level 7.
  */
 export interface RewindGroupsRequestInput {
   topicId?: Uint8Array | undefined;
@@ -4401,10 +4401,18 @@ export interface RewindGroupsRequestInput {
    * How far the source has redriven the partition's dead letters. These groups go back at least as far.
    */
   sourceRedrives?: readonly RedriveProgressInput[] | undefined;
+  /**
+   * Transactional output is about to be discarded, so the groups that wrote to the topic go back.
+   */
+  discardsTransactions?: boolean | undefined;
+  /**
+   * The groups that hold the progress of redrives whose jobs are about to be discarded.
+   */
+  discardedRedrives?: readonly string[] | undefined;
 }
 
 /**
- * Lowers the offsets that are past the end of a returning cluster's log. From feature level 7.
+ * Takes back the progress of groups on records that a returning cluster discards. From feature level 7.
  */
 export interface RewindGroupsRequest {
   topicId: Uint8Array;
@@ -4419,6 +4427,14 @@ export interface RewindGroupsRequest {
    * How far the source has redriven the partition's dead letters. These groups go back at least as far.
    */
   sourceRedrives: readonly RedriveProgress[];
+  /**
+   * Transactional output is about to be discarded, so the groups that wrote to the topic go back.
+   */
+  discardsTransactions: boolean;
+  /**
+   * The groups that hold the progress of redrives whose jobs are about to be discarded.
+   */
+  discardedRedrives: readonly string[];
 }
 
 export interface RewindGroupsResponseInput {
@@ -5009,7 +5025,12 @@ export interface OpenTransactionInput {
    * If the transaction has committed, the response waits for its markers.
    */
   awaitsCommit?: boolean | undefined;
+  /**
+   * The coordinator aborts the transaction, unless its outcome is decided.
+   */
+  aborts?: boolean | undefined;
   _awaitsCommit?: "awaitsCommit" | undefined;
+  _aborts?: "aborts" | undefined;
 }
 
 export interface OpenTransaction {
@@ -5020,7 +5041,12 @@ export interface OpenTransaction {
    * If the transaction has committed, the response waits for its markers.
    */
   awaitsCommit?: boolean | undefined;
+  /**
+   * The coordinator aborts the transaction, unless its outcome is decided.
+   */
+  aborts?: boolean | undefined;
   _awaitsCommit?: "awaitsCommit" | undefined;
+  _aborts?: "aborts" | undefined;
 }
 
 /**
@@ -5341,6 +5367,10 @@ export interface TransactionMarkerInput {
    * Rises with each transaction of a producer id.
    */
   transactionNumber?: number | undefined;
+  /**
+   * In a commit marker for the offsets topic: the other topics of the transaction. From feature level 7.
+   */
+  topicIds?: readonly Uint8Array[] | undefined;
 }
 
 export interface TransactionMarker {
@@ -5357,6 +5387,10 @@ export interface TransactionMarker {
    * Rises with each transaction of a producer id.
    */
   transactionNumber: number;
+  /**
+   * In a commit marker for the offsets topic: the other topics of the transaction. From feature level 7.
+   */
+  topicIds: readonly Uint8Array[];
 }
 
 export interface TransactionToVerifyInput {

@@ -22269,6 +22269,7 @@ v1.RewindGroupsRequest = (function() {
 function RewindGroupsRequest(p) {
 this.shards = [];
 this.sourceRedrives = [];
+this.discardedRedrives = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -22280,6 +22281,8 @@ RewindGroupsRequest.prototype.leaderEpoch = 0;
 RewindGroupsRequest.prototype.endOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 RewindGroupsRequest.prototype.shards = $util.emptyArray;
 RewindGroupsRequest.prototype.sourceRedrives = $util.emptyArray;
+RewindGroupsRequest.prototype.discardsTransactions = false;
+RewindGroupsRequest.prototype.discardedRedrives = $util.emptyArray;
 RewindGroupsRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -22304,6 +22307,12 @@ w.ldelim();
 if (m.sourceRedrives != null && m.sourceRedrives.length) {
 for (var i = 0; i < m.sourceRedrives.length; ++i)
 $root.varve.v1.RedriveProgress.encode(m.sourceRedrives[i], w.uint32(50).fork(), q + 1).ldelim();
+}
+if (m.discardsTransactions != null && Object.hasOwnProperty.call(m, "discardsTransactions"))
+w.uint32(56).bool(m.discardsTransactions);
+if (m.discardedRedrives != null && m.discardedRedrives.length) {
+for (var i = 0; i < m.discardedRedrives.length; ++i)
+w.uint32(66).string(m.discardedRedrives[i]);
 }
 return w;
 };
@@ -22353,6 +22362,16 @@ m.sourceRedrives = [];
 m.sourceRedrives.push($root.varve.v1.RedriveProgress.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
+case 7: {
+m.discardsTransactions = r.bool();
+break;
+}
+case 8: {
+if (!(m.discardedRedrives && m.discardedRedrives.length))
+m.discardedRedrives = [];
+m.discardedRedrives.push(r.string());
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -22371,6 +22390,7 @@ var d = {};
 if (o.arrays || o.defaults) {
 d.shards = [];
 d.sourceRedrives = [];
+d.discardedRedrives = [];
 }
 if (o.defaults) {
 if (o.bytes === String)
@@ -22387,6 +22407,7 @@ var n = new $util.Long(0, 0, false);
 d.endOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
 } else
 d.endOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.discardsTransactions = false;
 }
 if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
 d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
@@ -22415,6 +22436,15 @@ if (m.sourceRedrives && m.sourceRedrives.length) {
 d.sourceRedrives = [];
 for (var j = 0; j < m.sourceRedrives.length; ++j) {
 d.sourceRedrives[j] = $root.varve.v1.RedriveProgress.toObject(m.sourceRedrives[j], o, q + 1);
+}
+}
+if (m.discardsTransactions != null && Object.hasOwnProperty.call(m, "discardsTransactions")) {
+d.discardsTransactions = m.discardsTransactions;
+}
+if (m.discardedRedrives && m.discardedRedrives.length) {
+d.discardedRedrives = [];
+for (var j = 0; j < m.discardedRedrives.length; ++j) {
+d.discardedRedrives[j] = m.discardedRedrives[j];
 }
 }
 return d;
@@ -29886,6 +29916,7 @@ return WriteMarkersRequest;
 })();
 v1.TransactionMarker = (function() {
 function TransactionMarker(p) {
+this.topicIds = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -29898,6 +29929,7 @@ TransactionMarker.prototype.producer = null;
 TransactionMarker.prototype.outcome = "";
 TransactionMarker.prototype.coordinatorEpoch = 0;
 TransactionMarker.prototype.transactionNumber = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+TransactionMarker.prototype.topicIds = $util.emptyArray;
 TransactionMarker.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -29919,6 +29951,10 @@ if (m.coordinatorEpoch != null && Object.hasOwnProperty.call(m, "coordinatorEpoc
 w.uint32(48).int32(m.coordinatorEpoch);
 if (m.transactionNumber != null && Object.hasOwnProperty.call(m, "transactionNumber"))
 w.uint32(56).int64(m.transactionNumber);
+if (m.topicIds != null && m.topicIds.length) {
+for (var i = 0; i < m.topicIds.length; ++i)
+w.uint32(66).bytes(m.topicIds[i]);
+}
 return w;
 };
 TransactionMarker.decode = function decode(r, l, e, n) {
@@ -29962,6 +29998,12 @@ case 7: {
 m.transactionNumber = r.int64();
 break;
 }
+case 8: {
+if (!(m.topicIds && m.topicIds.length))
+m.topicIds = [];
+m.topicIds.push(r.bytes());
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -29977,6 +30019,9 @@ q = 0;
 if (q > $util.recursionLimit)
 throw Error("max depth exceeded");
 var d = {};
+if (o.arrays || o.defaults) {
+d.topicIds = [];
+}
 if (o.defaults) {
 if (o.bytes === String)
 d.topicId = "";
@@ -30021,6 +30066,12 @@ else if (typeof m.transactionNumber === "number")
 d.transactionNumber = o.longs === String ? String(m.transactionNumber) : m.transactionNumber;
 else
 d.transactionNumber = o.longs === String ? $util.Long.prototype.toString.call(m.transactionNumber) : o.longs === Number ? new $util.LongBits(m.transactionNumber.low >>> 0, m.transactionNumber.high >>> 0).toNumber() : m.transactionNumber;
+}
+if (m.topicIds && m.topicIds.length) {
+d.topicIds = [];
+for (var j = 0; j < m.topicIds.length; ++j) {
+d.topicIds[j] = o.bytes === String ? $util.base64.encode(m.topicIds[j], 0, m.topicIds[j].length) : o.bytes === Array ? Array.prototype.slice.call(m.topicIds[j]) : m.topicIds[j];
+}
 }
 return d;
 };
@@ -30236,10 +30287,16 @@ OpenTransaction.prototype.topicId = $util.newBuffer([]);
 OpenTransaction.prototype.partition = 0;
 OpenTransaction.prototype.producer = null;
 OpenTransaction.prototype.awaitsCommit = null;
+OpenTransaction.prototype.aborts = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(OpenTransaction.prototype, "_awaitsCommit", {
 get: $util.oneOfGetter($oneOfFields = ["awaitsCommit"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(OpenTransaction.prototype, "_aborts", {
+get: $util.oneOfGetter($oneOfFields = ["aborts"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 OpenTransaction.encode = function encode(m, w, q) {
@@ -30257,6 +30314,8 @@ if (m.producer != null && Object.hasOwnProperty.call(m, "producer"))
 $root.varve.v1.ProducerIdentity.encode(m.producer, w.uint32(26).fork(), q + 1).ldelim();
 if (m.awaitsCommit != null && Object.hasOwnProperty.call(m, "awaitsCommit"))
 w.uint32(32).bool(m.awaitsCommit);
+if (m.aborts != null && Object.hasOwnProperty.call(m, "aborts"))
+w.uint32(40).bool(m.aborts);
 return w;
 };
 OpenTransaction.decode = function decode(r, l, e, n) {
@@ -30286,6 +30345,10 @@ break;
 }
 case 4: {
 m.awaitsCommit = r.bool();
+break;
+}
+case 5: {
+m.aborts = r.bool();
 break;
 }
 default:
@@ -30327,6 +30390,11 @@ if (m.awaitsCommit != null && Object.hasOwnProperty.call(m, "awaitsCommit")) {
 d.awaitsCommit = m.awaitsCommit;
 if (o.oneofs)
 d._awaitsCommit = "awaitsCommit";
+}
+if (m.aborts != null && Object.hasOwnProperty.call(m, "aborts")) {
+d.aborts = m.aborts;
+if (o.oneofs)
+d._aborts = "aborts";
 }
 return d;
 };

@@ -60,7 +60,7 @@ export {
   readRecords,
 } from "./record-reader.ts";
 export { RecordRules } from "./record-rules.ts";
-export { type RedriveMark, redriveHeaders, redriveMarkOf } from "./redrive-mark.ts";
+export { consumerGroupHeader, type RedriveMark, redriveHeaders, redriveMarkOf } from "./redrive-mark.ts";
 export { RepeatedHeaders } from "./repeated-headers.ts";
 export { schemaIdBytes, schemaIdOf } from "./schema-id.ts";
 export { sequenceMinus, sequencePlus } from "./sequence.ts";

@@ -15,6 +15,12 @@ export interface RedriveMark {
   readonly isScoped: boolean;
 }
 
+/**
+ * The header that names the consumer group for which a dead letter was put back into its topic. Queues
+ * and the SDK's other groups skip that record, since they have had the original.
+ */
+export const consumerGroupHeader = "varve.queue.consumer";
+
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function redriveHeaders(record: Content, topicId: TopicId, groupId: string): [string, string][] {

@@ -7,7 +7,9 @@ import type {
   MirrorPeerApi,
   NamedOffset,
   NamedPartition,
+  OpenTransaction,
   Outcome,
+  TransactionPeerApi,
 } from "@varve/api";
 import { partitionForId } from "@varve/coordinators";
 import { mirrorSupervisorOf } from "@varve/metadata";
@@ -21,6 +23,7 @@ import {
   type ServerConfig,
 } from "@varve/model";
 import type { Partition } from "@varve/partition";
+import type { Logger } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { callLeader } from "../coordinators/call-leader.ts";
 import { loadedShard } from "../coordinators/loaded-shard.ts";
@@ -29,7 +32,8 @@ import { endOfEpoch } from "../handlers/end-of-epoch.ts";
 import type { HealthSource } from "../health/health-sources.ts";
 import { LogCopy } from "../log-copy.ts";
 import { readBarrier } from "../metadata/read-barrier.ts";
-import { rewindGroups } from "./rewind-groups.ts";
+import { TransactionPeers } from "../transactions/transaction-peers.ts";
+import { endTransactions, rewindGroups } from "./rewind-groups.ts";
 
 /** The offsets of one group, on its coordinator. */
 export interface HostedGroup {
@@ -79,6 +83,11 @@ export interface MirrorHost extends MirrorChanges, Pick<BrokerContext, "metadata
    * @throws {ClusterError} unless this broker coordinates the group.
    */
   group(groupId: string, signal: AbortSignal): Promise<HostedGroup>;
+  /**
+   * Aborts those of these transactions that are undecided, so that none can commit offsets later.
+   * @throws {ClusterError} CONCURRENT_TRANSACTIONS while one is writing its markers; repeat the call.
+   */
+  endTransactions(transactions: readonly OpenTransaction[]): Promise<void>;
   addHealthSource(source: HealthSource): void;
 }
 
@@ -97,10 +106,13 @@ const outsider = { memberId: "", instanceId: undefined, generation: -1 };
 export function hostMirrors(
   context: BrokerContext,
   groups: GroupCoordinator,
+  transactions: TransactionPeerApi,
+  logger: Logger,
   startMirrors: StartMirrors | undefined,
   signal: AbortSignal,
 ): BrokerMirrors {
   const { metadata, nodeId, link, clock } = context;
+  const transactionPeers = new TransactionPeers(context, () => transactions, signal);
   let service: Promise<MirrorService> | undefined;
   const requireLevel = () => requireFeature("a mirror", featureLevels.mirrors, metadata.image.featureLevel);
   const load = async () => {
@@ -114,7 +126,7 @@ export function hostMirrors(
     promoteMirror: async (name, isForced, within) => (await load()).promoteMirror(name, isForced, within),
     pollMirror: async (poll, within) => (await load()).pollMirror(poll, within),
     storeMirroredOffsets: async (request, within) => (await load()).storeMirroredOffsets(request, within),
-    rewindGroups: (request, within) => rewindGroups(context, groups, request, within),
+    rewindGroups: (request, within) => rewindGroups(context, groups, logger, request, within),
   };
   const host: MirrorHost = {
     nodeId,
@@ -147,6 +159,7 @@ export function hostMirrors(
         delete: () => shard.deleteGroup(groupId),
       };
     },
+    endTransactions: (open) => endTransactions(context, transactionPeers, open),
     addHealthSource: (source) => context.health.add(source),
   };
   const onSupervisor: <T>(

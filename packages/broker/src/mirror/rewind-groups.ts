@@ -1,35 +1,74 @@
-// Takes groups back to where a returning cluster has truncated a log. The source's records are about to get the
-// discarded offsets, and a client that checks no leader epochs would skip them.
+// Takes back the progress of groups on records that a returning cluster discards.
 
-import type { GroupRewind } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import type { GroupRewind, OpenTransaction } from "@varve/api";
+import { stateTopicOf } from "@varve/metadata";
+import { ClusterError, coordinatorPartitionOf, partitionKey, transactionTopicName } from "@varve/model";
+import type { Logger } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { loadedShard } from "../coordinators/loaded-shard.ts";
 import type { GroupCoordinator } from "../groups/group-coordinator.ts";
+import { boundsAtLeaders } from "../jobs/ask-leaders.ts";
+import type { TransactionPeers } from "../transactions/transaction-peers.ts";
 
 /**
- * Moves consumer groups' committed offsets back after a mirror has truncated a partition, so that none
- * is past the log's end. The mirror fills the freed offsets with the source cluster's records, which
- * the groups would otherwise skip.
+ * Moves consumer groups' committed offsets back when a mirror truncates a partition. A group that has read
+ * the discarded offsets would skip the source's records there, and one that has written them would never
+ * write its output again.
  * @returns the ids of the groups that record which of the partition's dead letters were sent back to their queue.
  */
 export async function rewindGroups(
-  { clock, metadata }: BrokerContext,
+  context: BrokerContext,
   groups: GroupCoordinator,
-  { id: { topicId, partition }, leaderEpoch, endOffset, shards, sourceRedrives }: GroupRewind,
+  logger: Logger,
+  rewind: GroupRewind,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
+  const { clock, metadata } = context;
+  const { id, leaderEpoch, shards } = rewind;
+  const { topicId, partition } = id;
   const redriveGroups: string[] = [];
   for (const number of shards) {
     const shard = await loadedShard(clock, groups, number, signal);
+    const inputs = shard.inputsToRewind(rewind);
+    const bounds = await boundsAtLeaders(context, inputs, signal);
+    if (bounds.length < inputs.length)
+      throw new ClusterError("LEADER_NOT_AVAILABLE", "an input of a group that wrote to the copy has no leader");
+    const inputBounds = new Map(bounds.map((one) => [partitionKey(one.id), one]));
     const topic = metadata.image.topics.get(topicId);
     // A promotion raises the epoch, so a late request cannot rewind a group that is in service.
     if (!topic?.config["mirror.name"] || topic.partitions.get(partition)?.leaderEpoch !== leaderEpoch)
       throw new ClusterError("FENCED_LEADER_EPOCH", "the groups' coordinator knows another leader epoch of the copy");
     const place = { topicName: topic.name, partition };
-    for (const outcome of await shard.rewindOffsets(place, endOffset, sourceRedrives))
+    const report = (group: string) =>
+      logger.warn("moving a group back, since a mirror discards records that it read or wrote", {
+        group,
+        topic: topic.name,
+      });
+    for (const outcome of await shard.rewindOffsets({ ...rewind, inputBounds }, report))
       if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
     redriveGroups.push(...shard.redriveGroupsIn(place));
   }
   return redriveGroups;
+}
+
+/** Implements `MirrorHost.endTransactions`. */
+export async function endTransactions(
+  { metadata }: BrokerContext,
+  peers: TransactionPeers,
+  transactions: readonly OpenTransaction[],
+): Promise<void> {
+  const shards = stateTopicOf(metadata.image, transactionTopicName)?.partitions;
+  for (const [shard, some] of Map.groupBy(transactions, ({ producerId }) => coordinatorPartitionOf(producerId))) {
+    // Such a producer got its id from another cluster.
+    if (!shards?.has(shard)) continue;
+    const aborts = some.map((open) => ({ ...open, aborts: true }));
+    const { leader } = shards.get(shard)!;
+    for (const outcome of await peers.call(leader, aborts, (api, items, within) =>
+      api.checkTransactions(items, within),
+    )) {
+      if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
+      if (outcome.value)
+        throw new ClusterError("CONCURRENT_TRANSACTIONS", "the discard waits for a transaction's markers");
+    }
+  }
 }

@@ -1,8 +1,9 @@
 // Sends a coordinator's markers to the partition leaders until each is committed.
 
 import type { Outcome, TransactionMarker } from "@varve/api";
-import type { MarkerOrder } from "@varve/coordinators";
-import type { Failure, NodeId, PartitionId } from "@varve/model";
+import { type MarkerOrder, outputTopicsMax } from "@varve/coordinators";
+import { offsetsTopicOf } from "@varve/metadata";
+import { type Failure, featureLevels, type NodeId, type PartitionId, type TopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
@@ -48,9 +49,10 @@ export class MarkerSender {
             return (await barrier) === undefined && stateOf(id) === undefined;
           }
           if (state.leader === undefined) return false;
+          const topicIds = order.outcome === "commit" ? this.#outputTopics(id, partitions) : undefined;
           const outcome = await this.#enqueue(
             state.leader,
-            { ...order, id, leaderEpoch: state.leaderEpoch, coordinatorEpoch },
+            { ...order, id, leaderEpoch: state.leaderEpoch, coordinatorEpoch, topicIds },
             retries > 0,
           );
           // A later epoch in the log means that the transaction has ended there.
@@ -59,6 +61,17 @@ export class MarkerSender {
       );
       remaining = remaining.filter((_, at) => !results[at]);
     }
+  }
+
+  /** Returns the topics that a group coordinator stores with a transaction's offsets, if `target` is its partition. */
+  #outputTopics(target: PartitionId, partitions: readonly PartitionId[]): TopicId[] | undefined {
+    const { image } = this.#context.metadata;
+    if (target.topicId !== offsetsTopicOf(image)?.topicId || image.featureLevel < featureLevels.rewoundGroups)
+      return undefined;
+    const topicIds = new Set(partitions.map(({ topicId }) => topicId));
+    topicIds.delete(target.topicId);
+    // One topic over the limit tells the group coordinator that its list is incomplete.
+    return [...topicIds].slice(0, outputTopicsMax + 1);
   }
 
   /** Retries travel separately, so that a stalled partition does not keep delaying other transactions. */

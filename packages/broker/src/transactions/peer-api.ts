@@ -30,6 +30,7 @@ export function transactionPeerApi(
       return outcomesOf(transactions, async (open) => {
         const partition = coordinatorPartitionOf(open.producerId);
         const shard = coordinator.shard(partition);
+        if (open.aborts) await shard.abortOpen(open);
         if (open.awaitsCommit)
           await context.commitHolds.holdCommits("", [{ topicId: coordinator.topic!.topicId, partition }], signal);
         if (await shard.willEnd(open)) return true;

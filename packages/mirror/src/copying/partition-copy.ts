@@ -25,8 +25,9 @@ import { sleep } from "@varve/runtime";
 import { alterMirror, describeSource, type MirrorContext } from "../context.ts";
 import { CompactionGuard, lacksRecords } from "./compaction-guard.ts";
 import { CopyError, continueLog, gapBatches, type LogEnd } from "./continue-log.ts";
-import { rewindGroups } from "./rewind-groups.ts";
+import { type RewoundLog, rewindGroups, rewindWriters } from "./rewind-groups.ts";
 import type { SourceLog } from "./source-log.ts";
+import { findTailWriters, type TailWriters } from "./tail-writers.ts";
 
 /** How long a partition must keep failing before that is reported. A normal failover takes less. */
 const quietFailureMs = 5_000;
@@ -60,6 +61,8 @@ export class PartitionCopy {
    */
   #earlierEnd: Offset = offsetZero;
   #failure: { readonly message: string; readonly sinceMs: number; readonly retryAtMs: number } | undefined;
+  /** The writers of the tail that is about to be discarded, kept so that a retry need not read it again. */
+  #tail: { readonly from: Offset; readonly writers: TailWriters } | undefined;
 
   constructor(context: MirrorContext, log: LogCopy) {
     this.#context = context;
@@ -144,9 +147,8 @@ export class PartitionCopy {
       this.#lastBatch = batch !== undefined && isAsProduced(batch) ? readBatchHeader(batch) : undefined;
     }
     if (this.#isReturning && this.#context.mirror.discard) {
-      const { leaderEpoch } = this.log.leadership;
-      const { id, topicName } = this.partition;
-      await rewindGroups(this.#context, topicName, { id, leaderEpoch, endOffset: log.logEnd });
+      await this.#rewindWriters(log.logEnd);
+      await rewindGroups(this.#context, this.partition.topicName, this.#rewoundLog);
     }
     this.#sourceStart = bounds.logStart;
     this.#verifiedEpoch = source.leaderEpoch;
@@ -268,11 +270,26 @@ export class PartitionCopy {
     return (this.lastEpoch ?? 0) < this.partition.config["mirror.promoted.epoch"];
   }
 
+  get #rewoundLog(): RewoundLog {
+    const { id, log } = this.partition;
+    return { id, leaderEpoch: this.log.leadership.leaderEpoch, endOffset: log.logEnd };
+  }
+
+  /** Moves back the groups whose transactions or redrives have written this log's records from `from` on. */
+  async #rewindWriters(from: Offset): Promise<void> {
+    if (this.#tail?.from !== from) this.#tail = { from, writers: await findTailWriters(this.#context, this.log, from) };
+    await rewindWriters(this.#context, this.#rewoundLog, this.#tail.writers);
+    this.log.check();
+  }
+
   async #diverged(epochEnd: EpochEndOffset): Promise<never> {
     const { log, topicName } = this.partition;
     const truncation = truncationFor(log, epochEnd) ?? { kind: "reset", start: log.logStart };
-    if (this.#isReturning && this.#context.mirror.discard) return this.#truncate(truncation);
     const from = truncation.kind === "truncate" ? truncation.end : truncation.start;
+    if (this.#isReturning && this.#context.mirror.discard) {
+      await this.#rewindWriters(from);
+      return this.#truncate(truncation);
+    }
     const lacked = `the source lacks offsets ${from} to ${log.logEnd - 1}`;
     if (!this.#isReturning) throw new CopyError(`${lacked}, so it was truncated; ${startAgain}`);
     // An idle cluster writes leases and epochs too. Like a group's offsets, a queue's progress is the source's.
@@ -332,6 +349,7 @@ export class PartitionCopy {
       throw new CopyError(
         `the source starts at offset ${logStart}, so it may lack what this cluster wrote; ${discard}`,
       );
+    if (this.#isReturning && mirror.discard) await this.#rewindWriters(log.logStart);
     if (log.logEnd === logStart) return;
     ports.logger.warn(`the source has deleted offsets ${log.logEnd} to ${logStart - 1} before they were copied`, {
       partition: `${topicName}-${log.id.partition}`,

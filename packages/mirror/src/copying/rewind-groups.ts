@@ -3,10 +3,14 @@
 import type { GroupRewind, Outcome, SourceGroup, SourceOffset } from "@varve/api";
 import { offsetsTopicOf } from "@varve/metadata";
 import { ClusterError, featureLevels, offsetZero } from "@varve/model";
-import type { MirrorContext } from "../context.ts";
+import { type MirrorContext, slices } from "../context.ts";
 import { unwrap } from "./source-log.ts";
+import type { TailWriters } from "./tail-writers.ts";
 
-type RewoundLog = Pick<GroupRewind, "id" | "leaderEpoch" | "endOffset">;
+export type RewoundLog = Pick<GroupRewind, "id" | "leaderEpoch" | "endOffset">;
+
+/** The most transactions or groups that one request names. */
+const requestItemsMax = 1_000;
 
 /** Each mirror's pending request for its source cluster's consumer groups, which all of its partitions share. */
 const pendingListings = new WeakMap<MirrorContext, Promise<readonly Outcome<SourceGroup>[]>>();
@@ -20,7 +24,7 @@ const pendingListings = new WeakMap<MirrorContext, Promise<readonly Outcome<Sour
  * @throws {ClusterError}
  */
 export async function rewindGroups(context: MirrorContext, topicName: string, log: RewoundLog): Promise<void> {
-  const redriveGroups = await askCoordinators(context, log, []);
+  const redriveGroups = await askCoordinators(context, log, {});
   if (redriveGroups.length === 0) return;
   const isInLog = (one: SourceOffset) => one.topicName === topicName && one.partition === log.id.partition;
   const outcomes = await listSourceGroups(context);
@@ -31,13 +35,25 @@ export async function rewindGroups(context: MirrorContext, topicName: string, lo
     if (found === undefined) for (const outcome of outcomes) unwrap(outcome);
     return { groupId, offset: found?.offset ?? offsetZero, metadata: found?.metadata ?? "" };
   });
-  await askCoordinators(context, log, sourceRedrives);
+  await askCoordinators(context, log, { sourceRedrives });
+}
+
+/**
+ * Moves back the groups whose offsets count the writing of a partition's tail as done. Safe to repeat. Call it
+ * before the truncation, since after a crash only the tail tells that they must go back.
+ * @throws {ClusterError}
+ */
+export async function rewindWriters(context: MirrorContext, log: RewoundLog, writers: TailWriters): Promise<void> {
+  for (const some of slices(writers.lastTransactions, requestItemsMax)) await context.host.endTransactions(some);
+  if (writers.hasTransactions) await askCoordinators(context, log, { discardsTransactions: true });
+  for (const discardedRedrives of slices(writers.redriveGroups, requestItemsMax))
+    await askCoordinators(context, log, { discardedRedrives });
 }
 
 async function askCoordinators(
   { host, signal }: MirrorContext,
   log: RewoundLog,
-  sourceRedrives: GroupRewind["sourceRedrives"],
+  causes: Partial<Pick<GroupRewind, "sourceRedrives" | "discardsTransactions" | "discardedRedrives">>,
 ): Promise<readonly string[]> {
   const { image } = host.metadata;
   const partitions = offsetsTopicOf(image)?.partitions;
@@ -45,7 +61,14 @@ async function askCoordinators(
   const redriveGroups: string[] = [];
   for (const [leader, shards] of Map.groupBy(partitions.keys(), (shard) => partitions.get(shard)!.leader)) {
     if (leader === undefined) throw new ClusterError("COORDINATOR_NOT_AVAILABLE", "some groups have no coordinator");
-    const request = { ...log, shards, sourceRedrives };
+    const request = {
+      ...log,
+      shards,
+      sourceRedrives: [],
+      discardsTransactions: false,
+      discardedRedrives: [],
+      ...causes,
+    };
     redriveGroups.push(...(await host.onBroker(leader, (api, within) => api.rewindGroups(request, within), signal)));
   }
   return redriveGroups;

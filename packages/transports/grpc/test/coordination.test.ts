@@ -186,8 +186,18 @@ const peerRows: readonly Row[] = [
     [[1, 2].map((protocol) => ({ ...producer, protocol, partitions: [id] }))],
     [ok(stamp), failed],
   ],
-  ["transactions", "writeMarkers", [[{ id, leaderEpoch: 6, outcome: "commit", ...identity, ...stamp }]], [ok()]],
-  ["transactions", "checkTransactions", [Array(3).fill({ id, ...identity })], [ok(true), ok(false), failed]],
+  [
+    "transactions",
+    "writeMarkers",
+    [[{ id, leaderEpoch: 6, outcome: "commit", topicIds: [topicId], ...identity, ...stamp }]],
+    [ok()],
+  ],
+  [
+    "transactions",
+    "checkTransactions",
+    [Array(3).fill({ id, aborts: true, ...identity })],
+    [ok(true), ok(false), failed],
+  ],
   [
     "queues",
     "loadQueueState",

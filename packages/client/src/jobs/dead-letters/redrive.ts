@@ -2,12 +2,13 @@
 // Progress is never committed before the copies are stored, so a crash loses no job.
 
 import { ClusterError, isQueueHeader, queueHeaders, type TopicId } from "@varve/model";
+import { consumerGroupHeader } from "@varve/record";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { withGrace } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { keyOf } from "../../connection/routing/partition-ranges.ts";
 import { textOf } from "../../log/job-records/job-fields.ts";
-import { consumerGroupHeader, markFor } from "../../log/job-records/redrive-mark.ts";
+import { markFor } from "../../log/job-records/redrive-mark.ts";
 import { sqsLettersError } from "../queue-state/gateway-queues.ts";
 import type { DeadLetterOptions, DeadLetterOwner } from "./dead-letter-owner.ts";
 import { batchesOf, isOutstanding, type LetterPartition, originOf, unsettledPartitions } from "./dead-letters.ts";

@@ -1,13 +1,7 @@
 // Marks the copies that a redrive writes, so that only the queue or group whose dead letter it was gets them.
 
 import type { TopicId } from "@varve/model";
-import { type LogRecord, redriveHeaders, redriveMarkOf } from "@varve/record";
-
-/**
- * The header that names the consumer group for which a dead letter was put back into its topic. Queues
- * and the SDK's other groups skip that record, since they have had the original.
- */
-export const consumerGroupHeader = "varve.queue.consumer";
+import { consumerGroupHeader, type LogRecord, redriveHeaders, redriveMarkOf } from "@varve/record";
 
 /** Identifies a consumer group and a topic that it reads. */
 export interface GroupReader {

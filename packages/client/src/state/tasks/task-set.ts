@@ -1,6 +1,6 @@
 // Turns a member's partitions into tasks, and restores their state.
 
-import { partitionKey } from "@varve/model";
+import { discardedStateNote, partitionKey } from "@varve/model";
 import { Semaphore } from "@varve/runtime";
 import { rebuildAdvice, StateError } from "../../base/errors/state-errors.ts";
 import type { Member } from "../../log/group/member.ts";
@@ -151,6 +151,7 @@ export class TaskSet {
    */
   async #checkSource(task: Task, signal: AbortSignal): Promise<void> {
     const { member, topics } = this.#options;
+    this.#rejectDiscarded(task);
     const { topicId, promotedEpoch = 0 } = topics.changelog;
     for (const { partition, note } of task.inputs) {
       const isPromoted = (note.promotedEpoch ?? 0) < promotedEpoch;
@@ -165,6 +166,14 @@ export class TaskSet {
     if (task.inputs[0]!.partition.topic === topics.table) await alignMergedTable(member, topics, task, signal);
   }
 
+  /** @throws {StateError} if this cluster has returned as a mirror, and dropped work that the state still includes. */
+  #rejectDiscarded({ inputs }: Task): void {
+    if (!inputs.some(({ partition }) => partition.startMetadata === discardedStateNote)) return;
+    const { id } = this.#options.topics;
+    const problem = "a mirror has discarded input or output of the records that the state includes";
+    throw new StateError(id, "rewound", `${problem}; ${rebuildAdvice(id)}`);
+  }
+
   #definitionError(problem: string): StateError {
     const { id } = this.#options.topics;
     return new StateError(id, "definition", `${problem}; undo the change, use another id, or ${rebuildAdvice(id)}`);
@@ -172,6 +181,7 @@ export class TaskSet {
 
   async #load(task: Task, known: Store | undefined, signal: AbortSignal): Promise<PartitionState> {
     const { member, topics, signature, stores } = this.#options;
+    this.#rejectDiscarded(task);
     if (task.partition >= topics.changelog.partitionCount) await topics.check(signal);
     const store = known ?? (await stores().open(task.partition));
     const writtenEpoch = await restore(member, topics, task.partition, store, signal);

@@ -27,7 +27,7 @@ import type {
   SyncGroupResponse,
   TopicPartitions,
 } from "@varve/api";
-import { ClusterError, failureOf, type Offset, redriveProgressSuffix } from "@varve/model";
+import { ClusterError, commitOffsetsMax, failureOf, type PartitionId } from "@varve/model";
 import { sleep, TimeSlicer } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, type Decision, ReplicatedState } from "../shard/index.ts";
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic/classic-membership.ts";
@@ -45,7 +45,9 @@ import {
   subscriptionTest,
   unsubscribedAtMs,
 } from "./decide/delete.ts";
+import { withOutputs } from "./decide/output-starts.ts";
 import { superseding } from "./decide/pending-offsets.ts";
+import { inputsToRewind, type OffsetRewind, redriveGroupsIn, rewoundOffsets } from "./decide/rewind-offsets.ts";
 import { evictIfFull } from "./group-eviction.ts";
 import { groupsPerShardMax, leavingMembersMax, pendingOffsetsWaitMsMax } from "./limits.ts";
 import { Membership, type MembershipOptions, retryBackoffMs } from "./membership.ts";
@@ -55,7 +57,7 @@ import { pipelineOf } from "./pipelines.ts";
 import { hasPendingOffsets, listGroups, namedOffsetsOf, offsetsOf } from "./queries.ts";
 import { decode, encode } from "./records/codec.ts";
 import type { GroupRecord, OffsetRecord } from "./records/record.ts";
-import { existingGroup, type Group, type Groups, offsetKey, replay } from "./state.ts";
+import { existingGroup, type Group, type Groups, replay } from "./state.ts";
 
 export interface GroupShardOptions
   extends CoordinatorPorts,
@@ -220,49 +222,34 @@ export class GroupShard {
 
   /** Removes the group's members, and commits before they can join again. They then continue at these offsets. */
   async resetOffsets(groupId: string, offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]> {
-    const group = this.#store.state.get(groupId);
-    const members = group === undefined ? [] : describeAsClassic(group, this.#classic.get(groupId)).members;
-    const reason = "a mirror has replaced the offsets";
-    const leaving = members.map(({ memberId, instanceId }) => ({ memberId, instanceId, reason }));
-    await this.#removeMembers(groupId, leaving);
-    return this.#commit(groupId, undefined, () => commitUnfenced(groupId, offsets, this.#context()));
+    await this.#removeAllMembers(groupId);
+    return this.#commitUnfenced(groupId, offsets);
   }
 
-  /** The ids of the groups which record that some dead letters of the partition have been redriven or discarded. */
   redriveGroupsIn({ topicName, partition }: NamedPartition): string[] {
-    const key = offsetKey(topicName, partition);
-    return [...this.#store.state].flatMap(([groupId, { offsets }]) => {
-      const { offset = 0, metadata = "" } = offsets.get(key) ?? {};
-      return groupId.endsWith(redriveProgressSuffix) && (offset > 0 || metadata !== "") ? groupId : [];
-    });
+    return redriveGroupsIn(this.#store.state, topicName, partition);
   }
 
-  /**
-   * Moves each group's offset in the partition back to `end` if it is past it, and removes those groups' members.
-   * @param sourceRedrives the progress of redrives in a mirror's source. A group whose progress differs here
-   *   keeps only what both clusters have done.
-   */
-  async rewindOffsets(
-    place: NamedPartition,
-    end: Offset,
-    sourceRedrives: GroupRewind["sourceRedrives"],
-  ): Promise<readonly Outcome<void>[]> {
-    const key = offsetKey(place.topicName, place.partition);
-    const resets = [...this.#store.state].flatMap(([groupId, { offsets }]) => {
-      const { offset = end, metadata = "" } = offsets.get(key) ?? {};
-      const rewound = { ...place, offset: end, leaderEpoch: undefined, metadata };
-      const source = offsets.has(key) ? sourceRedrives.find((one) => one.groupId === groupId) : undefined;
-      // A redrive's metadata lists the dead letters above its offset that are done too.
-      if (source !== undefined && (source.offset !== offset || source.metadata !== metadata)) {
-        const shared = Math.min(offset, source.offset, end) as Offset;
-        return [this.resetOffsets(groupId, [{ ...rewound, offset: shared, metadata: "" }])];
-      }
-      return offset > end ? [this.resetOffsets(groupId, [rewound])] : [];
+  inputsToRewind(rewind: GroupRewind): PartitionId[] {
+    return inputsToRewind(this.#store.state, rewind, this.#options.topics);
+  }
+
+  /** Takes back each group's progress on records that a mirror discards, and removes those groups' members. */
+  async rewindOffsets(rewind: OffsetRewind, onRewind: (groupId: string) => void): Promise<readonly Outcome<void>[]> {
+    const plan = (groupId: string) => rewoundOffsets(this.#store.state.get(groupId), rewind, this.#options.topics);
+    // A redrive that is still running may not have committed its progress yet.
+    const isAffected = (groupId: string) => rewind.discardedRedrives.includes(groupId) || plan(groupId).length > 0;
+    const resets = [...this.#store.state.keys()].filter(isAffected).map(async (groupId) => {
+      await this.#removeAllMembers(groupId);
+      // The rewind for another partition may have moved the group further back meanwhile.
+      const commits = Map.groupBy(plan(groupId), (_, at) => Math.floor(at / commitOffsetsMax));
+      if (commits.size > 0) onRewind(groupId);
+      return Promise.all(Array.from(commits.values(), (offsets) => this.#commitUnfenced(groupId, offsets)));
     });
     const outcomes = await Promise.all(resets);
     // An earlier attempt's commits may still be on their way.
     await this.#store.committed();
-    return outcomes.flat();
+    return outcomes.flat(2);
   }
 
   /** Unlike `fetchOffsets`, it does not wait for open transactions. */
@@ -345,6 +332,18 @@ export class GroupShard {
       : this.#classic.leave(groupId, members);
   }
 
+  #removeAllMembers(groupId: string): Outcome<void>[] | Promise<Outcome<void>[]> {
+    const group = this.#store.state.get(groupId);
+    const members = group === undefined ? [] : describeAsClassic(group, this.#classic.get(groupId)).members;
+    const reason = "a mirror has replaced the offsets";
+    const leaving = members.map(({ memberId, instanceId }) => ({ memberId, instanceId, reason }));
+    return this.#removeMembers(groupId, leaving);
+  }
+
+  #commitUnfenced(groupId: string, offsets: readonly NamedOffset[]): Promise<Outcome<void>[]> {
+    return this.#commit(groupId, undefined, () => commitUnfenced(groupId, offsets, this.#context()));
+  }
+
   #context(): DecisionContext {
     const { clock, topics, groupSizeMax, offsetsRetentionMs, featureLevel } = this.#options;
     return { nowMs: clock.wallMs(), topics, featureLevel: featureLevel(), groupSizeMax, offsetsRetentionMs };
@@ -359,7 +358,9 @@ export class GroupShard {
     if (transaction !== undefined) return this.transactions.commit(groupId, transaction, decide);
     return this.#store.execute((groups) => {
       const { records, response } = decide(groups);
-      return { records: superseding(groups.get(groupId), records), response };
+      const group = groups.get(groupId);
+      const commits = group === undefined ? records : records.map((record) => withOutputs(group, record));
+      return { records: superseding(group, commits), response };
     });
   }
 

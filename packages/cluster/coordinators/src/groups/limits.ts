@@ -37,3 +37,5 @@ export const pendingOffsetsMax = 100_000;
 export const pendingOffsetsWaitMsMax = 1_000;
 /** Members that one LeaveGroup request names. */
 export const leavingMembersMax = 10_000;
+/** Output topics that one committed offset lists. A group that writes to more counts as writing to all. */
+export const outputTopicsMax = 32;

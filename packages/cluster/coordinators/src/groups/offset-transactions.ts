@@ -73,7 +73,9 @@ export class OffsetTransactions {
   }
 
   /** Applies a marker, and resolves once that is committed. A repeated marker changes nothing. */
-  async end(marker: Pick<TransactionMarker, "producerId" | "transactionNumber" | "outcome">): Promise<void> {
+  async end(
+    marker: Pick<TransactionMarker, "producerId" | "transactionNumber" | "outcome" | "topicIds">,
+  ): Promise<void> {
     const { producerId, transactionNumber } = marker;
     for (const verification of this.#verifying) {
       if (verification.producerId === producerId)

@@ -8,7 +8,7 @@ import { offsetsOf } from "./queries.ts";
 import type { Group } from "./state.ts";
 import type { TopicCatalog } from "./topic-catalog.ts";
 
-const notePrefix = "varve-state ";
+export const notePrefix = "varve-state ";
 /** The last time that a `Date` can hold. */
 const timeMsMax = 8.64e15;
 

@@ -16,7 +16,7 @@ import type {
   StoredOffset,
 } from "./records/record.ts";
 
-type GroupOffset = CommittedOffset & Pick<StoredOffset, "committer">;
+export type GroupOffset = CommittedOffset & Pick<StoredOffset, "committer" | "outputs">;
 
 export type PendingOffset = PendingOffsetRecord & { readonly value: NonNullable<PendingOffsetRecord["value"]> };
 
@@ -165,8 +165,8 @@ function committedOffsetOf({
   value,
 }: Extract<GroupRecord, { kind: "offset" }>): GroupOffset | undefined {
   if (value === undefined) return undefined;
-  const { topicId, offset, leaderEpoch, metadata, commitTimeMs, committer } = value;
-  return { id: { topicId, partition }, topicName, offset, leaderEpoch, metadata, commitTimeMs, committer };
+  const { topicId, offset, leaderEpoch, metadata, commitTimeMs, committer, outputs } = value;
+  return { id: { topicId, partition }, topicName, offset, leaderEpoch, metadata, commitTimeMs, committer, outputs };
 }
 
 function replayCurrent({ current, owners }: Group, memberId: string, next: CurrentAssignment | undefined): void {

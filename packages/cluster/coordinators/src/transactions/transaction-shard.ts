@@ -174,6 +174,12 @@ export class TransactionShard {
     });
   }
 
+  /** Aborts the transaction that is open in a partition, unless its outcome is decided. */
+  async abortOpen(open: OpenTransaction): Promise<void> {
+    const { state } = this.#store;
+    if (willEnd(state, open)) await this.abort(state.active.get(open.producerId)!);
+  }
+
   list(after: string): Promise<TransactionPage> {
     return this.#store.read((state) => pageOf(state, after));
   }

@@ -45,7 +45,7 @@ export const transactionPeerOperations: Operations<TransactionPeerApi> = defineO
       ],
       encode: (markers) => ({ markers: markers.map((marker) => ({ ...marker, producer: marker })) }),
     },
-    bounds: { markers: entriesMax },
+    bounds: { markers: entriesMax, topicIds: entriesMax },
     result: "results",
     send: inBatches,
   },
@@ -56,7 +56,7 @@ export const transactionPeerOperations: Operations<TransactionPeerApi> = defineO
         transactions.map(({ producer, ...open }) => ({ ...open, ...toProducer(producer) })),
       ],
       encode: (open) => ({
-        transactions: open.map(({ id, awaitsCommit, ...producer }) => ({ id, awaitsCommit, producer })),
+        transactions: open.map(({ id, awaitsCommit, aborts, ...producer }) => ({ id, awaitsCommit, aborts, producer })),
       }),
     },
     bounds: { transactions: entriesMax },

@@ -348,7 +348,7 @@ export interface ClusterService {
   readonly promoteMirror: Rpc<ValueCodec<PromoteMirrorRequestInput, PromoteMirrorRequest, never>, ValueCodec<PromoteMirrorResponseInput, PromoteMirrorResponse, never>>;
   readonly pollMirror: Rpc<ValueCodec<PollMirrorRequestInput, PollMirrorRequest, "limits">, ValueCodec<PollMirrorResponseInput, PollMirrorResponse, "reports">>;
   readonly storeMirroredOffsets: Rpc<ValueCodec<StoreMirroredOffsetsRequestInput, StoreMirroredOffsetsRequest, "groups" | "offsets">, ValueCodec<StoreMirroredOffsetsResponseInput, StoreMirroredOffsetsResponse, "activeGroups">>;
-  readonly rewindGroups: Rpc<ValueCodec<RewindGroupsRequestInput, RewindGroupsRequest, "shards" | "sourceRedrives">, ValueCodec<RewindGroupsResponseInput, RewindGroupsResponse, "redriveGroups">>;
+  readonly rewindGroups: Rpc<ValueCodec<RewindGroupsRequestInput, RewindGroupsRequest, "shards" | "sourceRedrives" | "discardedRedrives">, ValueCodec<RewindGroupsResponseInput, RewindGroupsResponse, "redriveGroups">>;
 }
 export function clusterService(): ClusterService {
 return {
@@ -415,7 +415,7 @@ export interface CoordinationService {
   readonly alterQueueConfig: Rpc<ValueCodec<AlterQueueConfigRequestInput, AlterQueueConfigRequest, "unset">, ValueCodec<AlterQueueConfigResponseInput, AlterQueueConfigResponse, never>>;
   readonly describeQueue: Rpc<ValueCodec<DescribeQueueRequestInput, DescribeQueueRequest, never>, ValueCodec<DescribeQueueResponseInput, DescribeQueueResponse, "members" | "partitions" | "topicNames" | "problems">>;
   readonly deleteQueue: Rpc<ValueCodec<DeleteQueueRequestInput, DeleteQueueRequest, "topicIds">, ValueCodec<DeleteQueueResponseInput, DeleteQueueResponse, never>>;
-  readonly writeMarkers: Rpc<ValueCodec<WriteMarkersRequestInput, WriteMarkersRequest, "markers">, ValueCodec<WriteMarkersResponseInput, WriteMarkersResponse, "results">>;
+  readonly writeMarkers: Rpc<ValueCodec<WriteMarkersRequestInput, WriteMarkersRequest, "markers" | "topicIds">, ValueCodec<WriteMarkersResponseInput, WriteMarkersResponse, "results">>;
   readonly queueStatus: Rpc<ValueCodec<QueueStatusRequestInput, QueueStatusRequest, "partitions">, ValueCodec<QueueStatusResponseInput, QueueStatusResponse, "results" | "problems">>;
   readonly resetQueue: Rpc<ValueCodec<ResetQueueRequestInput, ResetQueueRequest, never>, ValueCodec<ResetQueueResponseInput, ResetQueueResponse, never>>;
   readonly appendDeadLetters: Rpc<ValueCodec<AppendDeadLettersRequestInput, AppendDeadLettersRequest, never>, ValueCodec<AppendDeadLettersResponseInput, AppendDeadLettersResponse, never>>;
@@ -10627,6 +10627,8 @@ export type RewindGroupsRequest = {
   readonly endOffset: Offset;
   readonly shards: readonly number[];
   readonly sourceRedrives: readonly RedriveProgress[];
+  readonly discardsTransactions: boolean;
+  readonly discardedRedrives: readonly string[];
 };
 export type RewindGroupsRequestInput = {
   readonly id: PartitionId;
@@ -10634,6 +10636,8 @@ export type RewindGroupsRequestInput = {
   readonly endOffset?: number | undefined;
   readonly shards?: readonly number[] | undefined;
   readonly sourceRedrives?: readonly RedriveProgressInput[] | undefined;
+  readonly discardsTransactions?: boolean | undefined;
+  readonly discardedRedrives?: readonly string[] | undefined;
 };
 export function toRewindGroupsRequest(message: contract.RewindGroupsRequest, bounds: Bounds): RewindGroupsRequest {
 return {
@@ -10642,6 +10646,8 @@ return {
   endOffset: toOffset(message.endOffset, "end_offset"),
   shards: withinBound(message.shards, "shards", bounds.shards),
   sourceRedrives: withinBound(message.sourceRedrives, "source_redrives", bounds.sourceRedrives).map((item) => toRedriveProgress(item, bounds)),
+  discardsTransactions: message.discardsTransactions,
+  discardedRedrives: withinBound(message.discardedRedrives, "discarded_redrives", bounds.discardedRedrives),
 };
 }
 export function fromRewindGroupsRequest(value: RewindGroupsRequestInput): contract.RewindGroupsRequestInput {
@@ -10651,6 +10657,8 @@ return {
   endOffset: value.endOffset,
   shards: value.shards,
   sourceRedrives: value.sourceRedrives === undefined ? undefined : value.sourceRedrives.map((item) => fromRedriveProgress(item)),
+  discardsTransactions: value.discardsTransactions,
+  discardedRedrives: value.discardedRedrives,
 };
 }
 
@@ -10818,17 +10826,20 @@ export type OpenTransaction = {
   readonly id: PartitionId;
   readonly producer: ProducerIdentity | undefined;
   readonly awaitsCommit: boolean | undefined;
+  readonly aborts: boolean | undefined;
 };
 export type OpenTransactionInput = {
   readonly id: PartitionId;
   readonly producer?: ProducerIdentityInput | undefined;
   readonly awaitsCommit?: boolean | undefined;
+  readonly aborts?: boolean | undefined;
 };
 export function toOpenTransaction(message: contract.OpenTransaction, bounds: Bounds): OpenTransaction {
 return {
   id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
   producer: message.producer != null ? toProducerIdentity(message.producer, bounds) : undefined,
   awaitsCommit: message.awaitsCommit != null ? message.awaitsCommit : undefined,
+  aborts: message.aborts != null ? message.aborts : undefined,
 };
 }
 export function fromOpenTransaction(value: OpenTransactionInput): contract.OpenTransactionInput {
@@ -10836,6 +10847,7 @@ return {
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   producer: value.producer === undefined ? undefined : fromProducerIdentity(value.producer),
   awaitsCommit: value.awaitsCommit,
+  aborts: value.aborts,
 };
 }
 
@@ -11369,6 +11381,7 @@ export type TransactionMarker = {
   readonly outcome: string;
   readonly coordinatorEpoch: number;
   readonly transactionNumber: number;
+  readonly topicIds: readonly TopicId[];
 };
 export type TransactionMarkerInput = {
   readonly id: PartitionId;
@@ -11377,6 +11390,7 @@ export type TransactionMarkerInput = {
   readonly outcome?: string | undefined;
   readonly coordinatorEpoch?: number | undefined;
   readonly transactionNumber?: number | undefined;
+  readonly topicIds?: readonly TopicId[] | undefined;
 };
 export function toTransactionMarker(message: contract.TransactionMarker, bounds: Bounds): TransactionMarker {
 return {
@@ -11386,6 +11400,7 @@ return {
   outcome: message.outcome,
   coordinatorEpoch: message.coordinatorEpoch,
   transactionNumber: toSafeInteger(message.transactionNumber, "transaction_number"),
+  topicIds: withinBound(message.topicIds, "topic_ids", bounds.topicIds).map((item) => toTopicId(item, "topic_ids")),
 };
 }
 export function fromTransactionMarker(value: TransactionMarkerInput): contract.TransactionMarkerInput {
@@ -11396,6 +11411,7 @@ return {
   outcome: value.outcome,
   coordinatorEpoch: value.coordinatorEpoch,
   transactionNumber: value.transactionNumber,
+  topicIds: value.topicIds === undefined ? undefined : value.topicIds.map((item) => uuidFromText(item)),
 };
 }
 

@@ -7,6 +7,7 @@ import { pendingOffsetsMax } from "../limits.ts";
 import type { GroupRecord, OffsetRecord, PendingOffsetRecord } from "../records/record.ts";
 import { type Group, offsetKey, type PendingOffset, pendingKey } from "../state.ts";
 import { isOvertaken } from "./commit-offsets.ts";
+import { withOutputs } from "./output-starts.ts";
 
 /** Turns the records of a plain commit into pending ones. @throws {ClusterError} POLICY_VIOLATION */
 export function asPending(
@@ -47,9 +48,10 @@ export function pendingTombstones({ pending }: Group, matches: (offset: PendingO
  * dropped, and those of later ones stay. Every prefix of the records is a valid state.
  */
 export function endPending(
-  { groupId, pending }: Group,
-  marker: Pick<TransactionMarker, "producerId" | "transactionNumber" | "outcome">,
+  group: Group,
+  marker: Pick<TransactionMarker, "producerId" | "transactionNumber" | "outcome" | "topicIds">,
 ): GroupRecord[] {
+  const { groupId, pending } = group;
   const records: GroupRecord[] = [];
   /** By `offsetKey`: what other transactions wrote before the offset at hand. */
   const earlier = new Map<string, PendingOffset[]>();
@@ -61,13 +63,8 @@ export function endPending(
       continue;
     }
     if (marker.outcome === "commit" && value.transactionNumber === marker.transactionNumber) {
-      records.push(...(earlier.get(key) ?? []).map(tombstoneOf), {
-        kind: "offset",
-        groupId,
-        topicName,
-        partition,
-        value,
-      });
+      const commit = withOutputs(group, { kind: "offset", groupId, topicName, partition, value }, marker.topicIds);
+      records.push(...(earlier.get(key) ?? []).map(tombstoneOf), commit);
     }
     records.push(tombstoneOf(offset));
   }

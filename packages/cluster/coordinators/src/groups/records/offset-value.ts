@@ -4,7 +4,7 @@ import { ClusterError, type Offset, type TopicId } from "@varve/model";
 import { schema } from "../../shard/index.ts";
 import type { StoredOffset } from "./record.ts";
 
-const { int32, int64, string, struct, tagged, topicId } = schema;
+const { array, int32, int64, string, struct, tagged, topicId } = schema;
 
 interface OffsetValue {
   readonly offset: bigint;
@@ -13,6 +13,7 @@ interface OffsetValue {
   readonly commitTimestamp: bigint;
   readonly topicId: TopicId | undefined;
   readonly committer: { readonly memberId: string; readonly sequence: bigint } | undefined;
+  readonly outputs: readonly { readonly inputOffset: bigint; readonly topicId: TopicId | undefined }[] | undefined;
 }
 
 export const offsetValue: schema.Schema<OffsetValue> = struct({
@@ -22,6 +23,7 @@ export const offsetValue: schema.Schema<OffsetValue> = struct({
   commitTimestamp: int64,
   topicId: tagged(0, topicId),
   committer: tagged(1000, struct({ memberId: string, sequence: int64 })),
+  outputs: tagged(1001, array(struct({ inputOffset: int64, topicId: tagged(0, topicId) }))),
 });
 
 export function toOffsetValue(value: StoredOffset): OffsetValue {
@@ -32,6 +34,7 @@ export function toOffsetValue(value: StoredOffset): OffsetValue {
     commitTimestamp: BigInt(value.commitTimeMs),
     topicId: value.topicId,
     committer: value.committer && { ...value.committer, sequence: BigInt(value.committer.sequence) },
+    outputs: value.outputs?.map((output) => ({ ...output, inputOffset: BigInt(output.inputOffset) })),
   };
 }
 
@@ -46,5 +49,6 @@ export function fromOffsetValue(stored: OffsetValue): StoredOffset {
     metadata: stored.metadata,
     commitTimeMs: Number(stored.commitTimestamp),
     committer: stored.committer && { ...stored.committer, sequence: Number(stored.committer.sequence) },
+    outputs: stored.outputs?.map((output) => ({ ...output, inputOffset: Number(output.inputOffset) as Offset })),
   };
 }

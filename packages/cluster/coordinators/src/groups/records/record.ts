@@ -5,6 +5,14 @@ import type { ClientIdentity, MemberIdentity, MemberSettings, Rebalance } from "
 import type { Offset, PartitionId, TopicId } from "@varve/model";
 import type { OwnedPartition } from "../assignment.ts";
 
+/** A topic that a group's transactions have written to while they advanced its offset in one input partition. */
+export interface OutputStart {
+  /** The output topic. Undefined stands for every topic, in the last entry of a list that is full. */
+  readonly topicId: TopicId | undefined;
+  /** The group's offset before the first of those transactions; 0 if it had none. */
+  readonly inputOffset: Offset;
+}
+
 export interface StoredOffset {
   /** Distinguishes a recreated topic from an earlier one with the same name. */
   readonly topicId: TopicId;
@@ -15,6 +23,8 @@ export interface StoredOffset {
   readonly commitTimeMs: number;
   /** Undefined unless a member committed with a sequence number. */
   readonly committer: { readonly memberId: string; readonly sequence: number } | undefined;
+  /** The topics that hold transactional output for the records below `offset`, oldest first. */
+  readonly outputs?: readonly OutputStart[] | undefined;
 }
 
 export interface GroupMetadata {

@@ -1,0 +1,91 @@
+// Decides how far a group goes back when a former primary discards the tail of a partition.
+
+import type { GroupRewind, LogBounds, NamedOffset } from "@varve/api";
+import {
+  discardedStateNote,
+  type Offset,
+  offsetZero,
+  type PartitionId,
+  partitionKey,
+  redriveProgressSuffix,
+} from "@varve/model";
+import { notePrefix } from "../pipelines.ts";
+import { type Group, type GroupOffset, type Groups, offsetKey } from "../state.ts";
+import type { TopicCatalog } from "../topic-catalog.ts";
+import { outputStartOf } from "./output-starts.ts";
+
+export interface OffsetRewind extends GroupRewind {
+  /** By `partitionKey`, the bounds of the partitions that `inputsToRewind` has returned. */
+  readonly inputBounds: ReadonlyMap<string, LogBounds>;
+}
+
+/** Returns the input partitions of the groups whose transactions may have written discarded records. */
+export function inputsToRewind(groups: Groups, rewind: GroupRewind, topics: TopicCatalog): PartitionId[] {
+  if (!rewind.discardsTransactions) return [];
+  const inputs = new Map<string, PartitionId>();
+  for (const group of groups.values()) {
+    for (const { id, outputs } of group.offsets.values())
+      if (outputStartOf(outputs, rewind.id.topicId) !== undefined && topics.get(id.topicId))
+        inputs.set(partitionKey(id), id);
+  }
+  return [...inputs.values()];
+}
+
+/** Returns the ids of the groups which record that some dead letters of a partition are redriven or discarded. */
+export function redriveGroupsIn(groups: Groups, topicName: string, partition: number): string[] {
+  return [...groups].flatMap(([groupId, { offsets }]) => {
+    const { offset = 0, metadata = "" } = offsets.get(offsetKey(topicName, partition)) ?? {};
+    return groupId.endsWith(redriveProgressSuffix) && (offset > 0 || metadata !== "") ? groupId : [];
+  });
+}
+
+/** Returns the commits that take back a group's progress on discarded records; none once they are stored. */
+export function rewoundOffsets(group: Group | undefined, rewind: OffsetRewind, topics: TopicCatalog): NamedOffset[] {
+  if (group === undefined) return [];
+  return [...group.offsets.values()].flatMap((stored) => {
+    const { id, topicName } = stored;
+    if (topics.get(id.topicId) === undefined) return [];
+    const { offset, metadata } =
+      rewoundRedrive(group.groupId, stored, rewind, topics) ?? rewoundReader(group.groupId, stored, rewind, topics);
+    if (offset === stored.offset && metadata === stored.metadata) return [];
+    return { topicName, partition: id.partition, offset, metadata, leaderEpoch: undefined };
+  });
+}
+
+type Position = Pick<GroupOffset, "offset" | "metadata">;
+
+/** A redrive's metadata lists the dead letters above its offset that are done too, so a rewind clears it. */
+function rewoundRedrive(
+  groupId: string,
+  stored: GroupOffset,
+  rewind: OffsetRewind,
+  topics: TopicCatalog,
+): Position | undefined {
+  // A redriven job does not name its dead letter, and the source has no progress in a topic that it lacks.
+  if (rewind.discardedRedrives.includes(groupId) && topics.get(stored.id.topicId)!.config["mirror.name"] === "")
+    return { offset: offsetZero, metadata: "" };
+  const source = isTruncated(stored, rewind) && rewind.sourceRedrives.find((one) => one.groupId === groupId);
+  if (!source || (source.offset === stored.offset && source.metadata === stored.metadata)) return undefined;
+  return { offset: Math.min(stored.offset, source.offset, rewind.endOffset) as Offset, metadata: "" };
+}
+
+function rewoundReader(groupId: string, stored: GroupOffset, rewind: OffsetRewind, topics: TopicCatalog): Position {
+  const outputStart = rewind.discardsTransactions ? outputStartOf(stored.outputs, rewind.id.topicId) : undefined;
+  let { offset, metadata } = stored;
+  if (isTruncated(stored, rewind) && offset > rewind.endOffset) offset = rewind.endOffset;
+  else if (outputStart === undefined) return stored;
+  if (outputStart !== undefined) {
+    // At an offset below the log's start, a Kafka consumer would jump to the end.
+    const logStart = rewind.inputBounds.get(partitionKey(stored.id))?.logStart ?? offsetZero;
+    offset = Math.min(offset, Math.max(outputStart, logStart)) as Offset;
+    metadata = "";
+  }
+  // A changelog that the source lacks is not truncated, so its state still includes the discarded work.
+  const keepsState =
+    stored.metadata.startsWith(notePrefix) && topics.named(`${groupId}.changelog`)?.config["mirror.name"] === "";
+  return { offset, metadata: keepsState ? discardedStateNote : metadata };
+}
+
+function isTruncated({ id }: GroupOffset, rewind: GroupRewind): boolean {
+  return id.topicId === rewind.id.topicId && id.partition === rewind.id.partition;
+}

@@ -1,0 +1,83 @@
+// Finds the transactions and redrives that wrote the tail of a log, before a former primary discards it.
+
+import type { OpenTransaction } from "@varve/api";
+import type { LogCopy } from "@varve/broker";
+import { failureOf, groupIdLengthMax, type Offset, queueHeaders, redriveProgressSuffix } from "@varve/model";
+import {
+  attributesOf,
+  consumerGroupHeader,
+  isControl,
+  isTransactional,
+  readBatchHeader,
+  readRecords,
+  redriveMarkOf,
+  surelyLacksHeaders,
+  walkBatches,
+} from "@varve/record";
+import { TimeSlicer } from "@varve/runtime";
+import type { MirrorContext } from "../context.ts";
+
+export interface TailWriters {
+  /** Whether the tail may hold part of a transaction. A tail that cannot be read in full may. */
+  readonly hasTransactions: boolean;
+  /** The last transaction of each producer in the tail. Its offsets may not be committed yet. */
+  readonly lastTransactions: readonly OpenTransaction[];
+  /** The ids of the groups that hold the progress of the redrives which wrote to the tail. */
+  readonly redriveGroups: readonly string[];
+}
+
+const readBytesMax = 1_048_576;
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/**
+ * Reads a log from `from` to its end. Open transactions count too, since the source's markers will end them.
+ * @throws {ClusterError}
+ */
+export async function findTailWriters({ ports }: MirrorContext, copy: LogCopy, from: Offset): Promise<TailWriters> {
+  const { id, log } = copy.partition;
+  const epochs = new Map(Array.from(log.openTransactions(), (producer) => [producer.id, producer.epoch]));
+  const owners = new Set<string>();
+  let hasTransactions = epochs.size > 0;
+  let next = Math.max(from, log.logStart);
+
+  function visit(batch: Uint8Array): void {
+    const { lastOffset, producerId, producerEpoch } = readBatchHeader(batch);
+    const attributes = attributesOf(batch, 0);
+    next = lastOffset + 1;
+    hasTransactions ||= isTransactional(attributes);
+    if (isControl(attributes)) return;
+    if (isTransactional(attributes)) epochs.set(producerId, producerEpoch);
+    if (surelyLacksHeaders(batch, [queueHeaders.onlyGroup])) return;
+    try {
+      for (const record of readRecords(batch, 0, ports.compression)) {
+        const mark = redriveMarkOf(record, id.topicId);
+        if (mark === undefined) continue;
+        const consumerGroup = record.headers.findLast(({ key }) => key === consumerGroupHeader)?.value;
+        const owner = mark.groupId || (consumerGroup && decoder.decode(consumerGroup));
+        if (owner && owner.length <= groupIdLengthMax) owners.add(owner);
+      }
+    } catch (error) {
+      // A malformed batch must not keep the cluster from returning.
+      failureOf(error);
+    }
+  }
+
+  const slicer = new TimeSlicer(ports.clock);
+  while (next < log.logEnd) {
+    copy.check();
+    const before = next;
+    for (const chunk of await copy.read(next as Offset, readBytesMax))
+      walkBatches(chunk, (at, size) => visit(chunk.subarray(at, at + size)));
+    if (next <= before) {
+      // The log is corrupt at this offset.
+      hasTransactions = true;
+      next = before + 1;
+    }
+    if (slicer.shouldYield) await slicer.yieldNow();
+  }
+  return {
+    hasTransactions,
+    lastTransactions: Array.from(epochs, ([producerId, producerEpoch]) => ({ id, producerId, producerEpoch })),
+    redriveGroups: Array.from(owners, (owner) => owner + redriveProgressSuffix),
+  };
+}
