@@ -77,6 +77,11 @@ export interface DiskFile {
   write(bytes: Uint8Array, position: number): Promise<void>;
   /** @returns the bytes read, which is short only at the end of the file. */
   read(into: Uint8Array, position: number): Promise<number>;
+  /**
+   * Extends the file with zeros that take disk space, without writing them.
+   * @returns false if the caller has to write them instead.
+   */
+  tryAllocate?(position: number, length: number): boolean;
   truncate(length: number): Promise<void>;
   /**
    * fdatasync: resolves when the content and length as of the call are durable. Calls may overlap.

@@ -2,9 +2,18 @@
 
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { isMapped, loadMapped, release, retain, type TcpSocket } from "@varve/runtime";
 import { DataPath, nodeDisk, nodeTcp, SocketWriter } from "@varve/runtime/node";
@@ -298,3 +307,25 @@ test.runIf(missingSystemCalls() === undefined)(
     expect([dataPath.name, dataPath.portableReason]).toEqual(["portable", "mmap failed with ENOMEM"]);
   },
 );
+
+describe.skipIf(missingSystemCalls() !== undefined)("calls that skip the thread pool", () => {
+  test.each([0, 10, 40])("a small read is complete if the page cache gives %i of its 40 bytes", async (cachedBytes) => {
+    const { file } = await openFile(100, ({ readCached }) => ({
+      readCached: (descriptor, into, position) => readCached(descriptor, into.subarray(0, cachedBytes), position),
+    }));
+    const into = Buffer.alloc(40);
+    expect(await file.read(into, 7)).toBe(40);
+    expect(into).toEqual(content.subarray(7, 47));
+    await file.close();
+  });
+
+  test("an allocated range takes disk space", async ({ skip }) => {
+    const { path, file, dataPath } = await openFile(0);
+    const writable = await nodeDisk(dirname(path), dataPath).open("file", "write");
+    const isAllocated = writable.tryAllocate!(0, 1_048_576);
+    await Promise.all([file.close(), writable.close()]);
+    skip(!isAllocated, "the file system lacks fallocate");
+    expect(writable.size).toBe(1_048_576);
+    expect(statSync(path).blocks * 512).toBeGreaterThanOrEqual(1_048_576);
+  });
+});

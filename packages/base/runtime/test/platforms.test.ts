@@ -1,6 +1,15 @@
 // Platform differences of the Node ports. Windows and macOS are imitated by mocks, not run.
 
-import { closeSync, mkdtempDisposableSync, openSync, readdirSync, statfsSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  fsync,
+  mkdtempDisposableSync,
+  openSync,
+  open as openWithCallback,
+  readdirSync,
+  statfsSync,
+  writeFileSync,
+} from "node:fs";
 import { open, rename, rmdir, statfs, unlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -17,7 +26,7 @@ vi.mock("node:fs/promises", { spy: true });
 function imitate(platform: NodeJS.Platform): void {
   const spy = vi.spyOn(process, "platform", "get").mockReturnValue(platform);
   onTestFinished(() => spy.mockRestore());
-  vi.mocked(open).mockClear();
+  for (const call of [open, openWithCallback, fsync]) vi.mocked(call).mockClear();
 }
 
 const temporary = () => mkdtempDisposableSync(join(tmpdir(), "varve-platform-"));
@@ -138,7 +147,12 @@ test("on macOS a metadata write ends with an fsync by Node", async () => {
   imitate("darwin");
   await store.write([{ type: "put", key: "a", value: new Uint8Array(1) }]);
   await store.close();
-  expect(open).toHaveBeenCalledExactlyOnceWith(join(directory.path, "controller"), "r");
+  expect(openWithCallback).toHaveBeenCalledExactlyOnceWith(
+    join(directory.path, "controller"),
+    "r",
+    expect.any(Function),
+  );
+  expect(fsync).toHaveBeenCalledOnce();
 });
 
 test("free space counts fragments, not transfer blocks", async () => {

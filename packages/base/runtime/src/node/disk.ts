@@ -3,7 +3,7 @@
 
 import { constants, fstatSync, mkdirSync, open, statSync } from "node:fs";
 import { mkdir, readdir, rename, rmdir, stat, statfs, unlink } from "node:fs/promises";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join, resolve, sep } from "node:path";
 import { promisify } from "node:util";
 import { InvariantError } from "@varve/model";
 import type { Disk, DiskFile, DiskLock, DiskSpace } from "../disk.ts";
@@ -27,18 +27,19 @@ const openFlags = {
   create: constants.O_RDWR | constants.O_CREAT | constants.O_EXCL,
 } as const;
 
+/** Matches a NUL, and a name that is empty, "." or "..". */
+const forbiddenInPath = /\0|(?:^|\/)\.{0,2}(?:\/|$)/;
+
 /**
  * Resolves `path` under `root`. Paths must never contain client input.
  * @throws {InvariantError} unless it is a normalized relative path.
  */
 export function pathBelow(root: string, path: string): string {
-  for (const name of path.split("/")) {
-    if (name === "" || name === "." || name === ".." || name.includes("\0")) {
-      throw new InvariantError(`${JSON.stringify(path)} is not a path below the data directory`);
-    }
-  }
+  if (forbiddenInPath.test(path))
+    throw new InvariantError(`${JSON.stringify(path)} is not a path below the data directory`);
   if (path === lockFileName) throw new InvariantError(`${path} is the data directory's lock`);
-  return join(root, path);
+  // Only Windows needs the separators changed.
+  return sep === "/" ? `${root}/${path}` : join(root, path);
 }
 
 class NodeDisk implements Disk {
@@ -63,7 +64,7 @@ class NodeDisk implements Disk {
       // The open has loaded the inode, so this does not wait for the disk.
       const size = mode === "create" ? 0 : fstatSync(descriptor).size;
       if (mode === "read" && this.canMap) return new MappableFile(path, descriptor, size, this.#dataPath!);
-      return new NodeFile(path, descriptor, size);
+      return new NodeFile(path, descriptor, size, this.#dataPath);
     });
   }
 

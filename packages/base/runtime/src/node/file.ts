@@ -5,6 +5,7 @@ import { close, closeSync, fdatasync, fstatSync, ftruncate, read, write, writeSy
 import { promisify } from "node:util";
 import { InvariantError } from "@varve/model";
 import { type DiskError, type DiskFile, syncWriteBytesMax } from "../disk.ts";
+import type { DataPath } from "./data-path.ts";
 import { diskError, readError, syncError } from "./disk-error.ts";
 
 const closeDescriptor = promisify(close);
@@ -30,6 +31,7 @@ function pieceAt(position: number, leftBytes: number): number {
 export class NodeFile implements DiskFile {
   readonly path: string;
   readonly #descriptor: number;
+  readonly #dataPath: DataPath | undefined;
   #size: number;
   #hasUnsyncedWrites = false;
   #state: "open" | "closed" = "open";
@@ -43,7 +45,8 @@ export class NodeFile implements DiskFile {
   #syncFailure: DiskError | undefined;
 
   /** Takes ownership of `descriptor`. */
-  constructor(path: string, descriptor: number, size: number) {
+  constructor(path: string, descriptor: number, size: number, dataPath?: DataPath) {
+    this.#dataPath = dataPath;
     this.path = path;
     this.#descriptor = descriptor;
     this.#size = size;
@@ -103,6 +106,13 @@ export class NodeFile implements DiskFile {
       }
       return done;
     });
+  }
+
+  tryAllocate(position: number, length: number): boolean {
+    this.#requireOpen();
+    if (this.#dataPath?.attempt((calls) => calls.allocate(this.#descriptor, position, length)) !== true) return false;
+    this.#grow(position + length);
+    return true;
   }
 
   truncate(length: number): Promise<void> {

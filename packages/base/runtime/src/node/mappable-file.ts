@@ -4,7 +4,7 @@ import type { CachedPages } from "../disk.ts";
 import type { DataPath } from "./data-path.ts";
 import { NodeFile } from "./file.ts";
 import { FileMapping, type MappingSource } from "./file-mapping.ts";
-import type { CacheProbe } from "./system-calls.ts";
+import { type CacheProbe, cachedReadBytesMax } from "./system-calls.ts";
 
 /** Bounds the copies that closing the file has to make. */
 const mappingsPerFileMax = 64;
@@ -14,10 +14,23 @@ export class MappableFile extends NodeFile implements CachedPages {
   readonly mappedBytesMin = 65_536;
   readonly #source: MappingSource;
   #probe: CacheProbe | undefined;
+  /** Only the first read may skip the thread pool, so that a loop of reads still yields to the event loop. */
+  #mayReadAtOnce = true;
 
   constructor(path: string, descriptor: number, size: number, dataPath: DataPath) {
     super(path, descriptor, size);
     this.#source = { file: this, descriptor, dataPath, attached: new Set() };
+  }
+
+  /** Startup reads a few small files per log, and copying one costs less than waking a thread. */
+  override read(into: Uint8Array, position: number): Promise<number> {
+    const { dataPath, descriptor } = this.#source;
+    const isRead =
+      this.#mayReadAtOnce &&
+      into.length <= cachedReadBytesMax &&
+      dataPath.attempt((calls) => calls.readCached(descriptor, into, position)) === into.length;
+    this.#mayReadAtOnce = false;
+    return isRead ? Promise.resolve(into.length) : super.read(into, position);
   }
 
   has(position: number, length: number): boolean {
@@ -40,6 +53,7 @@ export class MappableFile extends NodeFile implements CachedPages {
 
   /** Unmaps first, or else the last release would free a deleted file's blocks on the event loop. */
   override async close(): Promise<void> {
+    this.#mayReadAtOnce = false;
     const { attached } = this.#source;
     if (attached.size > 0) await Promise.all([...attached].map((mapping) => mapping.detach()));
     this.#closeProbe();

@@ -1,10 +1,14 @@
 // Fsyncs a directory, so that the creations, renames and removals in it survive a power loss.
 
-import { closeSync, fsyncSync, openSync, unlinkSync } from "node:fs";
+import { closeSync, fsync, fsyncSync, openSync, open as openWithCallback, unlinkSync } from "node:fs";
 import { open, unlink } from "node:fs/promises";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { syncError } from "./disk-error.ts";
 import { retryWhileHeld } from "./held-files.ts";
+
+const openDescriptor = promisify(openWithCallback);
+const syncDescriptor = promisify(fsync);
 
 /**
  * Node's codes for a directory that Windows cannot flush: on a network share or a virtual drive that lacks
@@ -30,12 +34,25 @@ export const flushFilePrefix = ".varve-flush-";
  * @throws {DiskError} io if the fsync fails; Node's error if the open does.
  */
 export async function syncDirectory(path: string, name: string = path, scratch: string = path): Promise<void> {
+  if (process.platform !== "win32") return syncPosixDirectory(path, name);
   if (await tryFlush(path, openFlags(), name)) return;
   const file = join(scratch, flushFilePrefix + crypto.randomUUID());
   try {
     await tryFlush(file, "wx", name);
   } finally {
     await retryWhileHeld(() => unlink(file)).catch(() => {});
+  }
+}
+
+/** Closes without a trip through the thread pool, since only on Windows can closing a directory block. */
+async function syncPosixDirectory(path: string, name: string): Promise<void> {
+  const descriptor = await openDescriptor(path, "r");
+  try {
+    await syncDescriptor(descriptor);
+  } catch (error) {
+    throw syncError(error, name);
+  } finally {
+    closeSync(descriptor);
   }
 }
 

@@ -19,6 +19,10 @@ export interface SystemCalls {
   sendMore(socket: number, bytes: Uint8Array): number;
   /** @returns the bytes that the socket took, which is 0 at the end of the file; undefined if it is full. */
   sendfile(socket: number, descriptor: number, position: number, length: number): number | undefined;
+  /** Reads from the page cache, without waiting for the disk. @returns the bytes read, 0 on any error. */
+  readCached(descriptor: number, into: Uint8Array, position: number): number;
+  /** Gives a range of a file its disk blocks, extending the file if needed. @returns false on any error. */
+  allocate(descriptor: number, position: number, length: number): boolean;
   /** Returns the allocator's free pages to the kernel, if the C library is glibc. */
   trimHeap(): void;
 }
@@ -40,6 +44,9 @@ export class SystemCallError extends Error {
   }
 }
 
+/** The most that one `readCached` returns. */
+export const cachedReadBytesMax = 16_384;
+
 const protection = { none: 0, read: 1, readWrite: 3 };
 const mapShared = 0x01;
 const mapFixed = 0x10;
@@ -49,6 +56,8 @@ const mapFailed = 2n ** 64n - 1n;
 /** MSG_MORE and MSG_NOSIGNAL. */
 const messageMore = 0xc000;
 const eagain = 11;
+/** RWF_NOWAIT. */
+const readNoWait = 8;
 
 /** Why `loadSystemCalls` is certain to fail, if it is. This loads nothing. */
 export function missingSystemCalls(): string | undefined {
@@ -75,6 +84,7 @@ function bindSystemCalls(): SystemCalls {
   const ffi = loadWithoutWarning();
   const libc = ffi.dlopen(null, {
     __errno_location: { arguments: [], return: "pointer" },
+    fallocate: { arguments: ["int32", "int32", "int64", "int64"], return: "int32" },
     getpagesize: { arguments: [], return: "int32" },
     mmap: { arguments: ["pointer", "uint64", "int32", "int32", "int32", "int64"], return: "pointer" },
     munmap: { arguments: ["pointer", "uint64"], return: "int32" },
@@ -144,6 +154,8 @@ function bindSystemCalls(): SystemCalls {
       if (ffi.getInt32(errnoAddress) === eagain) return undefined;
       throw failure("sendfile");
     },
+    allocate: (descriptor, position, length) => libc.fallocate(descriptor, 0, BigInt(position), BigInt(length)) === 0,
+    readCached: bindReadCached(ffi),
     trimHeap: bindTrim(ffi),
   };
 
@@ -155,6 +167,30 @@ function bindSystemCalls(): SystemCalls {
     if (!(error instanceof SystemCallError) || error.code !== "EBADF") throw error;
   }
   return calls;
+}
+
+/** Older C libraries lack `preadv2`. */
+function bindReadCached(ffi: typeof import("node:ffi")): SystemCalls["readCached"] {
+  try {
+    const { preadv2 } = ffi.dlopen(null, {
+      preadv2: { arguments: ["int32", "buffer", "int32", "int64", "int32"], return: "int64" },
+    }).functions;
+    // The call reads into a buffer of its own, because V8 may move the bytes of a small array.
+    const scratch = Buffer.alloc(cachedReadBytesMax);
+    const vector = Buffer.alloc(16);
+    vector.writeBigUInt64LE(ffi.getRawPointer(scratch));
+    return (descriptor, into, position) => {
+      vector.writeUInt32LE(Math.min(into.length, scratch.length), 8);
+      return scratch.copy(
+        into,
+        0,
+        0,
+        Math.max(0, Number(preadv2(descriptor, vector, 1, BigInt(position), readNoWait))),
+      );
+    };
+  } catch {
+    return () => 0;
+  }
 }
 
 function bindTrim(ffi: typeof import("node:ffi")): () => void {
