@@ -3,7 +3,8 @@
 import { featureLevels, partitionKey } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { DiskOnly, MachinePorts } from "@varve/sim";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { ballastFile } from "../src/directory/ballast-file.ts";
 import type { LogStore } from "../src/log.ts";
 import {
   append,
@@ -51,7 +52,7 @@ function crashAndFill(host: DiskOnly): void {
   host.disk.capacityBytes = host.disk.usedBytes + 2_000;
 }
 
-/** Kills the process at the first unlink of the large log, and leaves no space. */
+/** Kills the process at the first unlink of the large log, and leaves neither space nor ballast. */
 async function crashInDeletion(host: DiskOnly, moment: "before" | "after"): Promise<void> {
   const crashed = await host.run(async (ports) => {
     const store = await deferAppends(ports, "new", 1);
@@ -62,6 +63,7 @@ async function crashInDeletion(host: DiskOnly, moment: "before" | "after"): Prom
   });
   expect(crashed.kind).toBe("died");
   host.disk.onEffect = () => {};
+  await host.run(({ disk }) => disk.unlink(ballastFile));
   host.disk.capacityBytes = host.disk.usedBytes;
 }
 
@@ -82,7 +84,7 @@ test.each(["before", "after"] as const)(
 test.each([
   ["new", "a log"],
   ["idle", "records"],
-])("%s logs take the space of spare journal files, which return after deleting %s", async (kind, deleted) => {
+])("%s logs take the space of the ballast, and appends resume after deleting %s", async (kind, deleted) => {
   const host = machine();
   await host.run((ports) => deferAppends(ports, kind));
   crashAndFill(host);
@@ -93,7 +95,6 @@ test.each([
     await sleep(ports.clock, syncedAfterMs);
     await appendDurably(ports, store.get(small[0]!)!);
   });
-  expect(host.disk.directory("journal").names()).toHaveLength(storeOptions.journalFiles);
 });
 
 test("a power loss at any step of a recovery on a full disk loses nothing", async () => {
@@ -125,20 +126,78 @@ test.each(["new", "idle"])("%s logs also find space if the broker no longer has 
   await host.run((ports) => open(ports, { writeFilesMax: 1_000 }).then(expectSmallLogs));
 });
 
-test("the checkpoint that makes a journal file spare is durable before the file is deleted", async () => {
+const burst = Array.from({ length: 100 }, (_, number) => partition(number));
+
+/** Creates the logs of `burst` at once, and appends to each. The journal has no file to spare. */
+async function writeBurst(ports: MachinePorts): Promise<LogStore> {
+  const store = await open(ports, {
+    writeFilesMax: 2,
+    journalFiles: 1,
+    journalFileBytes: 4_194_304,
+    journalWaitingBytesMax: 2_097_152,
+    tuning: { firstFileBytesMax: 4_194_304 },
+  });
+  await store.raiseFormat(featureLevels.settledMarker);
+  const logs = await Promise.all(burst.map((id) => store.create(id, "orders", topicConfig)));
+  await Promise.all(logs.map((log) => appendDurably(ports, log, batch(1, 9_000))));
+  return store;
+}
+
+const countDirectories = ({ disk }: DiskOnly) =>
+  disk.root.names().filter((name) => name.startsWith(large.topicId)).length;
+
+test.each(["process", "power"] as const)(
+  "after a %s failure with a burst of deferred work, a store with no free byte starts, reads and deletes",
+  async (death) => {
+    const host = machine();
+    await host.run(writeBurst);
+    expect(countDirectories(host)).toBe(0);
+    host.kill(death, "drop");
+    host.disk.capacityBytes = host.disk.usedBytes;
+    await host.run(async (ports) => {
+      const store = await openMany(ports, 1);
+      for (const id of burst) expect(await contents(store.get(id)!)).toHaveLength(1);
+      await store.drop(burst[0]!);
+    });
+    expect(countDirectories(host)).toBe(burst.length - 1);
+  },
+);
+
+test("nothing is deferred while the disk has no space for ballast, and deferral resumes with space", async () => {
   const host = machine();
-  await host.run((ports) => deferAppends(ports, "new"));
-  crashAndFill(host);
-  const effects: string[] = [];
-  host.disk.onEffect = (_, kind, path) => void effects.push(`${kind} /${path}`);
-  await host.run((ports) => openMany(ports));
-  const deletion = effects.findIndex((effect) => effect.startsWith("disk.unlink /journal/"));
-  expect(effects[deletion - 1]).toBe("disk.sync-folder /");
+  await host.run(async (ports) => {
+    const space = vi.spyOn(ports.disk, "space").mockResolvedValue({ totalBytes: 1e9, freeBytes: 200_000 });
+    const store = await writeBurst(ports);
+    for (const id of burst)
+      expect(host.disk.contents(`${partitionKey(id)}/00000000000000000000.log`).length).toBe(store.get(id)!.byteLength);
+    space.mockRestore();
+    await sleep(ports.clock, syncedAfterMs);
+    await store.create(partition(burst.length), "orders", topicConfig);
+  });
+  expect(countDirectories(host)).toBe(burst.length);
 });
 
-test("a recovery that finds no space to reclaim fails, and succeeds once there is some", async () => {
+test("the ballast grows in a few steps, shrinks as the work is done, and is gone after a shutdown", async () => {
   const host = machine();
-  await host.run((ports) => deferAppends(ports, "new", 1));
+  let growths = 0;
+  host.disk.onEffect = (_, kind, path) => {
+    if (kind === "disk.sync" && path === ballastFile) growths += 1;
+  };
+  await host.run(async (ports) => {
+    const store = await writeBurst(ports);
+    await sleep(ports.clock, 1_000);
+    const peakBytes = host.disk.contents(ballastFile).length;
+    await sleep(ports.clock, syncedAfterMs);
+    expect(host.disk.contents(ballastFile).length).toBeLessThan(peakBytes);
+    await store.close();
+  });
+  expect(growths).toBeLessThan(6);
+  expect(host.disk.root.names()).not.toContain(ballastFile);
+});
+
+test("a recovery that has lost the ballast's space fails, and succeeds once there is some", async () => {
+  const host = machine();
+  await host.run((ports) => deferAppends(ports, "new", 1).then(() => ports.disk.unlink(ballastFile)));
   crashAndFill(host);
   await host.run((ports) => expect(openMany(ports, 1)).rejects.toMatchObject({ kind: "no-space" }));
   host.kill("power", "drop");

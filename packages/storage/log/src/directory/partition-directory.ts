@@ -5,6 +5,7 @@ import { type Clock, type Disk, DiskError } from "@varve/runtime";
 import { unlinkIfExists } from "../io/files.ts";
 import { mapConcurrently } from "../io/map-concurrently.ts";
 import { isCorruption, readWithRetries } from "../io/read-retries.ts";
+import { ballastFile } from "./ballast-file.ts";
 import { partitionDirectoryPattern } from "./identity.ts";
 import { partitionMetadataFile, readPartitionMetadata } from "./partition-metadata.ts";
 import { settledMarkerFile } from "./settled-marker.ts";
@@ -23,6 +24,8 @@ export interface PartitionDirectories {
   readonly incomplete: readonly string[];
   /** Whether the listing also showed the marker of settled-marker.ts. */
   readonly hasSettledMarker: boolean;
+  /** Whether the listing also showed the file of ballast-file.ts. */
+  readonly hasBallast: boolean;
 }
 
 /** @returns undefined unless `name` is `<topic id>-<partition>`. */
@@ -57,7 +60,12 @@ export async function listPartitionDirectories(
     if (incarnation === undefined) incomplete.push(name);
     else found.push({ id, key: partitionKey(id), incarnation });
   }
-  return { found, incomplete, hasSettledMarker: names.includes(settledMarkerFile) };
+  return {
+    found,
+    incomplete,
+    hasSettledMarker: names.includes(settledMarkerFile),
+    hasBallast: names.includes(ballastFile),
+  };
 }
 
 /** Deletes the directory and its files, if it exists. Durable once the data directory is synced. */

@@ -119,7 +119,7 @@ export class Journal {
       },
       onFreed: () => {
         this.#committer.resume();
-        if (ring.undersized !== undefined || ring.awaitsSpace) this.#growNow();
+        if (ring.undersized !== undefined) this.#growNow();
       },
       onIdle: () => this.#committer.shrink(),
       onTransientError: options.onTransientError,

@@ -60,8 +60,6 @@ export class Ring {
   readonly #used: RingFile[] = [];
   /** The size of the largest file. */
   commitBytesMax: number;
-  /** Whether `grow` last stopped because the disk had no space for a missing file. */
-  awaitsSpace = false;
   /** The size to which `grow` brings every file but the first. */
   #targetBytes: number;
   #isClosed = false;
@@ -196,12 +194,9 @@ export class Ring {
       if (present.has(name)) continue;
       const { freeBytes } = await disk.space();
       if (freeBytes < fileBytes + diskFreeBytesMin) {
-        if (!this.awaitsSpace)
-          logger.warn("not enough free space to add a journal file", { files: present.size, freeBytes });
-        this.awaitsSpace = true;
+        logger.warn("not enough free space to add a journal file", { files: present.size, freeBytes });
         return;
       }
-      this.awaitsSpace = false;
       try {
         this.#free.push(await createFile(this.#ports, name, fileBytes, blank, "throttled"));
       } catch (error) {

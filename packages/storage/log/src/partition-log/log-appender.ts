@@ -52,7 +52,8 @@ export class LogAppender {
     const ready = this.#options.journal.checkCapacity(this.#partition, batchBytes);
     if (ready !== true || this.#segments.isWritable) return ready;
     if (this.#partition.writesFrames && this.#segments.canDefer(batchBytes)) return true;
-    return ignoreClusterError(this.#changes.handleDiskErrors(() => this.#segments.makeWritable()));
+    const growth = this.#partition.writesFrames ? this.#options.ballastGrowth() : undefined;
+    return growth ?? ignoreClusterError(this.#changes.handleDiskErrors(() => this.#segments.makeWritable()));
   }
 
   appendAsLeader(batch: Uint8Array, leaderEpoch: number, nowMs: number, writeClass: WriteClass): AppendResult {

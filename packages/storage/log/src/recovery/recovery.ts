@@ -16,7 +16,6 @@ import { openSegmentedLog } from "../segments/disk-segmented-log.ts";
 import type { Trusted } from "../segments/position.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
 import { readLostLogs, recordLostLogs } from "./lost-logs.ts";
-import { RecoverySpace } from "./recovery-space.ts";
 import { RedoWriter } from "./redo.ts";
 import { restoreDirectory, UnsyncedLogs } from "./unsynced-logs.ts";
 
@@ -84,23 +83,19 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     ),
   );
   const unsynced = new UnsyncedLogs(points);
-  const space = new RecoverySpace();
   const scan = await scanJournal(ports, points.generation, points.floorLsn, (frame) => {
     fold.add(frame);
     unsynced.add(frame);
-    space.add(frame);
   });
   const restorable = await findRestorable(options, unsynced);
   if (restorable.length > 0) {
     const remaining = await removeDroppedEarly(options, fold, scan, restorable);
-    await space.reclaim(ports.disk, options.logger, scan, restorable.length);
     return recover(await restoreDirectories(remaining, restorable));
   }
   const keys = findMissing(options, fold.dropped, fold.missing);
   await rewriteLastCommit(ports.disk, scan);
   const missing = await declareLost(options, keys);
   await removeDropped(options, fold, missing);
-  await space.reclaim(ports.disk, options.logger, scan, 0);
   const outcomes = fold.outcomes();
   const present = found.flatMap((partition) => {
     const outcome = outcomes.get(partition.key)!;

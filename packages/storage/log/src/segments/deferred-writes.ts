@@ -9,8 +9,8 @@ export const deferredFileBytesMax = 16_384;
 const deferredBytesMax = 33_554_432;
 /** About what the objects around one append take in memory. */
 const appendOverheadBytes = 256;
-/** Even a tiny append may take a new block of the file system. */
-export const blockBytes = 4_096;
+/** Even a tiny append may take two new blocks of the file system: in its segment, and for its leader epoch. */
+const rangeOverheadBytes = 8_192;
 /** About what the directory and files of an empty log occupy. */
 export const emptyLogBytes = 16_384;
 /** More than the inodes that a log with one segment takes. */
@@ -29,10 +29,14 @@ export class DeferredWrites {
   #memoryBytes = 0;
   /** The paths of the new logs' segments that are not created yet. */
   readonly missing: Set<string> = new Set();
+  /** The bound on `diskBytes`, which is the size of the ballast file. Recovery has none, since it acks nothing. */
+  diskBytesMax: number = Number.POSITIVE_INFINITY;
+  /** Called when an append asks for capacity, and when deferred work ends. */
+  onDemandChange: () => void = () => {};
 
   /** About how much disk space the deferred creations and appends will take. */
   get diskBytes(): number {
-    return this.missing.size * emptyLogBytes + this.#ranges.size * blockBytes + this.#memoryBytes;
+    return this.missing.size * emptyLogBytes + this.#ranges.size * rangeOverheadBytes + this.#memoryBytes;
   }
 
   get(path: string): DeferredRange | undefined {
@@ -42,7 +46,14 @@ export class DeferredWrites {
   hasCapacity(path: string, bytes: number): boolean {
     const range = this.#ranges.get(path);
     const deferredBytes = range === undefined ? 0 : range.end - range.position;
-    return deferredBytes + bytes <= deferredFileBytesMax && this.#memoryBytes + bytes <= deferredBytesMax;
+    if (deferredBytes + bytes > deferredFileBytesMax || this.#memoryBytes + bytes > deferredBytesMax) return false;
+    this.onDemandChange();
+    return this.coversAppend(bytes);
+  }
+
+  /** Whether `diskBytesMax` allows one more append of this length. */
+  coversAppend(bytes: number): boolean {
+    return this.diskBytes + rangeOverheadBytes + appendOverheadBytes + bytes <= this.diskBytesMax;
   }
 
   /** Keeps a copy of `bytes`. */
@@ -60,9 +71,10 @@ export class DeferredWrites {
   delete(path: string): void {
     this.missing.delete(path);
     const range = this.#ranges.get(path);
-    if (range === undefined) return;
     this.#ranges.delete(path);
-    this.#memoryBytes -= range.end - range.position + range.appends.length * appendOverheadBytes;
+    if (range !== undefined)
+      this.#memoryBytes -= range.end - range.position + range.appends.length * appendOverheadBytes;
+    this.onDemandChange();
   }
 }
 

@@ -3,6 +3,7 @@
 
 import { type Compression, CorruptionError } from "@varve/model";
 import type { Disk, DiskLock } from "@varve/runtime";
+import { removeBallast } from "../directory/ballast-file.ts";
 import {
   type RecoveryCheckpoint,
   readLogStarts,
@@ -59,6 +60,7 @@ async function open(ports: LogPorts, options: LogStoreOptions, lock: DiskLock, s
   signal.throwIfAborted();
   context.hasManyLogs = directories.found.length >= context.writeFiles.idleFilesMax;
   const isSettled = directories.hasSettledMarker && (await takeSettledMarker(disk, points.generation));
+  if (directories.hasBallast) await removeBallast(disk);
   const { configOf } = options;
   const recoveryOptions: RecoveryOptions = {
     context,

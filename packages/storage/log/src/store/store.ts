@@ -25,6 +25,7 @@ import type { JournaledLogOptions } from "../partition-log/options.ts";
 import { readQuarantined } from "../repair/read-quarantined.ts";
 import { emptyLogBytes, filesPerLog } from "../segments/deferred-writes.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
+import { Ballast } from "./ballast.ts";
 import { CheckpointWriter } from "./checkpoint-writer.ts";
 import { LogCreator } from "./log-creator.ts";
 import { LogIndex } from "./log-index.ts";
@@ -48,6 +49,7 @@ export class JournaledLogStore implements LogStore {
   readonly #changing = new Map<string, Promise<unknown>>();
   readonly #journal: Journal;
   readonly #space: SpaceMonitor;
+  readonly #ballast: Ballast;
   readonly #maintenance: Maintenance;
   readonly #creator: LogCreator;
   readonly #checkpoints: CheckpointWriter;
@@ -86,6 +88,13 @@ export class JournaledLogStore implements LogStore {
       onRetry: () => this.#resumeWrites(),
       onFailure,
     });
+    const logCount = () => this.#logs.size + this.#changing.size;
+    this.#ballast = new Ballast({
+      context: opened.context,
+      freeBytesMin: options.diskFreeBytesMin,
+      logCount,
+      onFailure,
+    });
     this.#logOptions = {
       journal,
       clock: ports.clock,
@@ -93,6 +102,7 @@ export class JournaledLogStore implements LogStore {
       // As for compaction, half of the reserve is available.
       repairFreeBytesMin: options.diskFreeBytesMin / 2,
       rejection: (writeClass) => this.#space.rejectionOf(writeClass),
+      ballastGrowth: () => this.#ballast.awaitedGrowth,
       onAppended: (bytes, writeClass) => this.#space.appended(bytes, writeClass),
       onOversized: (id, excessBytes) => this.#maintenance.retainEarly(this.#logs.get(partitionKey(id)), excessBytes),
       onTransientError: (error) => this.#space.onTransientError(error),
@@ -122,6 +132,7 @@ export class JournaledLogStore implements LogStore {
       changing: this.#changing,
       journal,
       space: this.#space,
+      ballast: this.#ballast,
       maintenance: this.#maintenance,
       creator: this.#creator,
       checkpoints: this.#checkpoints,
@@ -198,6 +209,8 @@ export class JournaledLogStore implements LogStore {
   async startBackgroundTasks(): Promise<void> {
     // A log is dirty if opening it after a clean shutdown had to change its files.
     if (this.#opened.recovery.logs.some(({ segments }) => segments.isDirty)) await this.#settled.revoke();
+    await this.#ballast.adjust();
+    if (this.#failure !== undefined) throw this.#failure;
     await this.#space.check();
     this.#journal.grow();
     this.#maintenance.start();
@@ -330,11 +343,16 @@ export class JournaledLogStore implements LogStore {
   ): Promise<PartitionLog> {
     const rejection = this.#space.rejectionOf(writeClass);
     if (rejection !== undefined) throw new ClusterError(rejection.code, rejection.message);
+    this.#noteLogCount(this.#changing.size);
     // Releases that open format 1 restore no directories, and no release restores a lost log's.
     const isRestorable = this.#isFormatRaised && !this.#lostKeys.has(key);
     // Every log may have yet to make its files, and an acked creation can no longer be rejected.
-    const hasRoom = this.#space.rejection === undefined && this.#space.freeFiles > (this.#logs.size + 1) * filesPerLog;
-    const mayDefer = this.#opened.context.hasManyLogs && config.durability === "fsync" && hasRoom;
+    const hasRoom =
+      this.#space.rejection === undefined &&
+      this.#space.freeFiles > (this.#logs.size + this.#changing.size + 1) * filesPerLog;
+    const prefersDeferral = this.#opened.context.hasManyLogs && config.durability === "fsync" && hasRoom;
+    if (prefersDeferral && isRestorable && !this.#ballast.coversNewLog) await this.#ballast.growForNewLog();
+    const mayDefer = prefersDeferral && this.#ballast.coversNewLog;
     if (mayDefer || this.#space.rejection !== undefined) this.#space.appended(emptyLogBytes, writeClass);
     return this.#creator.create({ id, key, topicName, config, isRestorable, mayDefer }, (segments, incarnation) => {
       const log = this.#add(id, segments, config, incarnation);
@@ -344,10 +362,11 @@ export class JournaledLogStore implements LogStore {
     });
   }
 
-  /** Updates `SegmentContext.hasManyLogs`, and writes the marker that speeds up their recovery. */
-  #noteLogCount(): void {
+  /** Updates `SegmentContext.hasManyLogs`, and the ballast and marker that the recovery of many logs uses. */
+  #noteLogCount(pendingLogs = 0): void {
     const { context } = this.#opened;
-    context.hasManyLogs ||= this.#logs.size >= context.writeFiles.idleFilesMax;
+    context.hasManyLogs ||= this.#logs.size + pendingLogs >= context.writeFiles.idleFilesMax;
+    void this.#ballast.adjust();
     if (context.hasManyLogs && this.#mayWriteSettled && this.#state === "open")
       this.#settled.write().catch((error: unknown) => this.#fail(error));
   }
