@@ -11,6 +11,7 @@ import { append, appendDurably, batch, contents, machine, open, partition, topic
 
 const directory = partitionKey(partition(0));
 const segment = `${directory}/00000000000000000000.log`;
+const epochFile = `${directory}/leader-epoch-checkpoint`;
 /** With so few descriptors, any number of logs counts as many. */
 const fewFiles = { writeFilesMax: 2 };
 const syncedAfterMs = 10_000;
@@ -87,6 +88,35 @@ test("a shutdown takes one write and one fsync for a log with new records, and n
   expect(effects).toEqual(["disk.write-sync", "disk.sync"]);
   host.kill("power", "drop");
   expect(await run(host, countBatches)).toBe(2);
+});
+
+const closeInEpoch1 = (store: LogStore) => append(logOf(store), batch(), 1).then(() => store.close());
+
+test("a new leader epoch adds one write and one fsync to the shutdown of a small log", async () => {
+  const host = await crashedIdle();
+  const effects = recordEffects(host);
+  await run(host, closeInEpoch1);
+  expect(effects.sort()).toEqual(["disk.sync", "disk.sync", "disk.write", "disk.write-sync"]);
+  expect(new TextDecoder().decode(host.disk.contents(epochFile, "durable"))).toBe("0\n2\n0 0\n1 1\n");
+});
+
+test.each(["0\n2\n0 0\n", "0\n2\n0 0\n1 1", "0\n1\n0 0\n\0\0\0\0", "0\n1\n0 0\n1 1\n"])(
+  "an epoch checkpoint that was torn to %j is rebuilt",
+  async (torn) => {
+    const host = await crashedIdle();
+    await run(host, closeInEpoch1);
+    host.disk.overwriteLength(epochFile, torn.length);
+    host.disk.overwrite(epochFile, 0, new TextEncoder().encode(torn));
+    expect(await run(host, (store) => logOf(store).endOfEpoch(0))).toEqual({ epoch: 0, endOffset: 1 });
+  },
+);
+
+test("a burst of creations on an empty broker makes directories only until the logs count as many", async () => {
+  const host = machine();
+  const create = (store: LogStore) =>
+    Promise.all(Array.from({ length: 50 }, (_, at) => store.create(partition(at), "orders", topicConfig)));
+  await run(host, create, { writeFilesMax: 12 });
+  expect(host.disk.root.names().filter((name) => name.startsWith(partition(0).topicId))).toHaveLength(10);
 });
 
 test("below its feature level there is no marker, and recovery takes two fsyncs per log", async () => {

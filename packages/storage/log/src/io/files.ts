@@ -51,6 +51,22 @@ export async function replaceFile(disk: Disk, path: string, bytes: Uint8Array, s
   await disk.rename(temporary, path);
 }
 
+/**
+ * Overwrites the start of a file and fsyncs it. A power loss may leave a mix of both contents.
+ * @returns false if the file is missing.
+ */
+export async function overwriteFile(disk: Disk, path: string, bytes: Uint8Array): Promise<boolean> {
+  const file = await unlessMissing(disk.open(path, "write"));
+  if (file === undefined) return false;
+  try {
+    await file.write(bytes, 0);
+    await file.sync();
+    return true;
+  } finally {
+    await file.close();
+  }
+}
+
 /** @returns whether the file existed. */
 export async function unlinkIfExists(disk: Disk, path: string): Promise<boolean> {
   return (await unlessMissing(disk.unlink(path).then(() => true))) ?? false;

@@ -318,4 +318,5 @@ async function loadEpochs(state: LogState, { epochs: checkpoint }: Inventory): P
   state.epochs.truncateFromEnd(end);
   state.epochs.raiseStart(state.logStart);
   state.unsynced.epochs = !sameEpochs(checkpoint ?? [], state.epochs.entries);
+  if (!state.unsynced.epochs) state.storedEpochs = checkpoint;
 }

@@ -6,7 +6,7 @@ import { SwapLock } from "../compaction/swap-lock.ts";
 import { parseDirectoryName } from "../directory/partition-directory.ts";
 import type { SegmentContext } from "./context.ts";
 import { CorruptRanges } from "./corrupt-ranges.ts";
-import { EpochCache } from "./epochs.ts";
+import { EpochCache, type EpochStart } from "./epochs.ts";
 import type { LogPosition } from "./position.ts";
 import type { ProducerSnapshot } from "./producer-snapshot.ts";
 import { ProducerTable } from "./producers.ts";
@@ -108,6 +108,8 @@ export class LogState {
    * epoch-audit.ts.
    */
   unverifiedEpochs: { readonly from: Offset; readonly to: Offset } | undefined;
+  /** The entries of the epoch checkpoint on disk; undefined if it is missing or its content is uncertain. */
+  storedEpochs: readonly EpochStart[] | undefined;
   scrubFrom: Offset;
   cleaner: CleanerState;
   readonly swapLock: SwapLock = new SwapLock();

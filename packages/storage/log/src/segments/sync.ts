@@ -2,9 +2,8 @@
 // durable position.
 
 import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
-import { replaceFile, syncIfExists } from "../io/files.ts";
-import { encodeEpochs } from "./epochs.ts";
-import { epochCheckpointName } from "./names.ts";
+import { syncIfExists } from "../io/files.ts";
+import { writeEpochs } from "./epoch-file.ts";
 import type { LogPosition, SyncScope } from "./position.ts";
 import { checkpointWhenDue } from "./side-files.ts";
 import { type LogState, nothingUnsynced, type Unsynced } from "./state.ts";
@@ -41,18 +40,27 @@ async function syncRecords(state: LogState): Promise<void> {
 /** Captures its work before the first await; later writes belong to the next sync. */
 async function syncFiles(state: LogState, unsynced: Unsynced, before: Promise<void>): Promise<void> {
   const { disk } = state.context.ports;
-  const epochs = unsynced.epochs ? encodeEpochs(state.epochs.entries) : undefined;
+  const epochs = unsynced.epochs ? [...state.epochs.entries] : undefined;
   const waits: Promise<void>[] = unsynced.sealed.map((file) => file.sync());
   if (unsynced.sideFiles.length > 0) waits.push(syncSideFiles(state, unsynced.sideFiles));
   if (unsynced.active) waits.push(state.file.sync());
   // A deferred segment makes the directory that the other files need.
   const inDirectory = (write: () => Promise<void>) => (state.file.exists ? write() : state.file.flush().then(write));
-  if (epochs !== undefined) waits.push(inDirectory(() => replaceEpochs(state, epochs, before)));
+  let hasRenamed = false;
+  if (epochs !== undefined) {
+    const write = async () => {
+      // The previous sync may be writing an older version of the file.
+      await before.catch(() => {});
+      hasRenamed = await writeEpochs(state, epochs);
+    };
+    waits.push(inDirectory(write));
+  }
   if (unsynced.completeDirectory !== undefined) waits.push(inDirectory(unsynced.completeDirectory));
   try {
     // A transient error on a side file must not hide a fatal one.
     await settleUnlessFatal(waits);
-    if (unsynced.directory || epochs !== undefined) await disk.syncDirectory(state.directory);
+    if (unsynced.directory || hasRenamed) await disk.syncDirectory(state.directory);
+    if (epochs !== undefined) state.storedEpochs = epochs;
   } catch (error) {
     restoreUnsynced(state, unsynced);
     // Later syncs wait only for this one, so it must not settle before its predecessor.
@@ -70,16 +78,6 @@ async function syncFiles(state: LogState, unsynced: Unsynced, before: Promise<vo
 /** One at a time, so that logs that roll together do not fill the thread pool. */
 async function syncSideFiles({ context }: LogState, paths: readonly string[]): Promise<void> {
   for (const path of paths) await syncIfExists(context.ports.disk, path);
-}
-
-/** Waits for the previous sync, which may be writing an older version of the file. */
-async function replaceEpochs(
-  { directory, context }: LogState,
-  epochs: Uint8Array,
-  before: Promise<void>,
-): Promise<void> {
-  await before.catch(() => {});
-  await replaceFile(context.ports.disk, `${directory}/${epochCheckpointName}`, epochs, true);
 }
 
 /** Marks the files of a failed sync as dirty again. */
