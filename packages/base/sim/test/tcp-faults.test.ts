@@ -36,6 +36,20 @@ test("bytes survive a lossy network, in chunks that the seed determines", async 
   expect(await transfer(2)).not.toEqual(await transfer(1));
 });
 
+test("a direct write takes all of its bytes or a part, and the rest follows in order", async () => {
+  const { world, seen, socket } = await connect(1);
+  const messages = Array.from({ length: 40 }, (_, at) => pattern(100 + at));
+  const outcomes = new Set<string>();
+  for (const bytes of messages) {
+    const taken = socket.tryWrite!([bytes]);
+    if (taken > 0) outcomes.add(taken === bytes.length ? "all" : "part");
+    if (taken < bytes.length) socket.write([bytes.subarray(taken)], () => {});
+    await world.runFor(100);
+  }
+  expect(outcomes).toEqual(new Set(["all", "part"]));
+  expect(seen.chunks.flat()).toEqual(messages.flatMap((bytes) => [...bytes]));
+});
+
 test.each<[string, (world: World) => void]>([
   ["a short partition", (world) => world.network.cut("client", "server")],
   ["a long process pause", (world) => world.node("server").pause(200_000)],

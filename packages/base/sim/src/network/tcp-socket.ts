@@ -2,7 +2,9 @@
 // Like a kernel, it keeps working while its process is paused. Retransmission is in pipe.ts.
 
 import {
+  byteLengthOf,
   type ConnectionSecurity,
+  isMapped,
   loadMapped,
   plaintextConnection,
   type TcpEvents,
@@ -19,6 +21,9 @@ import { concatBytes } from "./stream.ts";
 
 const keepaliveIntervalMs = 30_000;
 const keepaliveTimeoutMs = 60_000;
+const tryWriteBytesMax = 16_384;
+/** One `tryWrite` in this many takes only a part. */
+const partialWriteOdds = 4;
 
 type Segment = { readonly bytes: number } & (
   | { readonly kind: "data"; readonly data: Uint8Array }
@@ -56,6 +61,8 @@ export class SimSocket implements TcpSocket {
   #events: TcpEvents | undefined;
   /** Free bytes in the peer's receive buffer. */
   #credit: number;
+  /** The start of a partial `tryWrite`. It leaves with the rest, so that the split changes no packet. */
+  #writtenPart: Uint8Array | undefined;
   #isPaused = false;
   #isReadScheduled = false;
   #hasReceivedFin = false;
@@ -95,12 +102,26 @@ export class SimSocket implements TcpSocket {
 
   write(chunks: readonly Uint8Array[], done: () => void): void {
     for (const chunk of chunks) loadMapped(chunk);
-    const unsent = concatBytes(chunks);
+    const unsent = concatBytes(this.#writtenPart === undefined ? chunks : [this.#writtenPart, ...chunks]);
+    this.#writtenPart = undefined;
     if (this.#state !== "open" || unsent.length === 0) return this.#notify(done);
     const { scheduler, node } = this.#incarnation;
     scheduler.trace.event(scheduler.nowMs, "network.tcp-write", node, this.remoteAddress, hashBytes(unsent));
     this.#writes.push({ unsent, done });
     this.#out.pump();
+  }
+
+  /** The bytes decide how many are taken, so that a seed's random draws do not depend on this call. */
+  tryWrite(chunks: readonly Uint8Array[]): number {
+    const length = byteLengthOf(chunks);
+    const isIdle = this.#state === "open" && this.#writes.length === 0 && this.#writtenPart === undefined;
+    if (!isIdle || length === 0 || length > tryWriteBytesMax || chunks.some(isMapped)) return 0;
+    const bytes = concatBytes(chunks);
+    const draw = (hashBytes(bytes) >>> 0) % (partialWriteOdds * length);
+    const taken = Math.min(draw, length, this.#credit);
+    if (taken === length) this.write([bytes], () => {});
+    else this.#writtenPart = bytes.subarray(0, taken);
+    return taken;
   }
 
   pause(): void {
