@@ -31,7 +31,6 @@ test.skipIf(!hasRelease(level6ReleaseCommit))(
     });
     const release = await extractRelease(directory, level6ReleaseCommit);
     const sent: string[] = [];
-    let deferredRecords = 0;
     // The first kill meets deferred creations, and the second meets deferred appends to existing segments.
     for (const [run, signal] of (["SIGKILL", "SIGKILL", "SIGTERM"] as const).entries()) {
       await node.start(currentCli);
@@ -47,13 +46,15 @@ test.skipIf(!hasRelease(level6ReleaseCommit))(
       const stored = globSync("*/*.log", { cwd: data })
         .map((path) => readFileSync(join(data, path), "latin1"))
         .join("");
-      deferredRecords += records.filter(({ value }) => !stored.includes(value)).length;
+      const deferredRecords = records.filter(({ value }) => !stored.includes(value)).length;
+      if (signal === "SIGTERM") expect(deferredRecords).toBe(0);
+      else expect(deferredRecords, `records that only the journal held in run ${run}`).toBeGreaterThan(0);
 
       await node.start(release.cli);
       const read = await Array.fromAsync(varve.consume("wide", { from: "earliest", until: "end" }));
       expect(read.map((record) => record.text()).sort()).toEqual(sent.toSorted());
-      await node.stop(signal);
+      // A recovery at level 6 opens every segment, so only a clean start defers appends.
+      await node.stop(run === 0 ? "SIGTERM" : signal);
     }
-    expect(deferredRecords).toBeGreaterThan(0);
   },
 );
