@@ -1,7 +1,7 @@
 // The entry point of every npm script; runs on Node 20 or newer. It installs dependencies and
 // rebuilds the bundle when they are stale, then runs the command on the pinned Node 26, or on
 // the machine's Node where the pinned one cannot run.
-// Usage: node scripts/launch.mjs start|test|check|ci|soak|sim|bench|varve|pack|lint|format|generate|site [ARGUMENTS]
+// Usage: node scripts/launch.mjs COMMAND [ARGUMENTS], with a command of ENTRIES.
 
 import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -35,6 +35,8 @@ const ENTRIES = {
   format: [BIOME, "check", "--write", "--linter-enabled=false"],
   generate: ["scripts/generate.ts"],
   site: ["site/main.ts"],
+  release: ["scripts/release/build.ts"],
+  publish: ["scripts/release/publish.ts"],
 };
 // Builds the bundle and fills the compile cache.
 const WARM_UP = "scripts/warm.ts";
@@ -274,6 +276,8 @@ function runCommand(runtime, command, args) {
   const program = programFor(node, command);
   const runsSources = program.args[0].endsWith(".ts");
   if (runsSources && !isAtLeast(runtime, SOURCES_NODE)) throw tooOldError(runtime);
+  // A release waits for one tool after another, and each needs the terminal's Ctrl-C and prompts.
+  const staysInGroup = IS_WINDOWS || command === "release" || command === "publish";
   const child = spawn(node, [...program.args, ...args], {
     cwd: workingDirectory(command),
     env: { ...program.environment, ...process.env },
@@ -281,7 +285,7 @@ function runCommand(runtime, command, args) {
     stdio: ["inherit", "inherit", "inherit", ...(Object.hasOwn(bundledSources, command) ? ["ipc"] : [])],
     // In its own process group, the child gets each signal only once, through the launcher. On
     // Windows it gets Ctrl-C from the shared console, and kill() would end it abruptly.
-    detached: !IS_WINDOWS,
+    detached: !staysInGroup,
   });
   const passedAtMs = new Map();
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"]) {

@@ -16,7 +16,7 @@ jobs:
   run:
     name: .ci/run
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 240
     container:
       image: node:20-bookworm
       # The Compose tests start a container engine of their own. It needs these privileges, and its storage cannot
@@ -26,6 +26,7 @@ jobs:
         - /var/cache/varve-ci
     env:
       VARVE_TEST_FAILURES: /tmp/varve-failures
+      VARVE_TEST_PASSED: /tmp/varve-passed
     steps:
       - uses: actions/checkout@v6
         with:
@@ -45,6 +46,12 @@ jobs:
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
           read -ra arguments <<<"$ARGUMENTS"
           .ci/run "${arguments[@]}"
+      - name: Keep the record of passes for the release
+        if: github.ref_type == 'tag'
+        uses: actions/upload-artifact@v7
+        with:
+          name: passed-stages
+          path: /tmp/varve-passed
       - name: Keep the logs of failed tests
         if: failure() || cancelled()
         uses: actions/upload-artifact@v7

@@ -1,9 +1,7 @@
-# Runs every test each week and for each release tag, or chosen parts on request.
+# Runs every test each week, or chosen parts on request.
 name: Full
 
 on:
-  push:
-    tags: ["v*"]
   schedule:
     - cron: "17 3 * * 1"
   workflow_dispatch:

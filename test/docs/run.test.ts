@@ -1,36 +1,6 @@
-// Runs the examples of the manual. Each must exit by itself with 0. Select a page with `-t docs/jobs.md`.
+// Runs the examples of each feature's guide. Select a page with `-t docs/jobs.md`.
 
-import { rmSync } from "node:fs";
-import { join } from "node:path";
-import { afterAll, test } from "vitest";
-import { runProgram, startExampleNode, withPortsOf } from "./example-node.ts";
-import { expectedOutputs } from "./expected-outputs.ts";
-import { createDirectory, entryPointsOf, pages, runnableFilesOf, writeFiles } from "./programs.ts";
+import { pages } from "./programs.ts";
+import { isSecondaryPage, testPages } from "./run-pages.ts";
 
-const directory = createDirectory();
-afterAll(() => rmSync(directory, { recursive: true }));
-
-for (const page of pages) {
-  const files = runnableFilesOf(page);
-  const sources = Object.entries(files);
-  if (sources.length === 0) continue;
-
-  test(page, async ({ expect, signal }) => {
-    const source = Object.values(files).join("");
-    const needsNode = /127\.0\.0\.1|localhost|\bport: |VARVE_BOOTSTRAP|PubSub/.test(source);
-    await using node = needsNode ? await startExampleNode(source) : undefined;
-    const rewritten = node && Object.fromEntries(sources.map(([name, text]) => [name, withPortsOf(node, text)]));
-    writeFiles(join(directory, page), rewritten ?? files);
-
-    const expected = expectedOutputs[page] ?? {};
-    const entryPoints = entryPointsOf(files);
-    expect(entryPoints).toEqual(expect.arrayContaining(Object.keys(expected)));
-    for (const file of entryPoints) {
-      const { lines, stderr } = await runProgram(join(directory, page, file), node, signal);
-      const output = expected[file];
-      if (output === undefined) continue;
-      expect(output.isUnordered ? lines.sort() : lines, file).toEqual(output.lines);
-      if (!output.mayWarn) expect(stderr, file).toBe("");
-    }
-  });
-}
+testPages(pages.filter((page) => !isSecondaryPage(page)));

@@ -45,7 +45,7 @@ test("a change selects the parts that own it, or whose tests import it", () => {
   expect(partsFor("docs/sdk.md")).toEqual([]);
   expect(partsFor("test/system/cli/up.test.ts")).toEqual(["commands"]);
   expect(partsFor("test/system/load-clients.ts")).toEqual(expect.arrayContaining(["compose", "kubernetes"]));
-  expect(partsFor("packages/broker/src/index.ts", "README.md")).toEqual([]);
+  expect(partsFor("packages/broker/src/index.ts", "README.md")).toEqual(["long-tests", "long-scenarios"]);
 });
 
 test("each changed package is named once", () => {
@@ -68,6 +68,9 @@ test("each row of the table names a directory and tests that exist", () => {
 
 test("a bounded run takes the shortest parts that fit", () => {
   const parts = [500, 100, 300].map((budgetSeconds) => ({ budgetSeconds }));
-  expect(partsWithin(parts, 400)).toEqual([{ budgetSeconds: 100 }, { budgetSeconds: 300 }]);
-  expect(partsWithin(parts, 900)).toHaveLength(3);
+  expect(partsWithin(parts, 400, (part) => part.budgetSeconds)).toEqual([
+    { budgetSeconds: 100 },
+    { budgetSeconds: 300 },
+  ]);
+  expect(partsWithin(parts, 900, (part) => part.budgetSeconds)).toHaveLength(3);
 });

@@ -100,13 +100,17 @@ export function partsAffectedBy(changed: readonly string[]): readonly Part[] {
   );
 }
 
-/** As many of the parts as have budgets of `seconds` in all, shortest first. */
-export function partsWithin(candidates: readonly Part[], seconds: number): readonly Part[] {
+/** As many of the parts as take `seconds` in all, shortest first. */
+export function partsWithin(
+  candidates: readonly Part[],
+  seconds: number,
+  secondsOf: (part: Part) => number,
+): readonly Part[] {
   let left = seconds;
   return candidates
-    .toSorted((one, other) => one.budgetSeconds - other.budgetSeconds)
-    .filter(({ budgetSeconds }) => {
-      left -= budgetSeconds;
+    .toSorted((one, other) => secondsOf(one) - secondsOf(other))
+    .filter((part) => {
+      left -= secondsOf(part);
       return left >= 0;
     });
 }

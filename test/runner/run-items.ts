@@ -18,20 +18,32 @@ export interface Result extends Outcome {
 
 /** Bounds the memory of a run, since a simulated job may take a gigabyte. */
 const coresMax = 4;
+export const cores: number = Math.min(availableParallelism(), coresMax);
 
-export async function runItems(items: readonly Item[]): Promise<readonly Result[]> {
+/** The durations of the items that have passed in this process, by name. */
+const measured = new Map<string, Duration>();
+
+/** @param onStageEnd gets the counts of each stage, as soon as its last job has ended. */
+export async function runItems(
+  items: readonly Item[],
+  onStageEnd?: (stage: Stage, tally: Tally) => void,
+): Promise<readonly Result[]> {
   // Jobs that start together would each rebuild a stale bundle.
   if (items.some(({ stage, program }) => stage !== fastStage || program === undefined))
     freshProgramOf(process.cwd(), "varve");
-  const cores = Math.min(availableParallelism(), coresMax);
-  const results = await runQueue(jobsOf(items), cores, async ({ stage, program, items }): Promise<Result> => {
+  const jobs = jobsOf(items);
+  const results: Result[] = [];
+  await runQueue(jobs, cores, async ({ stage, program, items }) => {
     const outcome = await runProgram(program);
     const isBatch = items[0]!.program === undefined;
-    return { ...outcome, stage, items: isBatch ? outcome.files : new Map([[program.name, outcome]]) };
+    results.push({ ...outcome, stage, items: isBatch ? outcome.files : new Map([[program.name, outcome]]) });
+    const ended = results.filter((result) => result.stage === stage);
+    if (ended.length === jobs.filter((job) => job.stage === stage).length) onStageEnd?.(stage, tallyOf(ended));
   });
   const passed = results.filter(({ tally }) => tally.failed + tally.skipped === 0);
   const names = allItems().map(({ name }) => name);
-  writeMeasuredTimes(names, new Map(passed.flatMap((result) => [...result.items])));
+  for (const [name, duration] of passed.flatMap((result) => [...result.items])) measured.set(name, duration);
+  writeMeasuredTimes(names, measured);
   return results;
 }
 

@@ -1,4 +1,4 @@
-// The simulator seeds that CI runs: the first few of each preset in every run, and the others in the part `more-seeds`.
+// The simulator seeds that CI runs: the first of most presets in every run, and the others in the part `more-seeds`.
 
 import type { Preset } from "../sim/presets.ts";
 
@@ -11,21 +11,21 @@ export interface SeedSample {
 }
 
 const samples: readonly (readonly [name: string, preset: Preset, inEveryRun: number, inAll: number])[] = [
-  ["sim seeds", "broker", 4, 21],
-  ["sim clusters", "cluster", 3, 20],
-  ["sim delivery", "delivery", 2, 10],
+  ["sim seeds", "broker", 0, 21],
+  ["sim clusters", "cluster", 1, 20],
+  ["sim delivery", "delivery", 1, 10],
   ["sim mqtt", "mqtt", 1, 3],
   ["sim amqp", "amqp", 1, 2],
-  ["sim queues", "queues", 1, 2],
+  ["sim queues", "queues", 0, 2],
   ["sim tiered", "tiered", 1, 2],
   ["sim kafka", "kafka", 1, 3],
-  ["sim secure", "secure", 1, 2],
-  ["sim product", "product", 6, 20],
+  ["sim secure", "secure", 0, 2],
+  ["sim product", "product", 2, 20],
   ["sim windows", "windows", 1, 6],
   ["sim case-insensitive", "case-insensitive", 0, 2],
-  ["sim backups", "backups", 2, 4],
-  ["sim mirrors", "mirrors", 2, 4],
-  ["sim state", "state", 2, 4],
+  ["sim backups", "backups", 1, 4],
+  ["sim mirrors", "mirrors", 1, 4],
+  ["sim state", "state", 1, 4],
 ];
 
 export const firstSeeds: readonly SeedSample[] = samples

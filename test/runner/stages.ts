@@ -3,8 +3,10 @@
 import { packageDirectories } from "../../scripts/workspace.mjs";
 import { whyNoEngine } from "../system/compose/compose-engine.ts";
 import { fileSystemPrograms } from "./file-systems.ts";
+import { longScenarios, longTests } from "./long-tests.ts";
 import { type Program, vitestProgram } from "./run-program.ts";
 import { firstSeeds, laterSeeds, type SeedSample } from "./seeds.ts";
+import { fileStyleCheck, projectStyleCheck } from "./style-checks.ts";
 import { type Tier, tierOf } from "./tiers.ts";
 import { typeChecks } from "./type-checks.ts";
 
@@ -35,15 +37,13 @@ export interface Part extends Stage {
   /** Prefixes of the paths that belong to the part, besides its tests and the test code that they import. */
   readonly paths: readonly string[];
   /** What `.ci/run` must install or start for this part, beyond what all stages get. */
-  readonly tool?: "containers" | "kubernetes" | "platforms" | "proxies" | "terraform";
+  readonly tools?: readonly ("containers" | "kubernetes" | "platforms" | "proxies" | "registries" | "terraform")[];
 }
 
-/** The wall-clock limit of `.ci/run` without parts. It leaves 5 of CI's 30 minutes free. */
-export const ciBudgetSeconds = 25 * 60;
+/** The wall-clock limit of `.ci/run` without arguments. It leaves 2 of CI's 30 minutes free. */
+export const ciBudgetSeconds = 28 * 60;
 
-const biome = "node_modules/@biomejs/biome/bin/biome";
-/** Biome's rules that analyse the whole project, which takes a third of its time. */
-const projectRules = ["nursery/noFloatingPromises", "nursery/noMisusedPromises", "suspicious/noImportCycles"];
+const brokerSeed = ["test/sim/main.ts", "--first-seed", "22"];
 
 /** What `npm test` runs. One program holds all of its test files. */
 export const fastStage: Stage = {
@@ -54,8 +54,9 @@ export const fastStage: Stage = {
   programs: [
     vitestProgram("unit", { VARVE_TEST_TIER: "fast" }),
     ...typeChecks(packageDirectories(".")),
-    { name: "style", args: [biome, "check", ...projectRules.map((rule) => `--skip=${rule}`), "."] },
-    { name: "sim broker", args: ["test/sim/main.ts", "--first-seed", "22"] },
+    fileStyleCheck(),
+    // A traced seed runs once. `more-seeds` also repeats it, to check its determinism.
+    { name: "sim broker", args: [...brokerSeed, "--trace"] },
   ],
 };
 
@@ -67,23 +68,16 @@ export const stages: readonly Stage[] = [
     load: "simulated",
     budgetSeconds: 90,
     files: /^test\/tidy\//,
-    programs: [
-      ...typeChecks(["scripts", "bench"]),
-      {
-        name: "promises and cycles",
-        group: "style",
-        args: [biome, "lint", ...projectRules.map((rule) => `--only=${rule}`), "."],
-      },
-    ],
+    programs: [...typeChecks(["scripts", "bench"]), projectStyleCheck],
   },
-  { name: "scenarios", tier: "slow", load: "simulated", budgetSeconds: 300, files: /^test\/sim\/scenarios\// },
+  { name: "scenarios", tier: "slow", load: "simulated", budgetSeconds: 330, files: /^test\/sim\/scenarios\// },
   { name: "packages", tier: "slow", load: "real-time", budgetSeconds: 1620, files: /^packages\// },
-  { name: "integration", tier: "slow", load: "real-time", budgetSeconds: 720, files: /^test\// },
+  { name: "integration", tier: "slow", load: "real-time", budgetSeconds: 840, files: /^test\// },
   {
     name: "seeds",
     tier: "system",
     load: "simulated",
-    budgetSeconds: 330,
+    budgetSeconds: 240,
     samples: firstSeeds,
   },
   {
@@ -91,20 +85,20 @@ export const stages: readonly Stage[] = [
     tier: "system",
     load: "simulated",
     budgetSeconds: 120,
-    files: /^packages\/(storage|controller)\//,
+    files: /^packages\/storage\//,
   },
   {
     name: "kills",
     tier: "system",
     load: "processes",
-    budgetSeconds: 300,
+    budgetSeconds: 100,
     files: /^test\/system\/kills\//,
   },
   {
     name: "upgrade",
     tier: "system",
     load: "processes",
-    budgetSeconds: 120,
+    budgetSeconds: 160,
     files: /^test\/system\/upgrade\//,
   },
   {
@@ -138,13 +132,30 @@ export const stages: readonly Stage[] = [
 ];
 
 export const parts: readonly Part[] = [
+  { name: "long-tests", tier: "slow", load: "real-time", budgetSeconds: 800, files: longTests, paths: ["packages/"] },
+  {
+    name: "long-scenarios",
+    tier: "slow",
+    load: "simulated",
+    budgetSeconds: 110,
+    files: longScenarios,
+    paths: ["packages/"],
+  },
+  {
+    name: "histories",
+    tier: "system",
+    load: "simulated",
+    budgetSeconds: 50,
+    files: /^packages\/controller\//,
+    paths: ["packages/cluster/", "packages/controller/"],
+  },
   {
     name: "more-seeds",
     tier: "system",
     load: "simulated",
-    budgetSeconds: 1480,
+    budgetSeconds: 1950,
     samples: laterSeeds,
-    programs: fileSystemPrograms,
+    programs: [...fileSystemPrograms, { name: "sim broker twice", args: brokerSeed }],
     paths: [
       "packages/base/sim/",
       "packages/cluster/",
@@ -159,12 +170,14 @@ export const parts: readonly Part[] = [
     name: "more-kills",
     tier: "system",
     load: "processes",
-    budgetSeconds: 400,
+    budgetSeconds: 540,
     files:
-      /^packages\/(gateways\/(?!console)|integrations\/).*[/-]kills\.test|^test\/system\/kills\/(replay|state|tiered)-/,
+      /^packages\/(gateways\/(?!console)|integrations\/).*[/-]kills\.test|^test\/system\/kills\/(group|replay|state|tiered|transaction)-/,
     paths: [
+      "packages/broker/src/transactions/",
       "packages/client/src/state/",
-      "packages/client/src/log/tables/",
+      "packages/client/src/log/",
+      "packages/cluster/coordinators/",
       "packages/gateways/",
       "packages/integrations/",
       "packages/replay/",
@@ -189,7 +202,7 @@ export const parts: readonly Part[] = [
     name: "kafka-tools",
     tier: "system",
     load: "processes",
-    budgetSeconds: 210,
+    budgetSeconds: 230,
     files: /^test\/system\/(state\/|kafka-clients\/(connect|migration|mirror-source)\.test)/,
     paths: [
       "packages/client/src/state/",
@@ -205,7 +218,7 @@ export const parts: readonly Part[] = [
     name: "http-tools",
     tier: "system",
     load: "processes",
-    budgetSeconds: 160,
+    budgetSeconds: 190,
     files: /^packages\/gateways\/http\/test\/system\/(openapi\/|nginx\.test)/,
     paths: ["deploy/nginx.conf", "packages/gateways/http/", "packages/gateways/rest-api/"],
   },
@@ -214,14 +227,14 @@ export const parts: readonly Part[] = [
     tier: "system",
     load: "processes",
     budgetSeconds: 150,
-    files: /^test\/system\/protocols\/|^packages\/gateways\/.*\/(tls|backlog|records|signatures)\.test/,
+    files: /^test\/system\/protocols\/|^packages\/gateways\/.*\/(tls|backlog|lost-tail|records|signatures)\.test/,
     paths: ["packages/gateways/", "packages/transports/listener/", "packages/transports/security/"],
   },
   {
     name: "commands",
     tier: "system",
     load: "processes",
-    budgetSeconds: 540,
+    budgetSeconds: 660,
     files: /^test\/system\/(cli\/|brokers\/|launch\.test)/,
     paths: [
       "examples/",
@@ -243,7 +256,7 @@ export const parts: readonly Part[] = [
       "packages/transports/grpc/src/node/",
       "packages/transports/grpc/src/sessions/",
     ],
-    tool: "proxies",
+    tools: ["proxies"],
   },
   {
     name: "terraform",
@@ -257,13 +270,13 @@ export const parts: readonly Part[] = [
       "packages/gateways/sqs/src/",
       "packages/gateways/sqs/test/system/terraform/",
     ],
-    tool: "terraform",
+    tools: ["terraform"],
   },
   {
     name: "node-faults",
     tier: "system",
     load: "processes",
-    budgetSeconds: 300,
+    budgetSeconds: 350,
     files:
       /^packages\/transports\/|^test\/system\/(backup|bad-input|security|acl-limit|few-descriptors|last-copy|slow-link)[/.]/,
     paths: [
@@ -290,7 +303,7 @@ export const parts: readonly Part[] = [
     name: "releases",
     tier: "system",
     load: "processes",
-    budgetSeconds: 690,
+    budgetSeconds: 960,
     files: /^test\/system\/upgrade\/(?!(last-release|released-names)\.test)/,
     paths: ["docs/production.md", "proto/", "test/system/upgrade/"],
   },
@@ -298,7 +311,7 @@ export const parts: readonly Part[] = [
     name: "routes",
     tier: "system",
     load: "processes",
-    budgetSeconds: 560,
+    budgetSeconds: 720,
     programs: [{ name: "published packages", args: ["test/system/published/main.ts"] }],
     paths: [
       "docs/recipes/",
@@ -311,6 +324,15 @@ export const parts: readonly Part[] = [
     ],
   },
   {
+    name: "publishing",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 600,
+    programs: [{ name: "release to registries", args: ["test/system/release/main.ts"], skipReason: whyNoEngine }],
+    paths: ["deploy/Dockerfile", "scripts/packaging/", "scripts/release/", "test/system/release/"],
+    tools: ["containers", "kubernetes", "registries"],
+  },
+  {
     name: "platforms",
     tier: "system",
     load: "processes",
@@ -321,7 +343,7 @@ export const parts: readonly Part[] = [
       { name: "fast tier as on a Mac", args: ["test/runner/as-mac.ts"], countedBy: "last line" },
     ],
     paths: ["test/runner/as-mac.ts", "test/system/platforms/"],
-    tool: "platforms",
+    tools: ["platforms"],
   },
   {
     name: "screens",
@@ -343,7 +365,7 @@ export const parts: readonly Part[] = [
     name: "compose",
     tier: "system",
     load: "processes",
-    budgetSeconds: 320,
+    budgetSeconds: 350,
     programs: [{ name: "compose", args: ["test/system/compose/compose.ts"], skipReason: whyNoEngine }],
     paths: [
       ".ci/run",
@@ -353,7 +375,7 @@ export const parts: readonly Part[] = [
       "scripts/image.ts",
       "test/system/compose/",
     ],
-    tool: "containers",
+    tools: ["containers"],
   },
   {
     name: "kubernetes",
@@ -362,7 +384,7 @@ export const parts: readonly Part[] = [
     budgetSeconds: 160,
     files: /^test\/system\/kubernetes\//,
     paths: [".ci/run", "deploy/helm/", "test/peers/kubernetes/", "test/system/kubernetes/"],
-    tool: "kubernetes",
+    tools: ["kubernetes"],
   },
 ];
 

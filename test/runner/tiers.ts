@@ -10,7 +10,7 @@ export type Tier = (typeof tiers)[number];
 const root = join(import.meta.dirname, "../..");
 
 /** Cross-package tests of the fast tier. The manual's examples are its end-to-end pass per feature. */
-export const endToEnd: readonly string[] = ["test/docs/run.test.ts", "test/integration/cli/server.test.ts"];
+export const endToEnd: readonly string[] = ["test/docs/run.test.ts"];
 
 export const slowTests: readonly string[] = readFileSync(join(import.meta.dirname, "slow-tests.txt"), "utf8")
   .split("\n")

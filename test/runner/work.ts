@@ -63,6 +63,12 @@ export function recordedSeconds({ stage, name }: Item): number {
   return secondsOf(stage, recordedDuration(name));
 }
 
+/** The wall-clock time of `items` on their own, from the recorded times: that of the longest job, or of each core's share. */
+export function expectedSeconds(items: readonly Item[], cores: number): number {
+  const seconds = jobsOf(items).map((job) => job.seconds);
+  return Math.max(...seconds, seconds.reduce((total, each) => total + each, 0) / cores);
+}
+
 /** @param estimate returns the expected seconds of an item. */
 export function jobsOf(items: readonly Item[], estimate: (item: Item) => number = recordedSeconds): readonly Job[] {
   const total = (some: readonly Item[]) => some.reduce((seconds, item) => seconds + estimate(item), 0);

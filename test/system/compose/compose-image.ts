@@ -11,7 +11,7 @@ import { docker } from "./compose-engine.ts";
 const root = join(import.meta.dirname, "../../..");
 const dockerfile = "deploy/Dockerfile";
 const image = "varve-test";
-const nodeImage = "varve-test-node";
+export const nodeImage = "varve-test-node";
 const context = [
   "package.json",
   "pnpm-lock.yaml",
@@ -25,7 +25,7 @@ const context = [
   "node_modules",
 ];
 /** Parts of node_modules that the build does not need; over half its size. */
-const leftOut = [
+export const leftOut = [
   ".cache",
   ".pnpm/node@*",
   ".pnpm/typescript@*",
@@ -70,7 +70,7 @@ export async function checkProtoFiles(name: string): Promise<void> {
 }
 
 /** Builds a local substitute for the Node base image. */
-async function buildNodeImage(base: string): Promise<void> {
+export async function buildNodeImage(base: string): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), "varve-image-"));
   const node = basename(process.execPath);
   try {

@@ -12,19 +12,23 @@ export const root: string = join(import.meta.dirname, "../../..");
 export const nodeVersions = ["20.19.0", "22.12.0", "24.17.0"] as const;
 
 /** Only ends a command that hangs. */
-const commandMsMax = 300_000;
+const commandMsMax = 900_000;
 
 export class Project {
   readonly directory: string;
   readonly #environment: NodeJS.ProcessEnv;
 
   /** @param nodeDirectory from `installNode`; without it, the machine's Node is used. */
-  constructor(directory: string, nodeDirectory?: string) {
+  constructor(directory: string, nodeDirectory?: string, environment: NodeJS.ProcessEnv = {}) {
     this.directory = directory;
     const inherited = Object.entries(process.env).filter(
       ([name]) => !/^(?:VARVE_|GIT_|NODE_PATH|NODE_COMPILE_CACHE)/.test(name),
     );
-    this.#environment = { ...Object.fromEntries(inherited), VARVE_PROFILES_FILE: join(directory, "profiles.json") };
+    this.#environment = {
+      ...Object.fromEntries(inherited),
+      ...environment,
+      VARVE_PROFILES_FILE: join(directory, "profiles.json"),
+    };
     if (nodeDirectory !== undefined) this.#environment.PATH = `${nodeDirectory}${delimiter}${process.env.PATH}`;
     mkdirSync(directory, { recursive: true });
   }

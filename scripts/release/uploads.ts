@@ -1,0 +1,70 @@
+// How each file of a release is looked up in its registry, and uploaded to it.
+
+import { hash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { ReleaseError, run, runShown } from "./commands.ts";
+import { pathOf, type Release, sha256Of } from "./directory.ts";
+
+export interface Upload {
+  /** The name and version in the registry. */
+  readonly name: string;
+  /** The digest of the local file's contents, in the form that the registry reports. */
+  readonly digest: string;
+  /** Returns undefined if the registry lacks this version. */
+  publishedDigest(): string | undefined;
+  publish(): void;
+}
+
+interface OciManifest {
+  readonly config?: { readonly digest: string };
+  readonly layers?: readonly { readonly digest: string }[];
+}
+
+/** Only a registry's own "not found" means that a version is absent. After any other failure, it may exist. */
+function lookUp(notFound: RegExp, command: string, ...args: readonly string[]): string | undefined {
+  try {
+    return run(command, ...args) || undefined;
+  } catch (error) {
+    if (error instanceof ReleaseError && notFound.test(error.message)) return undefined;
+    throw error;
+  }
+}
+
+export function npmUploads({ version, packages }: Release, registry: string): readonly Upload[] {
+  // A scope's registry in an .npmrc would override --registry, and `npm run -s` would hide the error codes.
+  const flags = [`--registry=${registry}`, `--@varve:registry=${registry}`, "--loglevel=warn"];
+  return packages.map(({ name, file }) => ({
+    name: `${name}@${version}`,
+    digest: `sha512-${hash("sha512", readFileSync(pathOf(file)), "base64")}`,
+    publishedDigest: () => lookUp(/\bcode E404\b/, "npm", "view", `${name}@${version}`, "dist.integrity", ...flags),
+    publish: () => runShown("npm", "publish", pathOf(file), "--access=public", ...flags),
+  }));
+}
+
+/** @param prefix `HOST/PATH` of an OCI registry. Only one on loopback is reached without TLS. */
+export function ociUploads({ version, imageFile, chartFile }: Release, prefix: string): readonly Upload[] {
+  const needsTls = !/^(?:127\.0\.0\.1|localhost)(?::\d+)?(?:\/|$)/.test(prefix);
+  const [image, chart] = [`${prefix}/varve:${version}`, `${prefix}/charts/varve:${version}`];
+  const archive = `docker-archive:${pathOf(imageFile)}`;
+  const digestAt = (location: string, pick: (manifest: OciManifest) => string | undefined) => {
+    const args = ["inspect", "--raw", `--tls-verify=${needsTls}`, location];
+    const text = lookUp(/(?:manifest|name) unknown/, "skopeo", ...args);
+    return text && (pick(JSON.parse(text) as OciManifest) ?? "another kind of manifest");
+  };
+  // An upload compresses the layers, so only the image's configuration keeps its digest.
+  const configDigest = ({ config }: OciManifest) => config?.digest;
+  return [
+    {
+      name: image,
+      digest: digestAt(archive, configDigest)!,
+      publishedDigest: () => digestAt(`docker://${image}`, configDigest),
+      publish: () => runShown("skopeo", "copy", `--dest-tls-verify=${needsTls}`, archive, `docker://${image}`),
+    },
+    {
+      name: chart,
+      digest: `sha256:${sha256Of(chartFile)}`,
+      publishedDigest: () => digestAt(`docker://${chart}`, ({ layers }) => layers?.[0]?.digest),
+      publish: () => runShown("helm", "push", pathOf(chartFile), `oci://${prefix}/charts`, `--plain-http=${!needsTls}`),
+    },
+  ];
+}
