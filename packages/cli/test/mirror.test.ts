@@ -82,6 +82,8 @@ test("the guide fails over, lets the old cluster return, and switches back", asy
     err: expect.stringContaining("is paused"),
   });
   expect(await east.orders()).toEqual(["first", "too late"]);
+  const plan = await east.cli(`mirror create back --from varve://${west.address} --discard --dry-run`);
+  expect(plan.err).toMatch(/without transactions.*varve group seek/);
   await follow("Returning", 1);
   expect(await east.orders()).toEqual(["first", "second"]);
 }, 60_000);

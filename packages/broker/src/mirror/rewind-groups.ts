@@ -30,10 +30,18 @@ export async function rewindGroups(
   for (const number of shards) {
     const shard = await loadedShard(clock, groups, number, signal);
     const inputs = shard.inputsToRewind(rewind);
-    const bounds = await boundsAtLeaders(context, inputs, signal);
-    if (bounds.length < inputs.length)
-      throw new ClusterError("LEADER_NOT_AVAILABLE", "an input of a group that wrote to the copy has no leader");
+    const bounds = await boundsAtLeaders(
+      context,
+      inputs.map((input) => input.id),
+      signal,
+    );
     const inputBounds = new Map(bounds.map((one) => [partitionKey(one.id), one]));
+    const offline = inputs.find((input) => !inputBounds.has(partitionKey(input.id)));
+    if (offline !== undefined) {
+      const input = `${offline.topicName}-${offline.id.partition}`;
+      const problem = `group ${offline.groupId} must go back, but its input ${input} has no reachable leader`;
+      throw new ClusterError("LEADER_NOT_AVAILABLE", `${problem}; start a broker that holds it, or delete the group`);
+    }
     const topic = metadata.image.topics.get(topicId);
     // A promotion raises the epoch, so a late request cannot rewind a group that is in service.
     if (!topic?.config["mirror.name"] || topic.partitions.get(partition)?.leaderEpoch !== leaderEpoch)

@@ -37,6 +37,10 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
       output.print("replaced by the source's: offsets, queue progress, users and ACLs");
     if (flags.discard) output.print("discarded: what this cluster has written, and the source lacks");
   }
+  if (flags.discard) {
+    const problem = "a group that only this cluster has, and that writes without transactions, keeps its offsets";
+    say(`varve: warning: ${problem}; to repeat its discarded output, move it back with \`varve group seek\``);
+  }
   return saved ? 0 : exitOfPlan(invocation, "nothing was changed; add --yes to create the mirror");
 }
 

@@ -3,12 +3,15 @@
 
 import type { CopyLimit, CopyReport, EpochEndOffset, SourceBatches, SourceBounds, SourcePartition } from "@varve/api";
 import type { LogCopy } from "@varve/broker";
+import { isStaged } from "@varve/metadata";
 import {
   ClusterError,
   catalogTopicName,
+  featureLevels,
   internalTopicNames,
   type Offset,
   offsetZero,
+  parseStagedEpochs,
   queueTopicName,
 } from "@varve/model";
 import { type Partition, type Truncation, truncationFor } from "@varve/partition";
@@ -88,6 +91,11 @@ export class PartitionCopy {
     return logStart === logEnd ? undefined : latestEpoch?.epoch;
   }
 
+  /** The epoch whose end in the source `verify` needs. For an empty log, the last before the source's promotion. */
+  get comparedEpoch(): number {
+    return this.lastEpoch ?? Math.max(0, this.partition.config["mirror.promoted.epoch"] - 1);
+  }
+
   get fetchOffset(): Offset {
     return Math.max(this.#sourceStart, this.partition.log.logEnd - Number(this.#lastBatch !== undefined)) as Offset;
   }
@@ -123,7 +131,7 @@ export class PartitionCopy {
   /**
    * Checks that the local log is a prefix of the source's (KIP-320). If it has diverged, starts a
    * truncation where that is allowed, and throws.
-   * @param epochEnd where `lastEpoch` ends in the source.
+   * @param epochEnd where `comparedEpoch` ends in the source.
    * @throws {ClusterError}
    */
   async verify(source: SourcePartition, bounds: SourceBounds, epochEnd: EpochEndOffset | undefined): Promise<void> {
@@ -135,7 +143,12 @@ export class PartitionCopy {
     this.#lastBatch = undefined;
     if (lastEpoch === undefined) {
       // A returning cluster may have deleted offsets at which the source has other records.
-      if (log.logStart > bounds.logStart) return this.#truncate({ kind: "reset", start: bounds.logStart });
+      if (log.logStart > bounds.logStart) {
+        const sharedEnd = epochEnd?.endOffset ?? bounds.logStart;
+        if (this.#isReturning && this.#context.mirror.discard && sharedEnd < log.logEnd)
+          await this.#rewindWriters(sharedEnd);
+        return this.#truncate({ kind: "reset", start: bounds.logStart });
+      }
     } else if (lastEpoch > source.leaderEpoch) {
       const problem = `the source is in leader epoch ${source.leaderEpoch}, and this copy has records of epoch ${lastEpoch}`;
       throw new ClusterError("FENCED_LEADER_EPOCH", `${problem}; was it restored from an older snapshot?`);
@@ -146,9 +159,10 @@ export class PartitionCopy {
       const batch = await this.log.lastBatch();
       this.#lastBatch = batch !== undefined && isAsProduced(batch) ? readBatchHeader(batch) : undefined;
     }
-    if (this.#isReturning && this.#context.mirror.discard) {
+    if (this.#isReturning) {
+      // The source's markers abort the open transactions, even if the mirror may discard nothing.
       await this.#rewindWriters(log.logEnd);
-      await rewindGroups(this.#context, this.partition.topicName, this.#rewoundLog);
+      if (this.#context.mirror.discard) await rewindGroups(this.#context, this.partition.topicName, this.#rewoundLog);
     }
     this.#sourceStart = bounds.logStart;
     this.#verifiedEpoch = source.leaderEpoch;
@@ -205,6 +219,8 @@ export class PartitionCopy {
       return this.#truncate(rollback, "discarding offsets whose state is incomplete, since the source compacted them");
     }
     if (tornRange !== undefined && !this.#haveFollowersTruncated) return;
+    // A transaction of this cluster may have committed its offsets, although a mirrored log takes no marker.
+    if (this.#wasReturning) await this.#rewindWriters(this.partition.log.logEnd);
     await this.log.detach();
     this.isSealed = true;
   }
@@ -270,6 +286,14 @@ export class PartitionCopy {
     return (this.lastEpoch ?? 0) < this.partition.config["mirror.promoted.epoch"];
   }
 
+  /** Whether this log may have been returning when its promotion began, which has raised `mirror.promoted.epoch`. */
+  get #wasReturning(): boolean {
+    const { host, mirror } = this.#context;
+    // Early in a return the mirror is not staged, and a promotion then does not record the earlier epoch.
+    if (!isStaged(host.metadata.image, mirror.name)) return mirror.protocol === "varve";
+    return (this.lastEpoch ?? 0) < (parseStagedEpochs(this.partition.config["mirror.staged.since"]).at(-1) ?? 0);
+  }
+
   get #rewoundLog(): RewoundLog {
     const { id, log } = this.partition;
     return { id, leaderEpoch: this.log.leadership.leaderEpoch, endOffset: log.logEnd };
@@ -277,6 +301,7 @@ export class PartitionCopy {
 
   /** Moves back the groups whose transactions or redrives have written this log's records from `from` on. */
   async #rewindWriters(from: Offset): Promise<void> {
+    if (this.#context.host.metadata.image.featureLevel < featureLevels.rewoundGroups) return;
     if (this.#tail?.from !== from) this.#tail = { from, writers: await findTailWriters(this.#context, this.log, from) };
     await rewindWriters(this.#context, this.#rewoundLog, this.#tail.writers);
     this.log.check();
@@ -349,6 +374,7 @@ export class PartitionCopy {
       throw new CopyError(
         `the source starts at offset ${logStart}, so it may lack what this cluster wrote; ${discard}`,
       );
+    // The source's epochs expire with its records, so nothing tells whether it ever had this output.
     if (this.#isReturning && mirror.discard) await this.#rewindWriters(log.logStart);
     if (log.logEnd === logStart) return;
     ports.logger.warn(`the source has deleted offsets ${log.logEnd} to ${logStart - 1} before they were copied`, {

@@ -14,7 +14,7 @@ import {
   surelyLacksHeaders,
   walkBatches,
 } from "@varve/record";
-import { TimeSlicer } from "@varve/runtime";
+import { sleep, TimeSlicer } from "@varve/runtime";
 import type { MirrorContext } from "../context.ts";
 
 export interface TailWriters {
@@ -27,6 +27,8 @@ export interface TailWriters {
 }
 
 const readBytesMax = 1_048_576;
+const readAttemptsMax = 3;
+const readBackoffMs = 100;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
@@ -37,7 +39,7 @@ export async function findTailWriters({ ports }: MirrorContext, copy: LogCopy, f
   const { id, log } = copy.partition;
   const epochs = new Map(Array.from(log.openTransactions(), (producer) => [producer.id, producer.epoch]));
   const owners = new Set<string>();
-  let hasTransactions = epochs.size > 0;
+  let hasTransactions = epochs.size > 0 || from < log.logStart;
   let next = Math.max(from, log.logStart);
 
   function visit(batch: Uint8Array): void {
@@ -62,16 +64,38 @@ export async function findTailWriters({ ports }: MirrorContext, copy: LogCopy, f
     }
   }
 
+  /** Returns no chunks if the disk keeps failing, since an unreadable tail must not block its own discard. */
+  async function readNext(): Promise<readonly Uint8Array[]> {
+    for (let attempts = 0; attempts < readAttemptsMax; attempts += 1) {
+      try {
+        return await copy.read(next as Offset, readBytesMax);
+      } catch (error) {
+        failureOf(error);
+        await sleep(ports.clock, readBackoffMs);
+        copy.check();
+      }
+    }
+    return [];
+  }
+
+  let skipCount = 1;
   const slicer = new TimeSlicer(ports.clock);
   while (next < log.logEnd) {
     copy.check();
     const before = next;
-    for (const chunk of await copy.read(next as Offset, readBytesMax))
-      walkBatches(chunk, (at, size) => visit(chunk.subarray(at, at + size)));
-    if (next <= before) {
-      // The log is corrupt at this offset.
+    for (const chunk of await readNext()) walkBatches(chunk, (at, size) => visit(chunk.subarray(at, at + size)));
+    if (next > before) skipCount = 1;
+    else {
       hasTransactions = true;
-      next = before + 1;
+      const corrupt = log.corruptOffsets.find((range) => range.from <= before && before < range.below);
+      // A disk error does not tell where the log is readable again.
+      next = Math.min(corrupt?.below ?? before + skipCount, log.logEnd);
+      skipCount *= 2;
+      ports.logger.warn("discarding unreadable offsets; dead letters that were redriven to them still count as done", {
+        partition: `${copy.partition.topicName}-${id.partition}`,
+        from: before,
+        below: next,
+      });
     }
     if (slicer.shouldYield) await slicer.yieldNow();
   }

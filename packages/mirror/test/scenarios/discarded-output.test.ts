@@ -1,6 +1,7 @@
 // Groups whose output a returning cluster discards: their offsets no longer count that work as done.
 
 import { aggregate, rebuildState } from "@varve/client/state";
+import { ClusterError } from "@varve/model";
 import { afterEach, expect, test, vi } from "vitest";
 import { PartitionCopy } from "../../src/copying/partition-copy.ts";
 import { twoSiteWorld, values } from "./world.ts";
@@ -8,10 +9,10 @@ import { twoSiteWorld, values } from "./world.ts";
 afterEach(() => void vi.restoreAllMocks());
 
 /** Both clusters have the topics `in` and `out`, and only the old one has `own`. The standby is promoted. */
-async function afterFailover({ nodes = 1, prepare = async (_site) => {} } = {}) {
+async function afterFailover({ nodes = 1, config = {}, prepare = async (_site) => {} } = {}) {
   const sites = twoSiteWorld();
   const { run, world } = sites;
-  const [old, promoted] = [await sites.site("a", { nodes }), await sites.site("b")];
+  const [old, promoted] = [await sites.site("a", { nodes, config }), await sites.site("b", { config })];
   for (const name of ["in", "out"]) await run(old.admin.createTopic({ name, partitions: 1 }));
   await run(old.varve.send("in", values(3)));
   await prepare(old);
@@ -39,6 +40,17 @@ async function copy(site, { output = "out", ...options } = {}) {
   await site.run(site.sleep(1_000));
 }
 
+/** Makes the mirror's reads of the local topic `out` fail, and returns the mock that counts them. */
+function failOutputReads() {
+  const read = vi.fn().mockRejectedValue(new ClusterError("KAFKA_STORAGE_ERROR", "a planned failure"));
+  const { verify } = PartitionCopy.prototype;
+  vi.spyOn(PartitionCopy.prototype, "verify").mockImplementation(function (...args) {
+    if (this.partition.topicName === "out") this.log.read = read;
+    return verify.apply(this, args);
+  });
+  return read;
+}
+
 test.each([1, 3])("a pipeline that ran only on the old cluster of %i writes its output again", async (nodes) => {
   using m = await afterFailover({ nodes });
   await m.run(m.old.admin.groups.seek("copy", { offset: 1 }, { topics: ["in"] }));
@@ -59,6 +71,86 @@ test("a pipeline whose input only the old cluster has goes back to the first rec
   await m.switchBack();
   expect(await m.old.offsetsOf("copy")).toMatchObject([{ offset: 1 }]);
 });
+
+test.each([2, 4])("a pipeline goes back although its lost output is deleted below offset %i", async (before) => {
+  using m = await afterFailover();
+  await copy(m.old);
+  await m.run(m.old.admin.deleteRecords("out", [{ partition: 0, before }]));
+  await m.switchBack();
+  expect(await m.old.offsetsOf("copy")).toMatchObject([{ offset: 0 }]);
+});
+
+test("a pipeline keeps its offsets if the source has the output that is deleted here", async () => {
+  using m = await afterFailover({ prepare: copy });
+  await m.run(m.old.admin.deleteRecords("out", [{ partition: 0, before: 4 }]));
+  vi.spyOn(PartitionCopy.prototype, "needsFetch").mockReturnValue(false);
+  await m.discard();
+  await m.world.runFor(10_000);
+  expect(await m.old.offsetsOf("copy")).toMatchObject([{ offset: 3 }]);
+});
+
+test("an unreadable tail is discarded in few reads, and its writers go back", async () => {
+  using m = await afterFailover();
+  await copy(m.old);
+  await m.run(m.old.varve.send("out", values(1_000)));
+  const read = failOutputReads();
+  await m.switchBack();
+  expect(read.mock.calls.length).toBeLessThan(100);
+  expect(await m.old.offsetsOf("copy")).toMatchObject([{ offset: 0 }]);
+});
+
+test("a discard at feature level 6 does not read the tail", async () => {
+  using m = await afterFailover({ config: { "feature.level.max": 6 } });
+  await copy(m.old);
+  const read = failOutputReads();
+  await m.switchBack();
+  expect(read).not.toHaveBeenCalled();
+});
+
+test("a return that waits for an offline input names it and its group", async () => {
+  using m = await afterFailover({ nodes: 3 });
+  await m.run(m.old.admin.createTopic({ name: "single", partitions: 1, replicationFactor: 1 }));
+  await m.run(m.old.varve.send("single", values(1)));
+  await copy(m.old, { topics: "single" });
+  const topic = [...m.old.views()[0].metadata.image.topics.values()].find(({ name }) => name === "single");
+  m.old.machine(topic.partitions.get(0).leader).kill("power");
+  await m.world.runFor(10_000);
+  await m.discard();
+  await m.world.runFor(15_000);
+  expect(JSON.stringify(await m.old.status())).toMatch(
+    /group copy must go back, but its input single-0.*start a broker/,
+  );
+});
+
+test.each(["a forced promotion", "the source"])(
+  "output that %s aborts after its commit is written again",
+  async (cause) => {
+    using m = twoSiteWorld();
+    const [old, promoted] = [await m.site("a"), await m.site("b")];
+    for (const name of ["in", "out"]) await m.run(old.admin.createTopic({ name, partitions: 1 }));
+    await m.run(old.varve.send("in", values(1)));
+    await m.run(promoted.mirrors.create({ name: "dr", from: old.url, topics: "out" }));
+    const commit = Promise.withResolvers();
+    const pipeline = old.varve.pipeline(
+      { id: "copy", topics: "in", until: "end", timeoutMs: 120_000 },
+      async (record, tx) => {
+        await tx.send("out", { value: record.text() });
+        await commit.promise;
+      },
+    );
+    await m.world.runFor(10_000);
+    await m.run(promoted.mirrors.promote("dr", { force: true }));
+    const isReady = vi.spyOn(PartitionCopy.prototype, "isReady", "get").mockReturnValue(false);
+    await m.run(old.mirrors.create({ name: "back", from: promoted.url, topics: "out" }));
+    commit.resolve();
+    await m.run(Promise.resolve(pipeline));
+    expect(await old.offsetsOf("copy")).toMatchObject([{ offset: 1 }]);
+    if (cause === "the source") isReady.mockRestore();
+    await m.run(old.mirrors.promote("back", { force: cause !== "the source" }));
+    await copy(old);
+    expect(await old.read("out")).toMatchObject([{ value: "v0" }]);
+  },
+);
 
 test("a pipeline whose output is kept repeats nothing", async () => {
   using m = await afterFailover();

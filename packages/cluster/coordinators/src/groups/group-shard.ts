@@ -27,7 +27,7 @@ import type {
   SyncGroupResponse,
   TopicPartitions,
 } from "@varve/api";
-import { ClusterError, commitOffsetsMax, failureOf, type PartitionId } from "@varve/model";
+import { ClusterError, commitOffsetsMax, failureOf } from "@varve/model";
 import { sleep, TimeSlicer } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, type Decision, ReplicatedState } from "../shard/index.ts";
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic/classic-membership.ts";
@@ -47,7 +47,13 @@ import {
 } from "./decide/delete.ts";
 import { withOutputs } from "./decide/output-starts.ts";
 import { superseding } from "./decide/pending-offsets.ts";
-import { inputsToRewind, type OffsetRewind, redriveGroupsIn, rewoundOffsets } from "./decide/rewind-offsets.ts";
+import {
+  inputsToRewind,
+  type OffsetRewind,
+  type RewoundInput,
+  redriveGroupsIn,
+  rewoundOffsets,
+} from "./decide/rewind-offsets.ts";
 import { evictIfFull } from "./group-eviction.ts";
 import { groupsPerShardMax, leavingMembersMax, pendingOffsetsWaitMsMax } from "./limits.ts";
 import { Membership, type MembershipOptions, retryBackoffMs } from "./membership.ts";
@@ -230,7 +236,7 @@ export class GroupShard {
     return redriveGroupsIn(this.#store.state, topicName, partition);
   }
 
-  inputsToRewind(rewind: GroupRewind): PartitionId[] {
+  inputsToRewind(rewind: GroupRewind): RewoundInput[] {
     return inputsToRewind(this.#store.state, rewind, this.#options.topics);
   }
 

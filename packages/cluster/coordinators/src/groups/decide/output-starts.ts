@@ -8,19 +8,22 @@ import { type Group, offsetKey } from "../state.ts";
 
 /**
  * Gives a commit the output topics of the offset that it replaces, and adds those of its own transaction.
- * A topic is dropped once the group is back at the offset from which it began to write there.
+ * A topic is dropped once a seek takes the group back to the offset from which it began to write there.
+ * A transaction may write without advancing its offset, as when a window closes, and that drops no topic.
+ * @param topicIds undefined for a commit outside a transaction.
  */
-export function withOutputs(group: Group, commit: OffsetRecord, topicIds: readonly TopicId[] = []): OffsetRecord {
+export function withOutputs(group: Group, commit: OffsetRecord, topicIds?: readonly TopicId[]): OffsetRecord {
   const stored = group.offsets.get(offsetKey(commit.topicName, commit.partition));
   const previous = stored?.id.topicId === commit.value.topicId ? stored : undefined;
-  if (previous?.outputs === undefined && topicIds.length === 0) return commit;
+  if (previous?.outputs === undefined && !topicIds?.length) return commit;
   const all = [...(previous?.outputs ?? [])];
   const inputOffset = Math.max(offsetZero, previous?.offset ?? offsetZero) as Offset;
-  for (const topicId of topicIds) {
+  for (const topicId of topicIds ?? []) {
     if (outputStartOf(all, topicId) === undefined)
       all.push({ topicId: all.length < outputTopicsMax ? topicId : undefined, inputOffset });
   }
-  const outputs = all.filter((output) => output.inputOffset < commit.value.offset);
+  const keptBelow = commit.value.offset + (topicIds === undefined ? 0 : 1);
+  const outputs = all.filter((output) => output.inputOffset < keptBelow);
   return outputs.length === 0 ? commit : { ...commit, value: { ...commit.value, outputs } };
 }
 

@@ -19,14 +19,21 @@ export interface OffsetRewind extends GroupRewind {
   readonly inputBounds: ReadonlyMap<string, LogBounds>;
 }
 
+/** An input partition, with one of the groups that must go back in it. */
+export interface RewoundInput {
+  readonly id: PartitionId;
+  readonly topicName: string;
+  readonly groupId: string;
+}
+
 /** Returns the input partitions of the groups whose transactions may have written discarded records. */
-export function inputsToRewind(groups: Groups, rewind: GroupRewind, topics: TopicCatalog): PartitionId[] {
+export function inputsToRewind(groups: Groups, rewind: GroupRewind, topics: TopicCatalog): RewoundInput[] {
   if (!rewind.discardsTransactions) return [];
-  const inputs = new Map<string, PartitionId>();
+  const inputs = new Map<string, RewoundInput>();
   for (const group of groups.values()) {
-    for (const { id, outputs } of group.offsets.values())
+    for (const { id, topicName, outputs } of group.offsets.values())
       if (outputStartOf(outputs, rewind.id.topicId) !== undefined && topics.get(id.topicId))
-        inputs.set(partitionKey(id), id);
+        inputs.set(partitionKey(id), { id, topicName, groupId: group.groupId });
   }
   return [...inputs.values()];
 }

@@ -1,0 +1,17 @@
+// The output topics that a committed offset lists.
+
+import { expect, test } from "vitest";
+import { withOutputs } from "../../src/groups/decide/output-starts.ts";
+import { offsetKey } from "../../src/groups/state.ts";
+
+test("an offset lists the output of a transaction that does not advance it, until a seek", () => {
+  const group = { offsets: new Map() };
+  const commit = { kind: "offset", topicName: "in", partition: 0, value: { topicId: "in", offset: 3 } };
+  const store = (outputs) => group.offsets.set(offsetKey("in", 0), { id: { topicId: "in" }, offset: 3, outputs });
+  store(undefined);
+  const { outputs } = withOutputs(group, commit, ["out"]).value;
+  expect(outputs).toEqual([{ topicId: "out", inputOffset: 3 }]);
+  store(outputs);
+  expect(withOutputs(group, commit, []).value.outputs).toEqual(outputs);
+  expect(withOutputs(group, commit).value.outputs).toBeUndefined();
+});
