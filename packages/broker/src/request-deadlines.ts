@@ -1,6 +1,7 @@
 // Expires pending requests in one periodic sweep. Most writes finish in about a millisecond, so a
 // timer per request would be wasteful.
 
+import { renewedSet } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 
 export interface PendingRequest {
@@ -14,7 +15,7 @@ export const sweepIntervalMs = 100;
 
 export class RequestDeadlines {
   readonly #clock: Clock;
-  readonly #pending = new Set<PendingRequest>();
+  #pending = new Set<PendingRequest>();
   #timer: Timer | undefined;
 
   constructor(clock: Clock) {
@@ -32,6 +33,7 @@ export class RequestDeadlines {
 
   remove(request: PendingRequest): void {
     this.#pending.delete(request);
+    this.#pending = renewedSet(this.#pending);
   }
 
   /** Expires all pending requests. */

@@ -56,6 +56,7 @@ export * from "./protocols.ts";
 export * from "./pulsar-name.ts";
 export * from "./queues.ts";
 export * from "./read-memory.ts";
+export * from "./renewed.ts";
 export * from "./schedules.ts";
 export * from "./security/access-key.ts";
 export * from "./security/acl.ts";

@@ -1,8 +1,17 @@
 // A local partition: its log, its current role, and the appends and fetches waiting on it.
 
 import type { CommittedReadResult, PartitionLog, ReadResult } from "@varve/log";
-import type { Failure, Offset, PartitionId, ReadMemory, TopicConfig } from "@varve/model";
-import { internalTopicNames, invariant, partitionKey } from "@varve/model";
+import {
+  type Failure,
+  internalTopicNames,
+  invariant,
+  type Offset,
+  type PartitionId,
+  partitionKey,
+  type ReadMemory,
+  renewedSet,
+  type TopicConfig,
+} from "@varve/model";
 import type { ProduceBounds } from "@varve/record";
 import type { Truncation } from "./divergence.ts";
 import { type FollowerState, Followership } from "./followership.ts";
@@ -66,7 +75,7 @@ export class Partition {
   #leaderEpoch = -1;
   #closed: Failure | undefined;
   #plannedTruncation: ((leaderEpoch: number) => void) | undefined;
-  readonly #readers = new Set<() => void>();
+  #readers = new Set<() => void>();
   readonly #queue: QueuedAppend[] = [];
   #isDrainingQueue = false;
 
@@ -252,7 +261,10 @@ export class Partition {
   /** Calls `wake` whenever the high watermark or the role changes, until the returned function is called. */
   onChange(wake: () => void): () => void {
     this.#readers.add(wake);
-    return () => this.#readers.delete(wake);
+    return () => {
+      this.#readers.delete(wake);
+      this.#readers = renewedSet(this.#readers);
+    };
   }
 
   /** Applies the config to validation and commit rules only. `configure` also applies it to the log. */

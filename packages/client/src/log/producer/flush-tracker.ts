@@ -1,6 +1,8 @@
 // Tracks when a flush completes. Each batch or waiting record belongs to a generation. A flush
 // starts a new generation and waits for all earlier ones to drain.
 
+import { renewedMap } from "@varve/model";
+
 interface Flush {
   readonly generation: number;
   readonly done: () => void;
@@ -27,9 +29,8 @@ export class FlushTracker {
       this.#counts.set(generation, left);
       return;
     }
-    // A new map stays in V8's young generation, where its changes are cheap to collect.
-    if (this.#counts.size === 1 && left === 0) this.#counts = new Map();
-    else this.#counts.delete(generation);
+    this.#counts.delete(generation);
+    this.#counts = renewedMap(this.#counts);
     this.#flushes = this.#flushes.filter((flush) => {
       if (!this.#isDrained(flush.generation)) return true;
       flush.done();

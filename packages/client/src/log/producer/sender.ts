@@ -2,7 +2,7 @@
 // timer. The batch queues decide ordering, sequence numbers and retries.
 
 import type { Acks, ProduceEntry, ProduceResult } from "@varve/api";
-import { ClusterError, type Failure } from "@varve/model";
+import { ClusterError, type Failure, renewedSet } from "@varve/model";
 import type { Backoff, Clock } from "@varve/runtime";
 import { entriesMax, isAccessError, type ProduceCall } from "@varve/transport-grpc";
 import { Alarm } from "../../base/retries/alarm.ts";
@@ -148,13 +148,12 @@ export class Sender {
       else this.#route(destination.leader, nowMs).queues.add(queue);
       this.#lookForLeader(queue, nowMs, destination?.leader);
     }
-    // Empty sets are replaced. Once a set is in V8's old generation, each change leaves garbage for a full collection.
     this.#ready = new Set();
-    if (this.#active.size === 0) this.#active = new Set();
+    this.#active = renewedSet(this.#active);
     for (const route of this.#routes.values()) {
       if (route.queues.size === 0) continue;
       this.#fill(route, nowMs);
-      if (route.queues.size === 0) route.queues = new Set();
+      route.queues = renewedSet(route.queues);
     }
   }
 

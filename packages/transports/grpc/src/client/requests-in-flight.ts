@@ -1,6 +1,6 @@
 // Matches a stream's responses to its pending requests, and detects timeouts with a single timer.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, renewedMap } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 import { callerDownloadMsMax, callerResponseGraceMs, uploadBytesPerMsMin } from "../limits.ts";
 
@@ -73,9 +73,8 @@ export class RequestsInFlight<Done> {
   take(correlation: number, resultCount: number): Done | undefined {
     const pending = this.#pending.get(correlation);
     if (pending !== undefined && resultCount === pending.entryCount) {
-      // A new map stays in V8's young generation, where its changes are cheap to collect.
-      if (this.#pending.size === 1) this.#pending = new Map();
-      else this.#pending.delete(correlation);
+      this.#pending.delete(correlation);
+      this.#pending = renewedMap(this.#pending);
       this.#requestBytes -= pending.requestBytes;
       return pending.done;
     }

@@ -254,7 +254,7 @@ export class FetchStream extends DataStream {
     const encoded = encodeFetchResponse(this.#runs.pack(response));
     this.throttle.quota.charge(batchBytes(response));
     this.creditBytes -= encoded.byteLength;
-    this.correlations.delete(response.correlation);
+    this.releaseCorrelation(response.correlation);
     this.context.fetches.count -= 1;
     this.touch();
     this.write(encoded);

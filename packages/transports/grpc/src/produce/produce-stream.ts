@@ -130,7 +130,7 @@ export class ProduceStream extends DataStream {
     if (this.isFinished) return;
     this.#completedRequests += 1;
     if (acks !== "none") {
-      this.correlations.delete(correlation);
+      this.releaseCorrelation(correlation);
       this.#responses = appended(this.#responses, { correlation, results });
     }
     if (this.#isFlushScheduled) return;

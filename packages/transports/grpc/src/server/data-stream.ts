@@ -2,7 +2,7 @@
 // and the timeouts for idle and stalled clients.
 
 import type { ClusterApi } from "@varve/api";
-import { ClusterError, type ErrorCode, type Failure } from "@varve/model";
+import { ClusterError, type ErrorCode, type Failure, renewedSet } from "@varve/model";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
 import { initialCreditBytes } from "../limits.ts";
 import { failedStatus, okStatus, toClusterError } from "../wire/status.ts";
@@ -25,7 +25,7 @@ export abstract class DataStream implements ServedStream {
   protected readonly throttle: Throttle;
   protected readonly labels: { readonly method: "produce" | "fetch" };
   /** Of the requests that await a response. */
-  protected readonly correlations: Set<number> = new Set();
+  protected correlations: Set<number> = new Set();
   /** What the sender of batches may still send; negative if its last message overdrew it. */
   protected creditBytes: number = initialCreditBytes;
   protected isWritable = true;
@@ -123,6 +123,12 @@ export abstract class DataStream implements ServedStream {
   protected requireUnused(correlation: number): void {
     if (this.correlations.has(correlation))
       throw new ClusterError("INVALID_REQUEST", `correlation ${correlation} is already in flight`);
+  }
+
+  /** Frees a request's correlation id once its response is sent. */
+  protected releaseCorrelation(correlation: number): void {
+    this.correlations.delete(correlation);
+    this.correlations = renewedSet(this.correlations);
   }
 
   protected write({ message, byteLength }: EncodedMessage): void {

@@ -2,6 +2,7 @@
 // each stream's data. Unsent data stays with its stream, where a reset can drop it.
 
 import type { Socket } from "node:net";
+import { renewedSet } from "@varve/model";
 import { Fifo, partsAfter, releaseAll } from "@varve/runtime";
 import { SocketWriter } from "@varve/runtime/node";
 import { initialWindowBytes } from "../session.ts";
@@ -92,7 +93,6 @@ export class ConnectionOutput {
       if (stream.isReady) this.#ready.add(stream);
       if (--turns === 0) break;
     }
-    // Once a set is in V8's old generation, each change leaves garbage for a full collection.
-    if (this.#ready.size === 0) this.#ready = new Set();
+    this.#ready = renewedSet(this.#ready);
   }
 }
