@@ -2,6 +2,7 @@
 // Layout: the header's hash and a newline, the JSON header and a newline, then the step's chunks.
 
 import type { Varve } from "@varve/client";
+import { byteLengthOf } from "@varve/runtime";
 import { type Directory, openExisting, openOrCreate, writeAt } from "./context.ts";
 import { ReplayError } from "./error.ts";
 import { Hash } from "./hash.ts";
@@ -43,6 +44,9 @@ const fileName = "checkpoint";
 const temporaryName = "checkpoint.tmp";
 const formatVersion = 1;
 const newline = 10;
+/** A step of this size is probably followed by another, for which overwriting a file is faster than growing a new one. */
+const bulkStepBytesMin = 1_048_576;
+const loadAttemptsMax = 4;
 
 /** Writes the next checkpoint beside the current one, which stays in force. */
 export async function stageCheckpoint(
@@ -57,12 +61,12 @@ export async function stageCheckpoint(
   const header = JSON.stringify({ version: formatVersion, ...rest, target: step.state, chunks } satisfies Header);
   const file = await openOrCreate(directory, temporaryName);
   try {
-    if (file.size > 0) await file.truncate(0);
     let position = 0;
     for (const bytes of [new TextEncoder().encode(`${new Hash().text(header).value}\n${header}\n`), ...step.chunks]) {
       writeAt(file, bytes, position);
       position += bytes.length;
     }
+    if (file.size > position) await file.truncate(position);
     await file.sync();
   } finally {
     await file.close();
@@ -70,8 +74,10 @@ export async function stageCheckpoint(
 }
 
 /** Durably replaces the current checkpoint with the staged one. */
-export async function commitCheckpoint(directory: Directory): Promise<void> {
-  await directory.rename(temporaryName, fileName);
+export async function commitCheckpoint(directory: Directory, { step }: Checkpoint): Promise<void> {
+  if (directory.exchange !== undefined && byteLengthOf(step.chunks) >= bulkStepBytesMin)
+    await directory.exchange(temporaryName, fileName);
+  else await directory.rename(temporaryName, fileName);
   await directory.syncDirectory("");
 }
 
@@ -81,6 +87,17 @@ export async function loadCheckpoint(
   directory: Directory,
   path: string,
 ): Promise<Checkpoint | undefined> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await readCheckpoint(varve, directory, path);
+    } catch (error) {
+      // A plan holds no lock, so a running replay may replace and overwrite the file while it is read.
+      if (!(error instanceof ReplayError) || attempt === loadAttemptsMax) throw error;
+    }
+  }
+}
+
+async function readCheckpoint(varve: Varve, directory: Directory, path: string): Promise<Checkpoint | undefined> {
   const file = await openExisting(directory, fileName, "read");
   if (file === undefined) return undefined;
   const bytes = new Uint8Array(file.size);

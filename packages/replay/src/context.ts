@@ -4,7 +4,10 @@ import type { Varve } from "@varve/client";
 import { type Disk, DiskError, type DiskFile, syncWriteBytesMax } from "@varve/runtime";
 import type { RecordFilter } from "./filter.ts";
 
-export type Directory = Pick<Disk, "open" | "rename" | "syncDirectory" | "lock">;
+export interface Directory extends Pick<Disk, "open" | "rename" | "syncDirectory" | "lock"> {
+  /** Like `rename`, but may leave the replaced file under the name `from`, to be overwritten. */
+  exchange?(from: string, to: string): Promise<void>;
+}
 
 export interface ReplayPorts {
   /** Opens an existing directory, or returns undefined if there is none. */

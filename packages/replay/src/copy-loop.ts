@@ -225,7 +225,7 @@ export class CopyLoop {
     } finally {
       await previousWrite;
     }
-    await commitCheckpoint(directory);
+    await commitCheckpoint(directory, checkpoint);
   }
 
   async #write(checkpoint: Checkpoint): Promise<void> {

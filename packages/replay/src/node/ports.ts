@@ -5,11 +5,16 @@ import { basename, dirname, resolve } from "node:path";
 import { nodeDisk } from "@varve/runtime/node";
 import type { ReplayPorts } from "../context.ts";
 import { ReplayError } from "../error.ts";
+import { exchange } from "./exchange.ts";
 
 export const nodePorts: ReplayPorts = {
   findDirectory: (path) => (existsSync(path) ? nodeDisk(path) : undefined),
   listDirectory: async (path) => (existsSync(path) ? nodeDisk(path).list("") : []),
-  makeDirectory: (path) => nodeDisk(path),
+  makeDirectory(relative) {
+    const path = resolve(relative);
+    const disk = nodeDisk(relative);
+    return Object.assign(disk, { exchange: (from: string, to: string) => exchange(disk, path, from, to) });
+  },
   locateFile(relative) {
     const path = resolve(relative);
     const parent = dirname(path);
