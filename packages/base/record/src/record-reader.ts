@@ -54,6 +54,8 @@ export class RecordReader {
   #windows: Generator<Uint8Array, void> | undefined;
   #decompressedBytes = 0;
   readonly #cursor = { bytes: noBytes as Uint8Array, at: 0, end: 0 };
+  /** The buffer under the cursor's bytes, once `#view` has needed it. */
+  #buffer: ArrayBufferLike | undefined;
   #recordAt = 0;
   #fieldsAt = 0;
   #keyAt = 0;
@@ -92,7 +94,7 @@ export class RecordReader {
 
   /** A view of the current record's key. */
   get key(): Uint8Array | null {
-    return this.#keyLength < 0 ? null : this.#cursor.bytes.subarray(this.#keyAt, this.#keyAt + this.#keyLength);
+    return this.#keyLength < 0 ? null : this.#view(this.#keyAt, this.#keyLength);
   }
 
   /** Where the current record's key starts in `window`. */
@@ -107,7 +109,7 @@ export class RecordReader {
 
   /** A view of the current record's value. */
   get value(): Uint8Array | null {
-    return this.#valueLength < 0 ? null : this.#cursor.bytes.subarray(this.#valueAt, this.#valueAt + this.#valueLength);
+    return this.#valueLength < 0 ? null : this.#view(this.#valueAt, this.#valueLength);
   }
 
   /** -1 for a null value. */
@@ -184,7 +186,7 @@ export class RecordReader {
     if (recordCount < 0 || recordCount * recordBytesMin > bytesMax)
       throw this.#invalid(`it claims ${recordCount} records in ${size} bytes`);
     if (recordCount === 0 && bytesMax > 0) throw this.#invalid(`it claims no record in ${size} bytes`);
-    this.#cursor.bytes = records ?? noBytes;
+    this.#setBytes(records ?? noBytes);
     if (records !== undefined) this.#onBuffer?.(records);
     this.#recordCount = recordCount;
     this.rewind();
@@ -195,7 +197,7 @@ export class RecordReader {
     this.#windows?.return();
     this.#windows = undefined;
     this.#openPieces = undefined;
-    this.#cursor.bytes = noBytes;
+    this.#setBytes(noBytes);
     this.#recordCount = 0;
     this.#read = 0;
   }
@@ -222,7 +224,7 @@ export class RecordReader {
     if (this.#openPieces !== undefined) {
       this.#windows?.return();
       this.#windows = recordWindows(this.#counted(this.#openPieces()));
-      this.#cursor.bytes = noBytes;
+      this.#setBytes(noBytes);
     }
     this.#decompressedBytes = this.#cursor.bytes.length;
     this.#cursor.at = 0;
@@ -285,7 +287,7 @@ export class RecordReader {
       this.#abandon();
       throw error;
     }
-    this.#cursor.bytes = window;
+    this.#setBytes(window);
     this.#onBuffer?.(window);
     this.#cursor.at = 0;
   }
@@ -310,6 +312,19 @@ export class RecordReader {
   #abandon(): void {
     this.#recordCount = this.#read;
     this.#windows?.return();
+  }
+
+  #setBytes(bytes: Uint8Array): void {
+    this.#cursor.bytes = bytes;
+    this.#buffer = undefined;
+  }
+
+  /** Equals `subarray` of the cursor's bytes, which would look up their buffer and constructor for every record. */
+  #view(at: number, length: number): Uint8Array {
+    const { bytes } = this.#cursor;
+    if (bytes.constructor !== Uint8Array || at + length > bytes.length) return bytes.subarray(at, at + length);
+    this.#buffer ??= bytes.buffer;
+    return new Uint8Array(this.#buffer, bytes.byteOffset + at, length);
   }
 
   #advance(): void {
