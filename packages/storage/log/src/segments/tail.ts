@@ -9,6 +9,8 @@ import type { TailOwner, TailPool } from "./tail-pool.ts";
 const pinFactorMax = 4;
 /** A power of two. Most logs of a large broker have hardly any batches in the cache. */
 const slotsMin = 2;
+/** A log without readers caches no batch of this size or more. Copying it would only evict the batches of other logs. */
+const skippedBytesMin = 4_096;
 
 /** One log's cached batches, contiguous up to its end. */
 export class LogTail implements TailOwner {
@@ -21,6 +23,10 @@ export class LogTail implements TailOwner {
   #count = 0;
   /** Offset of the first batch. */
   #start = 0;
+  /** How many batches were added since the last read. */
+  #unreadCount = 0;
+  /** False from the eviction of a batch that no read has followed, until the next read. */
+  #hasReaders = true;
 
   constructor(pool: TailPool) {
     this.#pool = pool;
@@ -34,6 +40,7 @@ export class LogTail implements TailOwner {
   /** @param batch is borrowed. It covers the offsets [base, end), directly after the previous batch. */
   add(batch: Uint8Array, base: number, end: number): void {
     if (batch.length > this.#pool.bytesMax) return this.clear();
+    if (!this.#hasReaders && batch.length >= skippedBytesMin) return this.clear();
     // This may evict the log's own oldest batches.
     const serial = this.#pool.put(this, batch);
     if (this.#count === this.#ends.length) this.#grow();
@@ -43,6 +50,7 @@ export class LogTail implements TailOwner {
     this.#ends[slot] = end;
     if (this.#count === 0) this.#start = base;
     this.#count += 1;
+    this.#unreadCount += 1;
   }
 
   /**
@@ -56,6 +64,8 @@ export class LogTail implements TailOwner {
     below: number,
     memory: ReadMemory = "owned",
   ): Extract<ReadResult, { kind: "batches" }> | undefined {
+    this.#unreadCount = 0;
+    this.#hasReaders = true;
     if (this.#count === 0 || from < this.#start) return undefined;
     const mask = this.#ends.length - 1;
     const first = this.#find(from);
@@ -86,6 +96,7 @@ export class LogTail implements TailOwner {
 
   evict(serial: number): void {
     if (this.#count === 0 || this.#serials[this.#head] !== serial) return;
+    if (this.#unreadCount >= this.#count) this.#hasReaders = false;
     this.#start = this.#ends[this.#head]!;
     this.#head = (this.#head + 1) & (this.#ends.length - 1);
     this.#count -= 1;

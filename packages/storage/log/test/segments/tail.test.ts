@@ -174,3 +174,21 @@ test("stalled readers pin a bounded number of shared slabs", () => {
   releaseAll(held);
   expect(isLeased(copies.allocate(100, "mapped"))).toBe(true);
 });
+
+test("a log that nobody reads stops evicting the others, until it is read", () => {
+  const pool = new TailPool(20_000);
+  const [unread, read] = [new LogTail(pool), new LogTail(pool)];
+  let end = 0;
+  const flood = () => {
+    for (let count = 0; count < 10; count++) unread.add(batch(5_000, 1), end, ++end);
+  };
+  flood();
+  for (let offset = 0; offset < 10; offset++) {
+    read.add(batch(5_000, 2), offset, offset + 1);
+    flood();
+    expect(bytesRead(read, offset)).toHaveLength(5_000);
+  }
+  expect(bytesRead(unread, end - 1)).toBeUndefined();
+  unread.add(batch(5_000, 3), end, end + 1);
+  expect(bytesRead(unread, end)).toEqual([...batch(5_000, 3)]);
+});
