@@ -185,6 +185,10 @@ test("thousands of journaled logs wait longer for their sync, but an unjournaled
     expect(host.disk.root.names()).not.toContain(directory);
     await sleep(ports.clock, 5_000);
     expect(host.disk.root.names()).toContain(directory);
+    // Their syncs began about a second ago, at 200 per second.
+    expect(host.disk.root.names().length).toBeLessThan(300);
+    await sleep(ports.clock, 20_000);
+    expect(host.disk.root.names().length).toBeGreaterThan(2_000);
   };
   await run(host, use, { journalFileBytes: 1_048_576 });
 });

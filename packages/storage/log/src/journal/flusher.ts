@@ -1,7 +1,7 @@
 // Syncs segments in the background so that journal files can be reused, and bounds the size and age
 // of unsynced data. Only the committer advances the durable end of a partition that writes frames.
 
-import type { Clock, DiskError, Timer } from "@varve/runtime";
+import { type Clock, type DiskError, sleep, type Timer } from "@varve/runtime";
 import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
 import type { SyncScope } from "../segments/position.ts";
 import { Backlog } from "./backlog.ts";
@@ -36,9 +36,10 @@ const timerShareMin = 0.2;
 /**
  * Journaled data is already durable, and syncing it only shortens recovery and shutdown. So it waits one `unsyncedMsMax`
  * for every this many dirty logs, which keeps their fsyncs out of a burst of creations or a catch-up.
+ * A larger backlog is then synced at that rate, since at full speed it would take most of a core.
  */
 const dirtyLogsPerInterval = 1_000;
-/** The longest wait of journaled data, in multiples of `unsyncedMsMax`. */
+/** When journaled data is due at the latest, in multiples of `unsyncedMsMax`. */
 const intervalsMax = 12;
 
 export class Flusher {
@@ -189,11 +190,15 @@ export class Flusher {
   }
 
   #hasPressure(): boolean {
+    return this.#hasUrgentWork() || this.#isAged(this.#dirty.keys().next().value);
+  }
+
+  /** Whether a sync is due for another reason than the age of journaled data. */
+  #hasUrgentWork(): boolean {
     return (
       this.#ringIsFull() ||
       this.#unjournaledBytes > this.#options.tuning.unsyncedBytesMax ||
-      this.#isAged(this.#exposed.keys().next().value) ||
-      this.#isAged(this.#dirty.keys().next().value)
+      this.#isAged(this.#exposed.keys().next().value)
     );
   }
 
@@ -233,10 +238,15 @@ export class Flusher {
   }
 
   async #run(): Promise<void> {
+    const { clock, tuning } = this.#options;
     while (this.#state === "running") {
+      const startMs = clock.monotonicMs();
       const due = this.#choose();
       if (due.length > 0) await settleUnlessFatal(due.map((partition) => this.sync(partition)));
       else if (!(await this.#free())) return;
+      if (this.#dirty.size <= dirtyLogsPerInterval || this.#hasUrgentWork()) continue;
+      const pauseMs = startMs + (due.length * tuning.unsyncedMsMax) / dirtyLogsPerInterval - clock.monotonicMs();
+      if (pauseMs > 0) await sleep(clock, pauseMs);
     }
   }
 
