@@ -140,6 +140,8 @@ test("small and large batches in any mix read back intact, and fill most of the 
     const arrived = slabs.take(sizeOf(offset)).fill(offset % 200);
     tail.add(arrived, offset, offset + 1);
     release(arrived);
+    // A log without readers would skip its large batches.
+    tail.read(offset, 1, 3_000);
   }
   for (let offset = tail.start; offset < 3_000; offset++) {
     const [read] = tail.read(offset, 1, 3_000, "pooled").chunks;
