@@ -169,7 +169,11 @@ test("batches evicted from the tail cache are read from disk", () =>
     machine(),
     async (logs, ports) => {
       const log = await make(logs);
-      for (let batch = 0; batch < 10; batch += 1) await append(log, plain("x".repeat(10_000)));
+      for (let batch = 0; batch < 10; batch += 1) {
+        await append(log, plain("x".repeat(10_000)));
+        // A log without readers would stop caching.
+        await log.read(toOffset(batch), 1, log.logEnd);
+      }
       await until(ports, () => log.durableEnd === 10);
       expect(log.read(toOffset(9), 1, log.logEnd)).not.toBeInstanceOf(Promise);
       const old = log.read(toOffset(0), 1, log.logEnd);
