@@ -56,6 +56,8 @@ const countedMetrics = [
 const failedStartMs = 500;
 /** Most simulated batches are far smaller than the default threshold for direct commits. */
 const directBytesChoices = [150, 600, 3_000, 98_304];
+/** Makes a node with few descriptors pace its commits too, like one with thousands of logs. */
+const earlyPacing = { unpacedLogsMax: 4, burstSyncs: 0, burstBytesMin: 8_192 };
 const moments = ["before", "torn", "after"] as const;
 const noEffect = Number.MAX_SAFE_INTEGER;
 
@@ -220,7 +222,10 @@ export class SupervisedServer {
     const hooks = {
       fatal: (reason: ExitReason, error: Error) => this.#fatal(reason, error),
       writeFilesMax: this.#options.writeFilesMax,
-      journalTuning: { directBytesPerPartitionMin: this.#options.random.stream("journal").pick(directBytesChoices) },
+      journalTuning: {
+        directBytesPerPartitionMin: this.#options.random.stream("journal").pick(directBytesChoices),
+        ...(this.#options.writeFilesMax === undefined ? undefined : earlyPacing),
+      },
     };
     const watched: Ports =
       proof === undefined

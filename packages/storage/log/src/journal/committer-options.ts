@@ -2,6 +2,7 @@
 
 import type { Compression, Generation, Offset } from "@varve/model";
 import type { Clock } from "@varve/runtime";
+import type { CommitPacer } from "./commit-pacer.ts";
 import type { JournalMetrics } from "./journal-metrics.ts";
 import type { Ring } from "./ring.ts";
 import type { StallDetector } from "./stall-detector.ts";
@@ -12,6 +13,7 @@ export interface CommitterOptions {
   readonly compression: Compression;
   readonly metrics: JournalMetrics;
   readonly ring: Ring;
+  readonly pacer: CommitPacer;
   readonly generation: Generation;
   readonly nextLsn: number;
   readonly waitingBytesMax: number;

@@ -7,6 +7,7 @@ import { CapacityWaiters } from "./capacity-waiters.ts";
 import { CommitBuffer } from "./commit-buffer.ts";
 import type { CommitterOptions, Control } from "./committer-options.ts";
 import {
+  alignCommit,
   appendFrameBytes,
   frameHeaderBytes,
   payloadBytes,
@@ -27,7 +28,7 @@ export class Committer {
   /** The buffer of the running commit, otherwise empty. */
   #spare = new CommitBuffer();
   #nextLsn: number;
-  #state: "idle" | "scheduled" | "running" | "starved" | "failed" = "idle";
+  #state: "idle" | "scheduled" | "running" | "paced" | "starved" | "failed" = "idle";
   /** The I/O of the current or most recent commit. */
   #inFlight: Promise<void> = Promise.resolve();
   #startedMs = 0;
@@ -167,6 +168,13 @@ export class Committer {
     this.#startCommit();
   }
 
+  /** Call when the pacer may allow a commit again. */
+  resumePaced(): void {
+    if (this.#state !== "paced") return;
+    this.#state = "idle";
+    this.#schedule(this.#collecting);
+  }
+
   /** Rejects all waiters and stops committing. Resolves when in-flight I/O has finished. */
   fail(): Promise<void> {
     if (this.#state === "failed") return this.#inFlight;
@@ -191,11 +199,13 @@ export class Committer {
   }
 
   #hasCapacity(frameBytes: number): boolean {
-    const { ring, waitingBytesMax } = this.#options;
+    const { ring, waitingBytesMax, pacer } = this.#options;
     const { length } = this.#collecting;
     // A failed journal applies no backpressure, so that waiters proceed and get the error.
     return (
-      length === 0 || this.#state === "failed" || length + frameBytes <= Math.min(waitingBytesMax, ring.commitBytesMax)
+      length === 0 ||
+      this.#state === "failed" ||
+      length + frameBytes <= Math.min(waitingBytesMax, ring.commitBytesMax, pacer.burstBytes)
     );
   }
 
@@ -235,8 +245,12 @@ export class Committer {
   #startCommit(): void {
     const buffer = this.#collecting;
     if (!buffer.isDue) return;
-    const { ring, stallDetector } = this.#options;
+    const { ring, stallDetector, pacer } = this.#options;
     stallDetector.commitStarted(this);
+    if (!pacer.allowsCommit) {
+      this.#state = "paced";
+      return;
+    }
     if (this.#pendingRecoveryPoints.size > 0) this.#putRecoveryPoints(buffer);
     const slot = buffer.length === 0 ? undefined : ring.allocate(buffer.length, buffer.firstLsn);
     if (slot === undefined && buffer.length > 0) {
@@ -244,6 +258,7 @@ export class Committer {
       this.#options.onStarved();
       return;
     }
+    pacer.committed(alignCommit(buffer.length));
     this.#commit(buffer, slot);
   }
 

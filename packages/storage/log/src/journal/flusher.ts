@@ -5,6 +5,7 @@ import { type Clock, type DiskError, sleep, type Timer } from "@varve/runtime";
 import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
 import type { SyncScope } from "../segments/position.ts";
 import { Backlog } from "./backlog.ts";
+import type { CommitPacer } from "./commit-pacer.ts";
 import type { JournalPartition } from "./journal-partition.ts";
 import type { Ring, RingFile } from "./ring.ts";
 import type { JournalTuning } from "./tuning.ts";
@@ -12,6 +13,7 @@ import type { JournalTuning } from "./tuning.ts";
 export interface FlusherOptions {
   readonly clock: Clock;
   readonly ring: Ring;
+  readonly pacer: CommitPacer;
   readonly tuning: JournalTuning;
   /** The LSN of the first frame that is not in the ring yet. */
   readonly firstWaitingLsn: () => number;
@@ -238,16 +240,26 @@ export class Flusher {
   }
 
   async #run(): Promise<void> {
-    const { clock, tuning } = this.#options;
+    const { clock, tuning, pacer } = this.#options;
+    using _pacing = { [Symbol.dispose]: () => pacer.end() };
     while (this.#state === "running") {
+      this.#paceCommits();
       const startMs = clock.monotonicMs();
       const due = this.#choose();
       if (due.length > 0) await settleUnlessFatal(due.map((partition) => this.sync(partition)));
       else if (!(await this.#free())) return;
+      pacer.synced(due.length);
       if (this.#dirty.size <= dirtyLogsPerInterval || this.#hasUrgentWork()) continue;
       const pauseMs = startMs + (due.length * tuning.unsyncedMsMax) / dirtyLogsPerInterval - clock.monotonicMs();
       if (pauseMs > 0) await sleep(clock, pauseMs);
     }
+  }
+
+  #paceCommits(): void {
+    const { ring, tuning, pacer } = this.#options;
+    const journaledLogs = this.#dirty.size - this.#exposed.size;
+    if (journaledLogs > tuning.unpacedLogsMax && this.#ringIsFull()) pacer.pace(ring.freeBytes, journaledLogs);
+    else pacer.end();
   }
 
   /** The next partitions to sync, at most `syncsAtOnceMax`. */

@@ -3,6 +3,7 @@
 
 import type { Compression, Failure, Generation, Offset, PartitionId } from "@varve/model";
 import type { Clock, Disk, DiskError, Logger, Metrics, Timer } from "@varve/runtime";
+import { CommitPacer } from "./commit-pacer.ts";
 import { Committer } from "./committer.ts";
 import type { Control } from "./committer-options.ts";
 import { DirectCommitter } from "./direct-committer.ts";
@@ -48,6 +49,7 @@ export interface JournalOptions {
 export class Journal {
   readonly #ring: Ring;
   readonly #committer: Committer;
+  readonly #pacer: CommitPacer;
   readonly #direct: DirectCommitter;
   readonly #flusher: Flusher;
   readonly #stallDetector: StallDetector;
@@ -74,11 +76,13 @@ export class Journal {
     const stallDetector = new StallDetector({ clock, logger: ports.logger, onStall: options.onStall });
     this.#stallDetector = stallDetector;
     const metrics = journalMetrics(ports.metrics, ring, stallDetector);
+    this.#pacer = new CommitPacer(tuning, () => this.#committer.resumePaced());
     this.#committer = new Committer({
       clock,
       compression,
       metrics,
       ring,
+      pacer: this.#pacer,
       generation,
       nextLsn,
       waitingBytesMax,
@@ -107,6 +111,7 @@ export class Journal {
     this.#flusher = new Flusher({
       clock,
       ring,
+      pacer: this.#pacer,
       tuning,
       firstWaitingLsn: () => this.#committer.firstWaitingLsn,
       saveCheckpoint: options.saveCheckpoint,
@@ -139,7 +144,7 @@ export class Journal {
   }
 
   #noteLoad(bytes: number): void {
-    if (this.#ring.noteLoad(bytes)) this.#growNow();
+    if (this.#ring.noteLoad(bytes, this.#pacer.isPacing)) this.#growNow();
   }
 
   #growNow(): void {

@@ -106,6 +106,11 @@ export class Ring {
     );
   }
 
+  /** The space left for commits, without a file that is growing. */
+  get freeBytes(): number {
+    return this.sizeBytes - this.usedBytes;
+  }
+
   /** Whether the used files can stay in use: they add little to a recovery, and commits have enough others. */
   get hasSlack(): boolean {
     return this.#free.length >= spareFilesMin && this.usedBytes < this.#options.logCount() * cheapBytesPerLog;
@@ -152,10 +157,11 @@ export class Ring {
   }
 
   /** Counts bytes committed through the ring. @returns whether the files should grow. */
-  noteLoad(bytes: number): boolean {
+  noteLoad(bytes: number, isPaced: boolean): boolean {
     const { files, fileBytes, logCount } = this.#options;
     this.#lapBytes += bytes;
-    const isSmallForLogs = this.#targetBytes < Math.min(fileBytes, logCount() * fileBytesPerLogMin);
+    const wantedBytes = isPaced ? fileBytes : Math.min(fileBytes, logCount() * fileBytesPerLogMin);
+    const isSmallForLogs = this.#targetBytes < wantedBytes;
     // Many logs fill small files quickly, and reusing one would take an fsync of each.
     if (this.#lapBytes < (isSmallForLogs ? 1 / growthFactor : files) * this.#targetBytes) return false;
     const nowMs = this.#ports.clock.monotonicMs();

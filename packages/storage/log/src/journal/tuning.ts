@@ -26,6 +26,12 @@ export interface JournalTuning {
   readonly usedFilesTarget: number;
   /** Concurrent background syncs, limited because the thread pool is shared. */
   readonly syncsAtOnceMax: number;
+  /** Commits are paced if more logs than this await a sync while the ring is filling. */
+  readonly unpacedLogsMax: number;
+  /** Paced commits may use at once the space that this many syncs earn, and so wait for about as many. */
+  readonly burstSyncs: number;
+  /** The least burst of paced commits. It lets a busy partition reach direct commits, which need no journal space. */
+  readonly burstBytesMin: number;
 }
 
 export const defaultTuning: JournalTuning = {
@@ -40,4 +46,7 @@ export const defaultTuning: JournalTuning = {
   unsyncedBytesMax: 67_108_864,
   usedFilesTarget: 2,
   syncsAtOnceMax: 2,
+  unpacedLogsMax: 1_000,
+  burstSyncs: 100,
+  burstBytesMin: 262_144,
 };

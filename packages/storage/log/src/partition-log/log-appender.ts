@@ -7,6 +7,7 @@ import { DiskError } from "@varve/runtime";
 import { isCompacted } from "../compaction/plan.ts";
 import type { JournalPartition } from "../journal/journal-partition.ts";
 import type { AppendResult, WriteClass } from "../log.ts";
+import { deferredFileBytesMax } from "../segments/deferred-writes.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
 import { FlushSchedule } from "./flush-schedule.ts";
 import { checkStamped, trimLeadingGap } from "./follower-batches.ts";
@@ -52,7 +53,8 @@ export class LogAppender {
     const ready = this.#options.journal.checkCapacity(this.#partition, batchBytes);
     if (ready !== true || this.#segments.isWritable) return ready;
     if (this.#partition.writesFrames && this.#segments.canDefer(batchBytes)) return true;
-    const growth = this.#partition.writesFrames ? this.#options.ballastGrowth() : undefined;
+    const isDeferrable = this.#partition.writesFrames && batchBytes <= deferredFileBytesMax;
+    const growth = isDeferrable ? this.#options.ballastGrowth() : undefined;
     return growth ?? ignoreClusterError(this.#changes.handleDiskErrors(() => this.#segments.makeWritable()));
   }
 
