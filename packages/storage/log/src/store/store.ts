@@ -3,7 +3,6 @@
 import {
   ClusterError,
   type Failure,
-  featureLevels,
   type Generation,
   type PartitionId,
   partitionKey,
@@ -14,7 +13,6 @@ import { DiskError, sleep } from "@varve/runtime";
 import { LogCleaner } from "../compaction/log-cleaner.ts";
 import { raiseFormat } from "../directory/identity.ts";
 import { markDirectoryIncomplete } from "../directory/partition-directory.ts";
-import { SettledMarker } from "../directory/settled-marker.ts";
 import { isTransient } from "../io/disk-errors.ts";
 import { Journal } from "../journal/journal.ts";
 import { defaultTuning } from "../journal/tuning.ts";
@@ -23,13 +21,13 @@ import type { OffsetRange } from "../log-repair.ts";
 import { JournaledLog } from "../partition-log/journaled-log.ts";
 import type { JournaledLogOptions } from "../partition-log/options.ts";
 import { readQuarantined } from "../repair/read-quarantined.ts";
-import { emptyLogBytes, filesPerLog } from "../segments/deferred-writes.ts";
+import { emptyLogBytes } from "../segments/deferred-writes.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
-import { Ballast } from "./ballast.ts";
 import { CheckpointWriter } from "./checkpoint-writer.ts";
 import { LogCreator } from "./log-creator.ts";
 import { LogIndex } from "./log-index.ts";
 import { Maintenance } from "./maintenance.ts";
+import { ManyLogs } from "./many-logs.ts";
 import type { OpenedDirectory } from "./opened-directory.ts";
 import { SpaceMonitor } from "./space-monitor.ts";
 import { StoreShutdown } from "./store-shutdown.ts";
@@ -49,15 +47,13 @@ export class JournaledLogStore implements LogStore {
   readonly #changing = new Map<string, Promise<unknown>>();
   readonly #journal: Journal;
   readonly #space: SpaceMonitor;
-  readonly #ballast: Ballast;
+  readonly #manyLogs: ManyLogs;
   readonly #maintenance: Maintenance;
   readonly #creator: LogCreator;
   readonly #checkpoints: CheckpointWriter;
   readonly #shutdown: StoreShutdown;
-  readonly #settled: SettledMarker;
   #raisingFormat: Promise<void> | undefined;
   #isFormatRaised: boolean;
-  #mayWriteSettled = false;
   #lostLogs: readonly PartitionId[];
   /** The keys in the file of lost logs, which stays until shutdown. */
   readonly #lostKeys: ReadonlySet<string>;
@@ -75,8 +71,6 @@ export class JournaledLogStore implements LogStore {
     this.#opened = opened;
     this.#journal = journal;
     this.#creator = new LogCreator(ports.disk, opened.context, journal, opened.incomplete);
-    this.#settled = new SettledMarker(ports.disk, opened.generation);
-    opened.context.beforeDiscard = () => this.#settled.revoke();
     this.#isFormatRaised = opened.isFormatRaised;
     this.#lostLogs = opened.recovery.lost;
     this.#lostKeys = new Set(opened.recovery.lost.map(partitionKey));
@@ -89,12 +83,8 @@ export class JournaledLogStore implements LogStore {
       onFailure,
     });
     const logCount = () => this.#logs.size + this.#changing.size;
-    this.#ballast = new Ballast({
-      context: opened.context,
-      freeBytesMin: options.diskFreeBytesMin,
-      logCount,
-      onFailure,
-    });
+    const isStoreOpen = () => this.#state === "open";
+    this.#manyLogs = new ManyLogs({ opened, space: this.#space, logCount, isStoreOpen, onFailure });
     this.#logOptions = {
       journal,
       clock: ports.clock,
@@ -102,7 +92,7 @@ export class JournaledLogStore implements LogStore {
       // As for compaction, half of the reserve is available.
       repairFreeBytesMin: options.diskFreeBytesMin / 2,
       rejection: (writeClass) => this.#space.rejectionOf(writeClass),
-      ballastGrowth: () => this.#ballast.awaitedGrowth,
+      ballastGrowth: () => this.#manyLogs.ballast.awaitedGrowth,
       onAppended: (bytes, writeClass) => this.#space.appended(bytes, writeClass),
       onOversized: (id, excessBytes) => this.#maintenance.retainEarly(this.#logs.get(partitionKey(id)), excessBytes),
       onTransientError: (error) => this.#space.onTransientError(error),
@@ -132,7 +122,7 @@ export class JournaledLogStore implements LogStore {
       changing: this.#changing,
       journal,
       space: this.#space,
-      ballast: this.#ballast,
+      ballast: this.#manyLogs.ballast,
       maintenance: this.#maintenance,
       creator: this.#creator,
       checkpoints: this.#checkpoints,
@@ -207,9 +197,7 @@ export class JournaledLogStore implements LogStore {
 
   /** Starts background work, once the data directory is ready for appends. */
   async startBackgroundTasks(): Promise<void> {
-    // A log is dirty if opening it after a clean shutdown had to change its files.
-    if (this.#opened.recovery.logs.some(({ segments }) => segments.isDirty)) await this.#settled.revoke();
-    await this.#ballast.adjust();
+    await this.#manyLogs.start();
     if (this.#failure !== undefined) throw this.#failure;
     await this.#space.check();
     this.#journal.grow();
@@ -301,8 +289,8 @@ export class JournaledLogStore implements LogStore {
   }
 
   raiseFormat(featureLevel = 0): Promise<void> {
-    this.#mayWriteSettled ||= featureLevel >= featureLevels.settledMarker;
-    this.#noteLogCount();
+    this.#manyLogs.noteFeatureLevel(featureLevel);
+    this.#manyLogs.noteLogCount(this.#logs.size);
     this.#raisingFormat ??= raiseFormat(this.#opened.ports.disk, this.identity).then(
       () => {
         this.#isFormatRaised = true;
@@ -328,7 +316,7 @@ export class JournaledLogStore implements LogStore {
       else this.#fail(cause);
     }
     await this.#raisingFormat?.catch(() => {});
-    await this.#settled.close();
+    await this.#manyLogs.close();
     if (this.#failure !== undefined) throw this.#failure;
     this.#state = "closed";
     await this.#opened.lock.release();
@@ -343,32 +331,20 @@ export class JournaledLogStore implements LogStore {
   ): Promise<PartitionLog> {
     const rejection = this.#space.rejectionOf(writeClass);
     if (rejection !== undefined) throw new ClusterError(rejection.code, rejection.message);
-    this.#noteLogCount(this.#changing.size);
+    this.#manyLogs.noteLogCount(this.#logs.size + this.#changing.size);
     // Releases that open format 1 restore no directories, and no release restores a lost log's.
     const isRestorable = this.#isFormatRaised && !this.#lostKeys.has(key);
-    // Every log may have yet to make its files, and an acked creation can no longer be rejected.
-    const hasRoom =
-      this.#space.rejection === undefined &&
-      this.#space.freeFiles > (this.#logs.size + this.#changing.size + 1) * filesPerLog;
-    const prefersDeferral = this.#opened.context.hasManyLogs && config.durability === "fsync" && hasRoom;
-    if (prefersDeferral && isRestorable && !this.#ballast.coversNewLog) await this.#ballast.growForNewLog();
-    const mayDefer = prefersDeferral && this.#ballast.coversNewLog;
+    const { ballast } = this.#manyLogs;
+    const prefersDeferral = this.#manyLogs.prefersDeferral(config);
+    if (prefersDeferral && isRestorable && !ballast.coversNewLog) await ballast.growForNewLog();
+    const mayDefer = prefersDeferral && ballast.coversNewLog;
     if (mayDefer || this.#space.rejection !== undefined) this.#space.appended(emptyLogBytes, writeClass);
     return this.#creator.create({ id, key, topicName, config, isRestorable, mayDefer }, (segments, incarnation) => {
       const log = this.#add(id, segments, config, incarnation);
       if (segments.isDirty) this.#journal.syncLater(log.partition);
-      this.#noteLogCount();
+      this.#manyLogs.noteLogCount(this.#logs.size);
       return log;
     });
-  }
-
-  /** Updates `SegmentContext.hasManyLogs`, and the ballast and marker that the recovery of many logs uses. */
-  #noteLogCount(pendingLogs = 0): void {
-    const { context } = this.#opened;
-    context.hasManyLogs ||= this.#logs.size + pendingLogs >= context.writeFiles.idleFilesMax;
-    void this.#ballast.adjust();
-    if (context.hasManyLogs && this.#mayWriteSettled && this.#state === "open")
-      this.#settled.write().catch((error: unknown) => this.#fail(error));
   }
 
   #add(id: PartitionId, segments: SegmentedLog, config: TopicConfig, coveredLsn: number): JournaledLog {
