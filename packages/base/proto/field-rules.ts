@@ -15,6 +15,7 @@ export interface FieldRule {
 
 /** By `Message.field`. */
 export const fieldRules: Readonly<Record<string, FieldRule>> = {
+  "AbortedWriter.producer_id": { range: "unchecked" },
   "Acknowledgement.delay_ms": { range: "unchecked" },
   "AllocateProducerIdsResponse.first": { range: "offset" },
   "AlterMirrorRequest.promotion": { displayedAs: 'api.MirrorChange["promotion"]' },
@@ -29,6 +30,7 @@ export const fieldRules: Readonly<Record<string, FieldRule>> = {
   "ChangeMirrorRequest.kind": { displayedAs: 'api.MirrorAction["kind"]' },
   "ChecksumRecordsResponse.cleaned_offset": { isOptional: true },
   "ClaimJobsResponse.duplicates": { range: "offset" },
+  "CommitOffsetsRequest.redrive_targets": { isOptional: true },
   "CommittedOffset.leader_epoch": { range: 0 },
   "CommittedOffset.partition": { range: 0 },
   "CommittingMember.member_epoch": { range: 0 },

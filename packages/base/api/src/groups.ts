@@ -128,6 +128,20 @@ export interface CommitOffsetsRequest {
    * overwriting the member's later commits. If undefined, commits apply in order of arrival.
    */
   readonly sequence?: number | undefined;
+  /**
+   * Where a redrive has copied the dead letters that this commit counts as done. The commit must have a
+   * single offset, of a redrive's progress group. Ignored below feature level 7.
+   */
+  readonly redriveTargets?: readonly RedriveTarget[] | undefined;
+}
+
+/** A partition to which a redrive has copied dead letters. */
+export interface RedriveTarget {
+  readonly id: PartitionId;
+  /** The leader epoch in which the first copy was acknowledged. */
+  readonly leaderEpoch: number;
+  /** The offset after the last copy. */
+  readonly endOffset: Offset;
 }
 
 export interface CommittedOffset extends OffsetCommit {

@@ -232,8 +232,10 @@ export interface GroupRewind {
   readonly sourceRedrives: readonly { readonly groupId: string; readonly offset: Offset; readonly metadata: string }[];
   /** Whether transactional output is about to be discarded. The groups that wrote to the topic then go back. */
   readonly discardsTransactions: boolean;
-  /** The groups that hold the progress of redrives whose jobs are about to be discarded. */
-  readonly discardedRedrives: readonly string[];
+  /** The first offset that may be discarded. The redrives that wrote at or above it go back. */
+  readonly discardedOffset: Offset | undefined;
+  /** The open transactions that are about to be aborted in the partition. A group that has committed one goes back. */
+  readonly abortedWriters: readonly { readonly producerId: number; readonly producerEpoch: number }[];
 }
 
 /** Between brokers. */

@@ -2772,6 +2772,16 @@ export interface WriteCatalogResponse {
   current: CatalogEntry | null;
 }
 
+export interface AbortedWriterInput {
+  producerId?: number | undefined;
+  producerEpoch?: number | undefined;
+}
+
+export interface AbortedWriter {
+  producerId: number;
+  producerEpoch: number;
+}
+
 export interface AllocateProducerIdsRequestInput {
 }
 
@@ -4406,9 +4416,14 @@ export interface RewindGroupsRequestInput {
    */
   discardsTransactions?: boolean | undefined;
   /**
-   * The groups that hold the progress of redrives whose jobs are about to be discarded.
+   * The first offset that may be discarded. The redrives that wrote at or above it go back.
    */
-  discardedRedrives?: readonly string[] | undefined;
+  discardedOffset?: number | undefined;
+  /**
+   * The open transactions that are about to be aborted in the partition. A group that has committed one goes back.
+   */
+  abortedWriters?: readonly AbortedWriterInput[] | undefined;
+  _discardedOffset?: "discardedOffset" | undefined;
 }
 
 /**
@@ -4432,9 +4447,14 @@ export interface RewindGroupsRequest {
    */
   discardsTransactions: boolean;
   /**
-   * The groups that hold the progress of redrives whose jobs are about to be discarded.
+   * The first offset that may be discarded. The redrives that wrote at or above it go back.
    */
-  discardedRedrives: readonly string[];
+  discardedOffset?: number | undefined;
+  /**
+   * The open transactions that are about to be aborted in the partition. A group that has committed one goes back.
+   */
+  abortedWriters: readonly AbortedWriter[];
+  _discardedOffset?: "discardedOffset" | undefined;
 }
 
 export interface RewindGroupsResponseInput {
@@ -6449,6 +6469,11 @@ export interface CommitOffsetsRequestInput {
    * overwriting the member's later commits. If absent, commits apply in order of arrival.
    */
   sequence?: number | undefined;
+  /**
+   * Where a redrive has copied the dead letters that this commit counts as done. At most 10,000,
+   * and only with a single offset of a group `ID.redrive`. Ignored below feature level 7.
+   */
+  redriveTargets?: readonly RedriveTargetInput[] | undefined;
   _sequence?: "sequence" | undefined;
 }
 
@@ -6467,6 +6492,11 @@ export interface CommitOffsetsRequest {
    * overwriting the member's later commits. If absent, commits apply in order of arrival.
    */
   sequence?: number | undefined;
+  /**
+   * Where a redrive has copied the dead letters that this commit counts as done. At most 10,000,
+   * and only with a single offset of a group `ID.redrive`. Ignored below feature level 7.
+   */
+  redriveTargets: readonly RedriveTarget[];
   _sequence?: "sequence" | undefined;
 }
 
@@ -7166,6 +7196,32 @@ export interface Rebalance {
   cause: string;
   detail: string;
   movedPartitions: number;
+}
+
+export interface RedriveTargetInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  /**
+   * The leader epoch in which the first copy was acknowledged.
+   */
+  leaderEpoch?: number | undefined;
+  /**
+   * The offset after the last copy.
+   */
+  endOffset?: number | undefined;
+}
+
+export interface RedriveTarget {
+  topicId: Uint8Array;
+  partition: number;
+  /**
+   * The leader epoch in which the first copy was acknowledged.
+   */
+  leaderEpoch: number;
+  /**
+   * The offset after the last copy.
+   */
+  endOffset: number;
 }
 
 /**

@@ -22269,7 +22269,7 @@ v1.RewindGroupsRequest = (function() {
 function RewindGroupsRequest(p) {
 this.shards = [];
 this.sourceRedrives = [];
-this.discardedRedrives = [];
+this.abortedWriters = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -22282,7 +22282,14 @@ RewindGroupsRequest.prototype.endOffset = $util.Long ? $util.Long.fromBits(0,0,f
 RewindGroupsRequest.prototype.shards = $util.emptyArray;
 RewindGroupsRequest.prototype.sourceRedrives = $util.emptyArray;
 RewindGroupsRequest.prototype.discardsTransactions = false;
-RewindGroupsRequest.prototype.discardedRedrives = $util.emptyArray;
+RewindGroupsRequest.prototype.discardedOffset = null;
+RewindGroupsRequest.prototype.abortedWriters = $util.emptyArray;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(RewindGroupsRequest.prototype, "_discardedOffset", {
+get: $util.oneOfGetter($oneOfFields = ["discardedOffset"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 RewindGroupsRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -22310,9 +22317,11 @@ $root.varve.v1.RedriveProgress.encode(m.sourceRedrives[i], w.uint32(50).fork(), 
 }
 if (m.discardsTransactions != null && Object.hasOwnProperty.call(m, "discardsTransactions"))
 w.uint32(56).bool(m.discardsTransactions);
-if (m.discardedRedrives != null && m.discardedRedrives.length) {
-for (var i = 0; i < m.discardedRedrives.length; ++i)
-w.uint32(66).string(m.discardedRedrives[i]);
+if (m.discardedOffset != null && Object.hasOwnProperty.call(m, "discardedOffset"))
+w.uint32(64).int64(m.discardedOffset);
+if (m.abortedWriters != null && m.abortedWriters.length) {
+for (var i = 0; i < m.abortedWriters.length; ++i)
+$root.varve.v1.AbortedWriter.encode(m.abortedWriters[i], w.uint32(74).fork(), q + 1).ldelim();
 }
 return w;
 };
@@ -22367,9 +22376,13 @@ m.discardsTransactions = r.bool();
 break;
 }
 case 8: {
-if (!(m.discardedRedrives && m.discardedRedrives.length))
-m.discardedRedrives = [];
-m.discardedRedrives.push(r.string());
+m.discardedOffset = r.int64();
+break;
+}
+case 9: {
+if (!(m.abortedWriters && m.abortedWriters.length))
+m.abortedWriters = [];
+m.abortedWriters.push($root.varve.v1.AbortedWriter.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
 default:
@@ -22390,7 +22403,7 @@ var d = {};
 if (o.arrays || o.defaults) {
 d.shards = [];
 d.sourceRedrives = [];
-d.discardedRedrives = [];
+d.abortedWriters = [];
 }
 if (o.defaults) {
 if (o.bytes === String)
@@ -22441,15 +22454,106 @@ d.sourceRedrives[j] = $root.varve.v1.RedriveProgress.toObject(m.sourceRedrives[j
 if (m.discardsTransactions != null && Object.hasOwnProperty.call(m, "discardsTransactions")) {
 d.discardsTransactions = m.discardsTransactions;
 }
-if (m.discardedRedrives && m.discardedRedrives.length) {
-d.discardedRedrives = [];
-for (var j = 0; j < m.discardedRedrives.length; ++j) {
-d.discardedRedrives[j] = m.discardedRedrives[j];
+if (m.discardedOffset != null && Object.hasOwnProperty.call(m, "discardedOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.discardedOffset = typeof m.discardedOffset === "number" ? BigInt(m.discardedOffset) : $util.Long.fromBits(m.discardedOffset.low >>> 0, m.discardedOffset.high >>> 0, false).toBigInt();
+else if (typeof m.discardedOffset === "number")
+d.discardedOffset = o.longs === String ? String(m.discardedOffset) : m.discardedOffset;
+else
+d.discardedOffset = o.longs === String ? $util.Long.prototype.toString.call(m.discardedOffset) : o.longs === Number ? new $util.LongBits(m.discardedOffset.low >>> 0, m.discardedOffset.high >>> 0).toNumber() : m.discardedOffset;
+if (o.oneofs)
+d._discardedOffset = "discardedOffset";
+}
+if (m.abortedWriters && m.abortedWriters.length) {
+d.abortedWriters = [];
+for (var j = 0; j < m.abortedWriters.length; ++j) {
+d.abortedWriters[j] = $root.varve.v1.AbortedWriter.toObject(m.abortedWriters[j], o, q + 1);
 }
 }
 return d;
 };
 return RewindGroupsRequest;
+})();
+v1.AbortedWriter = (function() {
+function AbortedWriter(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AbortedWriter.prototype.producerId = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+AbortedWriter.prototype.producerEpoch = 0;
+AbortedWriter.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.producerId != null && Object.hasOwnProperty.call(m, "producerId"))
+w.uint32(8).int64(m.producerId);
+if (m.producerEpoch != null && Object.hasOwnProperty.call(m, "producerEpoch"))
+w.uint32(16).int32(m.producerEpoch);
+return w;
+};
+AbortedWriter.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AbortedWriter();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.producerId = r.int64();
+break;
+}
+case 2: {
+m.producerEpoch = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AbortedWriter.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.producerId = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.producerId = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.producerEpoch = 0;
+}
+if (m.producerId != null && Object.hasOwnProperty.call(m, "producerId")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.producerId = typeof m.producerId === "number" ? BigInt(m.producerId) : $util.Long.fromBits(m.producerId.low >>> 0, m.producerId.high >>> 0, false).toBigInt();
+else if (typeof m.producerId === "number")
+d.producerId = o.longs === String ? String(m.producerId) : m.producerId;
+else
+d.producerId = o.longs === String ? $util.Long.prototype.toString.call(m.producerId) : o.longs === Number ? new $util.LongBits(m.producerId.low >>> 0, m.producerId.high >>> 0).toNumber() : m.producerId;
+}
+if (m.producerEpoch != null && Object.hasOwnProperty.call(m, "producerEpoch")) {
+d.producerEpoch = m.producerEpoch;
+}
+return d;
+};
+return AbortedWriter;
 })();
 v1.RedriveProgress = (function() {
 function RedriveProgress(p) {
@@ -40767,6 +40871,7 @@ return MemberHeartbeatResult;
 v1.CommitOffsetsRequest = (function() {
 function CommitOffsetsRequest(p) {
 this.offsets = [];
+this.redriveTargets = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -40776,6 +40881,7 @@ CommitOffsetsRequest.prototype.groupId = "";
 CommitOffsetsRequest.prototype.member = null;
 CommitOffsetsRequest.prototype.offsets = $util.emptyArray;
 CommitOffsetsRequest.prototype.sequence = null;
+CommitOffsetsRequest.prototype.redriveTargets = $util.emptyArray;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(CommitOffsetsRequest.prototype, "_sequence", {
@@ -40799,6 +40905,10 @@ $root.varve.v1.OffsetCommit.encode(m.offsets[i], w.uint32(26).fork(), q + 1).lde
 }
 if (m.sequence != null && Object.hasOwnProperty.call(m, "sequence"))
 w.uint32(32).int64(m.sequence);
+if (m.redriveTargets != null && m.redriveTargets.length) {
+for (var i = 0; i < m.redriveTargets.length; ++i)
+$root.varve.v1.RedriveTarget.encode(m.redriveTargets[i], w.uint32(42).fork(), q + 1).ldelim();
+}
 return w;
 };
 CommitOffsetsRequest.decode = function decode(r, l, e, n) {
@@ -40832,6 +40942,12 @@ case 4: {
 m.sequence = r.int64();
 break;
 }
+case 5: {
+if (!(m.redriveTargets && m.redriveTargets.length))
+m.redriveTargets = [];
+m.redriveTargets.push($root.varve.v1.RedriveTarget.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -40849,6 +40965,7 @@ throw Error("max depth exceeded");
 var d = {};
 if (o.arrays || o.defaults) {
 d.offsets = [];
+d.redriveTargets = [];
 }
 if (o.defaults) {
 d.groupId = "";
@@ -40876,9 +40993,124 @@ d.sequence = o.longs === String ? $util.Long.prototype.toString.call(m.sequence)
 if (o.oneofs)
 d._sequence = "sequence";
 }
+if (m.redriveTargets && m.redriveTargets.length) {
+d.redriveTargets = [];
+for (var j = 0; j < m.redriveTargets.length; ++j) {
+d.redriveTargets[j] = $root.varve.v1.RedriveTarget.toObject(m.redriveTargets[j], o, q + 1);
+}
+}
 return d;
 };
 return CommitOffsetsRequest;
+})();
+v1.RedriveTarget = (function() {
+function RedriveTarget(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RedriveTarget.prototype.topicId = $util.newBuffer([]);
+RedriveTarget.prototype.partition = 0;
+RedriveTarget.prototype.leaderEpoch = 0;
+RedriveTarget.prototype.endOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+RedriveTarget.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
+w.uint32(24).int32(m.leaderEpoch);
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset"))
+w.uint32(32).int64(m.endOffset);
+return w;
+};
+RedriveTarget.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RedriveTarget();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.leaderEpoch = r.int32();
+break;
+}
+case 4: {
+m.endOffset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RedriveTarget.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.leaderEpoch = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.endOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.endOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
+d.leaderEpoch = m.leaderEpoch;
+}
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.endOffset = typeof m.endOffset === "number" ? BigInt(m.endOffset) : $util.Long.fromBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0, false).toBigInt();
+else if (typeof m.endOffset === "number")
+d.endOffset = o.longs === String ? String(m.endOffset) : m.endOffset;
+else
+d.endOffset = o.longs === String ? $util.Long.prototype.toString.call(m.endOffset) : o.longs === Number ? new $util.LongBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0).toNumber() : m.endOffset;
+}
+return d;
+};
+return RedriveTarget;
 })();
 v1.CommittingMember = (function() {
 function CommittingMember(p) {

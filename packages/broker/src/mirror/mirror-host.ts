@@ -153,8 +153,8 @@ export function hostMirrors(
       return {
         offsets: () => shard.storedOffsets(groupId),
         commit: (offsets) => shard.commitNamedOffsets({ ...outsider, groupId }, offsets),
-        commitUnread: (offsets) => shard.commitUnreadOffsets(groupId, offsets),
-        reset: (offsets) => shard.resetOffsets(groupId, offsets),
+        commitUnread: (offsets) => shard.mirror.commitUnreadOffsets(groupId, offsets),
+        reset: (offsets) => shard.mirror.resetOffsets(groupId, offsets),
         deleteOffsets: (named) => shard.deleteNamedOffsets(groupId, named),
         delete: () => shard.deleteGroup(groupId),
       };

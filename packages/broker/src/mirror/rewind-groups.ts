@@ -27,21 +27,14 @@ export async function rewindGroups(
   const { id, leaderEpoch, shards } = rewind;
   const { topicId, partition } = id;
   const redriveGroups: string[] = [];
-  for (const number of shards) {
-    const shard = await loadedShard(clock, groups, number, signal);
+  const rewindShard = async (number: number) => {
+    const shard = (await loadedShard(clock, groups, number, signal)).mirror;
     const inputs = shard.inputsToRewind(rewind);
-    const bounds = await boundsAtLeaders(
-      context,
-      inputs.map((input) => input.id),
-      signal,
-    );
+    const ids = new Map(inputs.map((input) => [partitionKey(input.id), input.id]));
+    const bounds = await boundsAtLeaders(context, [...ids.values()], signal);
     const inputBounds = new Map(bounds.map((one) => [partitionKey(one.id), one]));
-    const offline = inputs.find((input) => !inputBounds.has(partitionKey(input.id)));
-    if (offline !== undefined) {
-      const input = `${offline.topicName}-${offline.id.partition}`;
-      const problem = `group ${offline.groupId} must go back, but its input ${input} has no reachable leader`;
-      throw new ClusterError("LEADER_NOT_AVAILABLE", `${problem}; start a broker that holds it, or delete the group`);
-    }
+    const offlineInputs = inputs.filter((input) => !inputBounds.has(partitionKey(input.id)));
+    const skippedGroups = new Set(offlineInputs.map(({ groupId }) => groupId));
     const topic = metadata.image.topics.get(topicId);
     // A promotion raises the epoch, so a late request cannot rewind a group that is in service.
     if (!topic?.config["mirror.name"] || topic.partitions.get(partition)?.leaderEpoch !== leaderEpoch)
@@ -52,10 +45,18 @@ export async function rewindGroups(
         group,
         topic: topic.name,
       });
-    for (const outcome of await shard.rewindOffsets({ ...rewind, inputBounds }, report))
+    for (const outcome of await shard.rewindOffsets({ ...rewind, inputBounds, skippedGroups }, report))
       if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
     redriveGroups.push(...shard.redriveGroupsIn(place));
-  }
+    const [offline] = offlineInputs;
+    if (offline === undefined) return;
+    const input = `${offline.topicName}-${offline.id.partition}`;
+    const problem = `group ${offline.groupId} must go back, but its input ${input} has no reachable leader`;
+    throw new ClusterError("LEADER_NOT_AVAILABLE", `${problem}; start a broker that holds it, or delete the group`);
+  };
+  // The caller may give up, so one shard's failure must not keep the others from going back.
+  for (const result of await Promise.allSettled(shards.map(rewindShard)))
+    if (result.status === "rejected") throw result.reason;
   return redriveGroups;
 }
 
@@ -66,17 +67,16 @@ export async function endTransactions(
   transactions: readonly OpenTransaction[],
 ): Promise<void> {
   const shards = stateTopicOf(metadata.image, transactionTopicName)?.partitions;
-  for (const [shard, some] of Map.groupBy(transactions, ({ producerId }) => coordinatorPartitionOf(producerId))) {
+  const byShard = Map.groupBy(transactions, ({ producerId }) => coordinatorPartitionOf(producerId));
+  const calls = Array.from(byShard, async ([shard, some]) => {
     // Such a producer got its id from another cluster.
-    if (!shards?.has(shard)) continue;
+    if (!shards?.has(shard)) return [];
     const aborts = some.map((open) => ({ ...open, aborts: true }));
-    const { leader } = shards.get(shard)!;
-    for (const outcome of await peers.call(leader, aborts, (api, items, within) =>
-      api.checkTransactions(items, within),
-    )) {
-      if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
-      if (outcome.value)
-        throw new ClusterError("CONCURRENT_TRANSACTIONS", "the discard waits for a transaction's markers");
-    }
+    return peers.call(shards.get(shard)!.leader, aborts, (api, items, within) => api.checkTransactions(items, within));
+  });
+  for (const outcome of (await Promise.all(calls)).flat()) {
+    if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
+    if (outcome.value)
+      throw new ClusterError("CONCURRENT_TRANSACTIONS", "the mirror waits for a transaction's markers");
   }
 }

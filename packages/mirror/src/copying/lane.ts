@@ -73,7 +73,7 @@ export async function copyOnce(
 async function verify({ source, signal }: MirrorContext, leader: NodeId, all: readonly FetchTarget[]): Promise<void> {
   const targets = all.filter(({ copy, source: partition }) => !copy.isVerifiedIn(partition));
   if (targets.length === 0) return;
-  const lookups = targets.map(({ copy, source: partition }) => ({ ...partition, epoch: copy.comparedEpoch }));
+  const lookups = targets.map(({ copy, source: partition }) => ({ ...partition, epoch: copy.prefix.comparedEpoch }));
   // The start is read last: an epoch that retention has just removed must not look like a truncation.
   const ends = await orFailed(lookups, () => source.describeEpochEnds(leader, lookups, signal));
   const bounds = await orFailed(lookups, () => source.describeBounds(leader, lookups, signal));

@@ -1,16 +1,13 @@
 // Takes back the progress that a former primary's groups made on records which it discards.
 
 import type { GroupRewind, Outcome, SourceGroup, SourceOffset } from "@varve/api";
+import type { LogCopy } from "@varve/broker";
 import { offsetsTopicOf } from "@varve/metadata";
 import { ClusterError, featureLevels, offsetZero } from "@varve/model";
-import { type MirrorContext, slices } from "../context.ts";
+import type { MirrorContext } from "../context.ts";
 import { unwrap } from "./source-log.ts";
-import type { TailWriters } from "./tail-writers.ts";
 
-export type RewoundLog = Pick<GroupRewind, "id" | "leaderEpoch" | "endOffset">;
-
-/** The most transactions or groups that one request names. */
-const requestItemsMax = 1_000;
+type RewindCauses = Partial<Omit<GroupRewind, "id" | "leaderEpoch" | "endOffset" | "shards">>;
 
 /** Each mirror's pending request for its source cluster's consumer groups, which all of its partitions share. */
 const pendingListings = new WeakMap<MirrorContext, Promise<readonly Outcome<SourceGroup>[]>>();
@@ -23,10 +20,11 @@ const pendingListings = new WeakMap<MirrorContext, Promise<readonly Outcome<Sour
  * or those dead letters would never run.
  * @throws {ClusterError}
  */
-export async function rewindGroups(context: MirrorContext, topicName: string, log: RewoundLog): Promise<void> {
+export async function rewindGroups(context: MirrorContext, log: LogCopy): Promise<void> {
+  const { id, topicName } = log.partition;
   const redriveGroups = await askCoordinators(context, log, {});
   if (redriveGroups.length === 0) return;
-  const isInLog = (one: SourceOffset) => one.topicName === topicName && one.partition === log.id.partition;
+  const isInLog = (one: SourceOffset) => one.topicName === topicName && one.partition === id.partition;
   const outcomes = await listSourceGroups(context);
   const groups = outcomes.flatMap((outcome) => (outcome.kind === "ok" ? outcome.value : []));
   const sourceRedrives = redriveGroups.map((groupId) => {
@@ -39,39 +37,27 @@ export async function rewindGroups(context: MirrorContext, topicName: string, lo
 }
 
 /**
- * Moves back the groups whose offsets count the writing of a partition's tail as done. Safe to repeat. Call it
- * before the truncation, since after a crash only the tail tells that they must go back.
- * @throws {ClusterError}
+ * Sends a rewind to every group coordinator, and returns the ids of the groups that redrive the partition's records.
+ * @throws {ClusterError} if a coordinator fails, but only after the others have responded.
  */
-export async function rewindWriters(context: MirrorContext, log: RewoundLog, writers: TailWriters): Promise<void> {
-  for (const some of slices(writers.lastTransactions, requestItemsMax)) await context.host.endTransactions(some);
-  if (writers.hasTransactions) await askCoordinators(context, log, { discardsTransactions: true });
-  for (const discardedRedrives of slices(writers.redriveGroups, requestItemsMax))
-    await askCoordinators(context, log, { discardedRedrives });
-}
-
-async function askCoordinators(
+export async function askCoordinators(
   { host, signal }: MirrorContext,
-  log: RewoundLog,
-  causes: Partial<Pick<GroupRewind, "sourceRedrives" | "discardsTransactions" | "discardedRedrives">>,
+  { partition, leadership }: LogCopy,
+  causes: RewindCauses,
 ): Promise<readonly string[]> {
   const { image } = host.metadata;
   const partitions = offsetsTopicOf(image)?.partitions;
   if (partitions === undefined || image.featureLevel < featureLevels.rewoundGroups) return [];
-  const redriveGroups: string[] = [];
-  for (const [leader, shards] of Map.groupBy(partitions.keys(), (shard) => partitions.get(shard)!.leader)) {
+  const log = { id: partition.id, leaderEpoch: leadership.leaderEpoch, endOffset: partition.log.logEnd };
+  const noCauses = { sourceRedrives: [], discardsTransactions: false, discardedOffset: undefined, abortedWriters: [] };
+  const byLeader = Map.groupBy(partitions.keys(), (shard) => partitions.get(shard)!.leader);
+  const calls = Array.from(byLeader, async ([leader, shards]) => {
     if (leader === undefined) throw new ClusterError("COORDINATOR_NOT_AVAILABLE", "some groups have no coordinator");
-    const request = {
-      ...log,
-      shards,
-      sourceRedrives: [],
-      discardsTransactions: false,
-      discardedRedrives: [],
-      ...causes,
-    };
-    redriveGroups.push(...(await host.onBroker(leader, (api, within) => api.rewindGroups(request, within), signal)));
-  }
-  return redriveGroups;
+    const request = { ...log, shards, ...noCauses, ...causes };
+    return host.onBroker(leader, (api, within) => api.rewindGroups(request, within), signal);
+  });
+  await Promise.allSettled(calls);
+  return (await Promise.all(calls)).flat();
 }
 
 function listSourceGroups(context: MirrorContext): Promise<readonly Outcome<SourceGroup>[]> {

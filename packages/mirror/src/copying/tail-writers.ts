@@ -1,19 +1,9 @@
-// Finds the transactions and redrives that wrote the tail of a log, before a former primary discards it.
+// Finds the transactions that wrote the tail of a log, before a former primary discards it.
 
 import type { OpenTransaction } from "@varve/api";
 import type { LogCopy } from "@varve/broker";
-import { failureOf, groupIdLengthMax, type Offset, queueHeaders, redriveProgressSuffix } from "@varve/model";
-import {
-  attributesOf,
-  consumerGroupHeader,
-  isControl,
-  isTransactional,
-  readBatchHeader,
-  readRecords,
-  redriveMarkOf,
-  surelyLacksHeaders,
-  walkBatches,
-} from "@varve/record";
+import { failureOf, type Offset } from "@varve/model";
+import { attributesOf, isControl, isTransactional, readBatchHeader, walkBatches } from "@varve/record";
 import { sleep, TimeSlicer } from "@varve/runtime";
 import type { MirrorContext } from "../context.ts";
 
@@ -22,14 +12,11 @@ export interface TailWriters {
   readonly hasTransactions: boolean;
   /** The last transaction of each producer in the tail. Its offsets may not be committed yet. */
   readonly lastTransactions: readonly OpenTransaction[];
-  /** The ids of the groups that hold the progress of the redrives which wrote to the tail. */
-  readonly redriveGroups: readonly string[];
 }
 
 const readBytesMax = 1_048_576;
 const readAttemptsMax = 3;
 const readBackoffMs = 100;
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
  * Reads a log from `from` to its end. Open transactions count too, since the source's markers will end them.
@@ -38,7 +25,6 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 export async function findTailWriters({ ports }: MirrorContext, copy: LogCopy, from: Offset): Promise<TailWriters> {
   const { id, log } = copy.partition;
   const epochs = new Map(Array.from(log.openTransactions(), (producer) => [producer.id, producer.epoch]));
-  const owners = new Set<string>();
   let hasTransactions = epochs.size > 0 || from < log.logStart;
   let next = Math.max(from, log.logStart);
 
@@ -47,21 +33,7 @@ export async function findTailWriters({ ports }: MirrorContext, copy: LogCopy, f
     const attributes = attributesOf(batch, 0);
     next = lastOffset + 1;
     hasTransactions ||= isTransactional(attributes);
-    if (isControl(attributes)) return;
-    if (isTransactional(attributes)) epochs.set(producerId, producerEpoch);
-    if (surelyLacksHeaders(batch, [queueHeaders.onlyGroup])) return;
-    try {
-      for (const record of readRecords(batch, 0, ports.compression)) {
-        const mark = redriveMarkOf(record, id.topicId);
-        if (mark === undefined) continue;
-        const consumerGroup = record.headers.findLast(({ key }) => key === consumerGroupHeader)?.value;
-        const owner = mark.groupId || (consumerGroup && decoder.decode(consumerGroup));
-        if (owner && owner.length <= groupIdLengthMax) owners.add(owner);
-      }
-    } catch (error) {
-      // A malformed batch must not keep the cluster from returning.
-      failureOf(error);
-    }
+    if (isTransactional(attributes) && !isControl(attributes)) epochs.set(producerId, producerEpoch);
   }
 
   /** Returns no chunks if the disk keeps failing, since an unreadable tail must not block its own discard. */
@@ -91,7 +63,7 @@ export async function findTailWriters({ ports }: MirrorContext, copy: LogCopy, f
       // A disk error does not tell where the log is readable again.
       next = Math.min(corrupt?.below ?? before + skipCount, log.logEnd);
       skipCount *= 2;
-      ports.logger.warn("discarding unreadable offsets; dead letters that were redriven to them still count as done", {
+      ports.logger.warn("discarding unreadable offsets; the topic's transactional writers go back", {
         partition: `${copy.partition.topicName}-${id.partition}`,
         from: before,
         below: next,
@@ -102,6 +74,5 @@ export async function findTailWriters({ ports }: MirrorContext, copy: LogCopy, f
   return {
     hasTransactions,
     lastTransactions: Array.from(epochs, ([producerId, producerEpoch]) => ({ id, producerId, producerEpoch })),
-    redriveGroups: Array.from(owners, (owner) => owner + redriveProgressSuffix),
   };
 }

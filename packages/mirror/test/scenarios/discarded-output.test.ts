@@ -1,7 +1,7 @@
 // Groups whose output a returning cluster discards: their offsets no longer count that work as done.
 
 import { aggregate, rebuildState } from "@varve/client/state";
-import { ClusterError } from "@varve/model";
+import { ClusterError, queueHeaders } from "@varve/model";
 import { afterEach, expect, test, vi } from "vitest";
 import { PartitionCopy } from "../../src/copying/partition-copy.ts";
 import { twoSiteWorld, values } from "./world.ts";
@@ -40,12 +40,15 @@ async function copy(site, { output = "out", ...options } = {}) {
   await site.run(site.sleep(1_000));
 }
 
-/** Makes the mirror's reads of the local topic `out` fail, and returns the mock that counts them. */
-function failOutputReads() {
+/** Makes the mirror's reads of the local topic `out` fail from an offset on, and returns the mock that counts them. */
+function failOutputReads(firstOffset = 0) {
   const read = vi.fn().mockRejectedValue(new ClusterError("KAFKA_STORAGE_ERROR", "a planned failure"));
   const { verify } = PartitionCopy.prototype;
   vi.spyOn(PartitionCopy.prototype, "verify").mockImplementation(function (...args) {
-    if (this.partition.topicName === "out") this.log.read = read;
+    const { log } = this;
+    if (this.partition.topicName === "out")
+      log.read = (from, bytesMax) =>
+        (from < firstOffset ? Object.getPrototypeOf(log).read : read).call(log, from, bytesMax);
     return verify.apply(this, args);
   });
   return read;
@@ -278,3 +281,139 @@ test.each(["queue", "pipeline"])(
     expect(await m.old.offsetsOf("dropped.redrive")).toEqual(dropped);
   },
 );
+
+/** Only `out` fails over. The old cluster's queue `q` has put its three jobs into the dead-letter topic `own`. */
+async function withDeadLetters() {
+  const sites = twoSiteWorld();
+  const { run, world } = sites;
+  const [old, promoted] = [await sites.site("a"), await sites.site("b")];
+  for (const name of ["out", "own"]) await run(old.admin.createTopic({ name, partitions: 1 }));
+  await run(old.varve.send("out", values(3)));
+  const options = { group: "q", from: "earliest", deadLetter: "own" };
+  const worker = old.varve.work("out", options, (job) => job.reject("a planned failure"));
+  await world.runFor(3_000);
+  worker.close();
+  await run(Promise.resolve(worker));
+  async function move(from, to) {
+    await run(to.mirrors.create({ name: "dr", from: from.url, topics: "out", discard: to === old }));
+    await run(to.mirrors.promote("dr"));
+  }
+  const redrive = async (more = {}) => (await run(old.admin.queues.redrive("q", more))).redriven;
+  return {
+    ...sites,
+    old,
+    promoted,
+    redrive,
+    failOver: () => move(old, promoted),
+    switchBack: () => move(promoted, old),
+  };
+}
+
+test("a discarded record with a redrive's headers takes back no redrive", async () => {
+  using m = await withDeadLetters();
+  expect(await m.redrive()).toBe(3);
+  await m.failOver();
+  await m.run(m.old.varve.send("out", { value: "forged", headers: { [queueHeaders.onlyGroup]: "q" } }));
+  await m.switchBack();
+  expect(await m.redrive()).toBe(0);
+});
+
+test.each(["deleted", "deleted in both clusters", "unreadable"])(
+  "a redrive to offsets that are %s is taken back",
+  async (state) => {
+    using m = await withDeadLetters();
+    await m.failOver();
+    expect(await m.redrive({ letters: [{ partition: 0, offset: 1 }] })).toBe(1);
+    await m.run(m.old.admin.queues.discard("q", [{ partition: 0, offset: 2 }]));
+    await m.run(m.promoted.varve.send("out", values(2, "new")));
+    const trim = (site) => m.run(site.admin.deleteRecords("out", [{ partition: 0, before: 4 }]));
+    if (state === "unreadable") failOutputReads(3);
+    else await trim(m.old);
+    if (state === "deleted in both clusters") await trim(m.promoted);
+    await m.world.runFor(2_000);
+    m.old.machine(1).kill("power");
+    await m.world.runFor(1_000);
+    await m.old.start(1);
+    await m.switchBack();
+    expect(await m.redrive()).toBe(3);
+  },
+);
+
+test("a redrive cannot commit its progress after its copies are discarded", async () => {
+  using m = await withDeadLetters();
+  await m.failOver();
+  const gate = Promise.withResolvers();
+  // A redrive uses the base class of the public producer.
+  const producers = Object.getPrototypeOf(m.old.varve.producer().constructor).prototype;
+  const { flush } = producers;
+  vi.spyOn(producers, "flush").mockImplementationOnce(function (options) {
+    return flush.call(this, options).then(() => gate.promise);
+  });
+  const ended = Promise.allSettled([m.old.admin.queues.redrive("q")]);
+  await m.eventually(async () => expect(await m.old.read("out")).toHaveLength(6));
+  await m.switchBack();
+  gate.resolve();
+  expect(await m.run(ended)).toMatchObject([{ reason: { code: "POLICY_VIOLATION" } }]);
+  expect(await m.redrive()).toBe(3);
+});
+
+test.each([
+  ["a forced promotion", "an input"],
+  ["a forced promotion", "a coordinator"],
+  ["a return without a discard", "an input"],
+])("%s aborts a transaction although %s is offline", async (step, lost) => {
+  using m = twoSiteWorld();
+  const config = lost === "a coordinator" ? { "offsets.topic.replication.factor": 1 } : {};
+  const [old, promoted] = [await m.site("a", { nodes: 3, config }), await m.site("b")];
+  for (const name of ["in", "out"]) await m.run(old.admin.createTopic({ name, partitions: 1 }));
+  await m.run(old.admin.createTopic({ name: "single", partitions: 1, replicationFactor: 1 }));
+  for (const name of ["in", "single"]) await m.run(old.varve.send(name, values(1)));
+  await copy(old, { topics: "single" });
+  await m.run(promoted.mirrors.create({ name: "dr", from: old.url, topics: "out" }));
+  const commit = Promise.withResolvers();
+  const pipeline = old.varve.pipeline({ id: "copy", topics: "in", until: "end", timeoutMs: 120_000 }, async (_, tx) => {
+    await tx.send("out", { value: "open" });
+    await commit.promise;
+  });
+  await m.eventually(async () => expect(await promoted.read("out", "read-uncommitted")).toHaveLength(2));
+  await m.run(promoted.mirrors.promote("dr", { force: true }));
+  const isReady = vi.spyOn(PartitionCopy.prototype, "isReady", "get").mockReturnValue(false);
+  await m.run(old.mirrors.create({ name: "back", from: promoted.url, topics: "out" }));
+  await m.world.runFor(2_000);
+  commit.resolve();
+  await m.run(Promise.resolve(pipeline));
+  const { topics, topicIds } = old.views()[0].metadata.image;
+  const { partitions } = topics.get(topicIds.get(lost === "an input" ? "single" : "__consumer_offsets"));
+  old.machine(partitions.get(0).leader).kill("power");
+  await m.world.runFor(6_000);
+  const force = step === "a forced promotion";
+  if (!force) isReady.mockRestore();
+  await m.world.run(old.mirrors.promote("back", { force }), 60_000);
+  expect(await old.read("out")).toMatchObject([{ value: "v0" }]);
+});
+
+test("a return that aborts an undecided transaction moves no group back", async () => {
+  using m = twoSiteWorld();
+  const [old, promoted] = [await m.site("a"), await m.site("b")];
+  for (const name of ["in", "out"]) await m.run(old.admin.createTopic({ name, partitions: 1 }));
+  await m.run(old.varve.send("in", values(1)));
+  await copy(old, { id: "other" });
+  const gate = Promise.withResolvers();
+  const pipeline = old.varve.pipeline({ id: "copy", topics: "in", timeoutMs: 120_000 }, async (record, tx) => {
+    await tx.send("out", { value: record.text() });
+    if (record.offset === 1) await gate.promise;
+  });
+  const ended = Promise.allSettled([pipeline]);
+  await m.eventually(async () => expect(await old.read("out")).toHaveLength(2));
+  await m.run(old.varve.send("in", values(1, "open")));
+  await m.run(promoted.mirrors.create({ name: "dr", from: old.url, topics: "out" }));
+  await m.eventually(async () => expect(await promoted.read("out", "read-uncommitted")).toHaveLength(3));
+  await m.run(promoted.mirrors.promote("dr", { force: true }));
+  await m.run(old.mirrors.create({ name: "back", from: promoted.url, topics: "out" }));
+  await m.run(old.mirrors.promote("back"));
+  expect(await old.offsetsOf("other")).toMatchObject([{ offset: 1 }]);
+  expect(await old.offsetsOf("copy")).toMatchObject([{ offset: 1 }]);
+  pipeline.close();
+  gate.resolve();
+  await m.run(ended);
+});

@@ -3,7 +3,7 @@
 // The lock is a static membership of the progress group, so it needs no further permission. The
 // coordinator admits one member per instance id, frees the id of a dead one, and fences its commits.
 
-import type { AssignedTopic, OffsetCommit, TransactionalProducer } from "@varve/api";
+import type { AssignedTopic, OffsetCommit, RedriveTarget, TransactionalProducer } from "@varve/api";
 import { ClusterError, type Offset, offsetMetadataBytesMax } from "@varve/model";
 import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -23,9 +23,13 @@ const latestCalls = new WeakMap<ClientContext, Map<string, Promise<unknown>>>();
 /**
  * Sends the offset commit that records which dead letters of a partition have been requeued or
  * discarded.
- * @param transaction the producer whose open transaction the commit joins.
+ * @param copies the open transaction that holds the requeued records, which the commit joins; or else where
+ *   they are stored.
  */
-export type CommitProgress = (signal: AbortSignal, transaction?: TransactionalProducer) => Promise<void>;
+export type CommitProgress = (
+  signal: AbortSignal,
+  copies?: { readonly transaction?: TransactionalProducer; readonly redriveTargets?: readonly RedriveTarget[] },
+) => Promise<void>;
 
 export interface RedriveLock {
   /**
@@ -79,8 +83,14 @@ async function hold<T>(
     session.checkExpiry();
     signal.throwIfAborted();
     const offsets = [progressOf(part)];
-    return async (committing, transaction) => {
-      const request = { groupId: session.groupId, member: session.identity, offsets, sequence: ++sequence };
+    return async (committing, { transaction, redriveTargets } = {}) => {
+      const request = {
+        groupId: session.groupId,
+        member: session.identity,
+        offsets,
+        sequence: ++sequence,
+        redriveTargets,
+      };
       const [outcome] = await context.coordinators.callBroker(
         session.groupId,
         `committing the progress of ${session.groupId}`,

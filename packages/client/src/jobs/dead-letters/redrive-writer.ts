@@ -3,9 +3,11 @@
 // A pipeline counts each record once, so its copies and the progress share a transaction. Queues and other groups
 // deliver at least once and may have no transactions in their cluster, so their progress follows their copies.
 
-import { ClusterError, type ErrorCode } from "@varve/model";
+import type { RedriveTarget } from "@varve/api";
+import { ClusterError, type ErrorCode, type Offset, partitionKey, type TopicId } from "@varve/model";
 import { attributesOf, batchSize, decompressedBytesMax, isTransactional } from "@varve/record";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
+import type { Receipt } from "../../base/records/receipt.ts";
 import { CoordinatorCalls, transactionCoordinators } from "../../connection/brokers/coordinator-calls.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { ConsumedBatch } from "../../log/consumer/consumed-batch.ts";
@@ -16,6 +18,7 @@ import { type CommitProgress, sessionTimeoutMs } from "./redrive-lock.ts";
 
 export interface Copy {
   readonly topic: string;
+  readonly topicId: TopicId;
   readonly record: ProducerRecord;
 }
 
@@ -73,15 +76,10 @@ export class RedriveWriter {
         async body(tx) {
           for (const { topic, record } of copies) if (!tx.post(topic, record)) await tx.ready();
         },
-        commitOffsets: (sender, within) => commit(within, sender),
+        commitOffsets: (transaction, within) => commit(within, { transaction }),
       });
     }
-    const options = { compression, stopOnError: true } as const;
-    this.#producer ??= new Producer(this.#context, options, () => {}, undefined, decompressedBytesMax);
-    for (const { topic, record } of copies)
-      if (!this.#producer.post(topic, record)) await this.#producer.ready({ signal });
-    await this.#producer.flush({ signal });
-    await commit(signal);
+    await commit(signal, { redriveTargets: await this.#send(copies, signal) });
   }
 
   /** Closes the redrive's producers without waiting for unacknowledged copies. Never rejects. */
@@ -90,6 +88,24 @@ export class RedriveWriter {
     if (this.#transactions === undefined || this.#transactions === "denied") return;
     this.#transactions.release();
     await this.#transactions.idle.catch(() => {});
+  }
+
+  /** Writes copies without a transaction, and returns where they are stored. */
+  async #send(copies: readonly Copy[], signal: AbortSignal): Promise<RedriveTarget[]> {
+    const options = { compression, stopOnError: true } as const;
+    this.#producer ??= new Producer(this.#context, options, () => {}, undefined, decompressedBytesMax);
+    const targets = new Map<string, RedriveTarget>();
+    let firstError: Error | undefined;
+    for (const { topic, topicId, record } of copies) {
+      const hasSpace = this.#producer.post(topic, record, (error, receipt) => {
+        if (receipt === undefined) firstError ??= error;
+        else addTarget(targets, topicId, receipt);
+      });
+      if (!hasSpace) await this.#producer.ready({ signal });
+    }
+    await this.#producer.flush({ signal });
+    if (firstError !== undefined) throw firstError;
+    return [...targets.values()];
   }
 
   /**
@@ -120,6 +136,16 @@ export class RedriveWriter {
       return undefined;
     }
   }
+}
+
+/** Notes a stored copy in `targets`, which has one entry per partition. */
+function addTarget(targets: Map<string, RedriveTarget>, topicId: TopicId, receipt: Receipt): void {
+  const id = { topicId, partition: receipt.partition };
+  const earlier = targets.get(partitionKey(id));
+  const { leaderEpoch } = earlier ?? (receipt as Receipt & { toJSON(): { leaderEpoch: number } }).toJSON();
+  // A copy whose offset is unknown may be anywhere in the partition.
+  const end = receipt.offset === undefined ? Number.MAX_SAFE_INTEGER : receipt.offset + 1;
+  targets.set(partitionKey(id), { id, leaderEpoch, endOffset: Math.max(end, earlier?.endOffset ?? 0) as Offset });
 }
 
 /**

@@ -248,6 +248,7 @@ class DeadLetterPass {
    */
   #copyOf(letter: ConsumerRecord): Copy {
     const topic = originOf(letter, "topic")!;
+    const topicId = this.#topicIds.get(topic)!;
     const { key, value } = letter;
     const partition = Number(originOf(letter, "partition"));
     const kept = letter.headers
@@ -256,10 +257,10 @@ class DeadLetterPass {
     const record = {
       key,
       value,
-      headers: [...kept, ...markFor(this.#owner, letter, this.#topicIds.get(topic)!)],
+      headers: [...kept, ...markFor(this.#owner, letter, topicId)],
       partition: this.#sources.has(keyOf({ topic, partition })) ? partition : undefined,
     };
-    return { topic, record };
+    return { topic, topicId, record };
   }
 }
 

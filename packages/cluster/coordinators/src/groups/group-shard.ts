@@ -13,7 +13,6 @@ import type {
   GroupHeartbeatResponse,
   GroupListing,
   GroupPage,
-  GroupRewind,
   GroupSummary,
   JoinGroupRequest,
   JoinGroupResponse,
@@ -27,12 +26,11 @@ import type {
   SyncGroupResponse,
   TopicPartitions,
 } from "@varve/api";
-import { ClusterError, commitOffsetsMax, failureOf } from "@varve/model";
+import { ClusterError, failureOf } from "@varve/model";
 import { sleep, TimeSlicer } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, type Decision, ReplicatedState } from "../shard/index.ts";
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic/classic-membership.ts";
 import { describeAsClassic, describeAsConsumer, listingOf, summaryOf } from "./classic/views.ts";
-import { commitUnfenced, commitUnreadOffsets } from "./decide/commit-mirrored-offsets.ts";
 import { commitNamedOffsets } from "./decide/commit-named-offsets.ts";
 import { commitOffsets } from "./decide/commit-offsets.ts";
 import type { DecisionContext } from "./decide/context.ts";
@@ -47,17 +45,11 @@ import {
 } from "./decide/delete.ts";
 import { withOutputs } from "./decide/output-starts.ts";
 import { superseding } from "./decide/pending-offsets.ts";
-import {
-  inputsToRewind,
-  type OffsetRewind,
-  type RewoundInput,
-  redriveGroupsIn,
-  rewoundOffsets,
-} from "./decide/rewind-offsets.ts";
 import { evictIfFull } from "./group-eviction.ts";
 import { groupsPerShardMax, leavingMembersMax, pendingOffsetsWaitMsMax } from "./limits.ts";
 import { Membership, type MembershipOptions, retryBackoffMs } from "./membership.ts";
 import { MixedGroups } from "./migration/mixed-groups.ts";
+import { MirrorCommits } from "./mirror-commits.ts";
 import { type CommitTransaction, OffsetTransactions } from "./offset-transactions.ts";
 import { pipelineOf } from "./pipelines.ts";
 import { hasPendingOffsets, listGroups, namedOffsetsOf, offsetsOf } from "./queries.ts";
@@ -86,6 +78,7 @@ export interface MonitoredOffset extends CommittedOffset {
 
 export class GroupShard {
   readonly transactions: OffsetTransactions;
+  readonly mirror: MirrorCommits;
   readonly #options: GroupShardOptions;
   readonly #store: ReplicatedState<Groups, GroupRecord>;
   readonly #membership: Membership;
@@ -107,6 +100,13 @@ export class GroupShard {
       context,
     });
     this.transactions = new OffsetTransactions(clock, store);
+    this.mirror = new MirrorCommits({
+      store,
+      topics: options.topics,
+      context,
+      commit: (groupId, decide) => this.#commit(groupId, undefined, decide),
+      removeAllMembers: (groupId) => this.#removeAllMembers(groupId),
+    });
     this.#expirePeriodically().catch(failureOf);
   }
 
@@ -222,42 +222,6 @@ export class GroupShard {
     );
   }
 
-  commitUnreadOffsets(groupId: string, offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]> {
-    return this.#commit(groupId, undefined, (groups) => commitUnreadOffsets(groups, groupId, offsets, this.#context()));
-  }
-
-  /** Removes the group's members, and commits before they can join again. They then continue at these offsets. */
-  async resetOffsets(groupId: string, offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]> {
-    await this.#removeAllMembers(groupId);
-    return this.#commitUnfenced(groupId, offsets);
-  }
-
-  redriveGroupsIn({ topicName, partition }: NamedPartition): string[] {
-    return redriveGroupsIn(this.#store.state, topicName, partition);
-  }
-
-  inputsToRewind(rewind: GroupRewind): RewoundInput[] {
-    return inputsToRewind(this.#store.state, rewind, this.#options.topics);
-  }
-
-  /** Takes back each group's progress on records that a mirror discards, and removes those groups' members. */
-  async rewindOffsets(rewind: OffsetRewind, onRewind: (groupId: string) => void): Promise<readonly Outcome<void>[]> {
-    const plan = (groupId: string) => rewoundOffsets(this.#store.state.get(groupId), rewind, this.#options.topics);
-    // A redrive that is still running may not have committed its progress yet.
-    const isAffected = (groupId: string) => rewind.discardedRedrives.includes(groupId) || plan(groupId).length > 0;
-    const resets = [...this.#store.state.keys()].filter(isAffected).map(async (groupId) => {
-      await this.#removeAllMembers(groupId);
-      // The rewind for another partition may have moved the group further back meanwhile.
-      const commits = Map.groupBy(plan(groupId), (_, at) => Math.floor(at / commitOffsetsMax));
-      if (commits.size > 0) onRewind(groupId);
-      return Promise.all(Array.from(commits.values(), (offsets) => this.#commitUnfenced(groupId, offsets)));
-    });
-    const outcomes = await Promise.all(resets);
-    // An earlier attempt's commits may still be on their way.
-    await this.#store.committed();
-    return outcomes.flat(2);
-  }
-
   /** Unlike `fetchOffsets`, it does not wait for open transactions. */
   storedOffsets(groupId: string): Promise<readonly CommittedOffset[]> {
     return this.#store.read((groups) => offsetsOf(groups.get(groupId), this.#options.topics));
@@ -344,10 +308,6 @@ export class GroupShard {
     const reason = "a mirror has replaced the offsets";
     const leaving = members.map(({ memberId, instanceId }) => ({ memberId, instanceId, reason }));
     return this.#removeMembers(groupId, leaving);
-  }
-
-  #commitUnfenced(groupId: string, offsets: readonly NamedOffset[]): Promise<Outcome<void>[]> {
-    return this.#commit(groupId, undefined, () => commitUnfenced(groupId, offsets, this.#context()));
   }
 
   #context(): DecisionContext {

@@ -39,3 +39,7 @@ export const pendingOffsetsWaitMsMax = 1_000;
 export const leavingMembersMax = 10_000;
 /** Output topics that one committed offset lists. A group that writes to more counts as writing to all. */
 export const outputTopicsMax = 32;
+/** Producers that one committed offset lists for each output topic. */
+export const outputWritersMax = 4;
+/** Target partitions that one offset of a redrive lists. Further ones are listed by their topic. */
+export const redrivePartitionsMax = 128;

@@ -16,7 +16,7 @@ import type {
   StoredOffset,
 } from "./records/record.ts";
 
-export type GroupOffset = CommittedOffset & Pick<StoredOffset, "committer" | "outputs">;
+export type GroupOffset = CommittedOffset & Pick<StoredOffset, "committer" | "outputs" | "redriveEnds">;
 
 export type PendingOffset = PendingOffsetRecord & { readonly value: NonNullable<PendingOffsetRecord["value"]> };
 
@@ -165,8 +165,18 @@ function committedOffsetOf({
   value,
 }: Extract<GroupRecord, { kind: "offset" }>): GroupOffset | undefined {
   if (value === undefined) return undefined;
-  const { topicId, offset, leaderEpoch, metadata, commitTimeMs, committer, outputs } = value;
-  return { id: { topicId, partition }, topicName, offset, leaderEpoch, metadata, commitTimeMs, committer, outputs };
+  const { topicId, offset, leaderEpoch, metadata, commitTimeMs, committer, outputs, redriveEnds } = value;
+  return {
+    id: { topicId, partition },
+    topicName,
+    offset,
+    leaderEpoch,
+    metadata,
+    commitTimeMs,
+    committer,
+    outputs,
+    redriveEnds,
+  };
 }
 
 function replayCurrent({ current, owners }: Group, memberId: string, next: CurrentAssignment | undefined): void {

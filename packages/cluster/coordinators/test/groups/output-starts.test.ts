@@ -4,14 +4,18 @@ import { expect, test } from "vitest";
 import { withOutputs } from "../../src/groups/decide/output-starts.ts";
 import { offsetKey } from "../../src/groups/state.ts";
 
-test("an offset lists the output of a transaction that does not advance it, until a seek", () => {
+test("an offset lists the output of a transaction that does not advance it, until a seek back", () => {
   const group = { offsets: new Map() };
   const commit = { kind: "offset", topicName: "in", partition: 0, value: { topicId: "in", offset: 3 } };
-  const store = (outputs) => group.offsets.set(offsetKey("in", 0), { id: { topicId: "in" }, offset: 3, outputs });
+  const store = (outputs, offset = 3) =>
+    group.offsets.set(offsetKey("in", 0), { id: { topicId: "in" }, offset, outputs });
+  const writer = { producerId: 7, producerEpoch: 1 };
   store(undefined);
-  const { outputs } = withOutputs(group, commit, ["out"]).value;
-  expect(outputs).toEqual([{ topicId: "out", inputOffset: 3 }]);
+  const { outputs } = withOutputs(group, commit, { writer, topicIds: ["out"] }).value;
+  expect(outputs).toEqual([{ topicId: "out", inputOffset: 3, writers: [writer] }]);
   store(outputs);
-  expect(withOutputs(group, commit, []).value.outputs).toEqual(outputs);
+  expect(withOutputs(group, commit, { writer, topicIds: [] }).value.outputs).toEqual(outputs);
+  expect(withOutputs(group, commit).value.outputs).toEqual(outputs);
+  store(outputs, 4);
   expect(withOutputs(group, commit).value.outputs).toBeUndefined();
 });

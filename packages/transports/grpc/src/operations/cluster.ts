@@ -155,7 +155,7 @@ export const nodeOperations: Operations<OwnNodeApi> = defineOperations<OwnNodeAp
   rewindGroups: {
     route: "coordinator",
     request: ["*"],
-    bounds: { shards: entriesMax, sourceRedrives: entriesMax, discardedRedrives: entriesMax },
+    bounds: { shards: entriesMax, sourceRedrives: entriesMax, abortedWriters: entriesMax },
     result: "redriveGroups",
   },
   locateNode: { route: "any", request: ["nodeId"], result: "addresses", resultBounds: { addresses: entriesMax } },

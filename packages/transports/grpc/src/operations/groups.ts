@@ -19,7 +19,7 @@ export const groupOperations: Operations<UnaryGroupApi> = defineOperations<Unary
     commitOffsets: {
       route: "coordinator",
       request: ["*"],
-      bounds: { offsets: commitOffsetsMax },
+      bounds: { offsets: commitOffsetsMax, redriveTargets: commitOffsetsMax },
       result: "results",
       send: async (call, request) => onePerItem(request.offsets, await call(request)),
     },

@@ -53,7 +53,7 @@ export const transactionOperations: Operations<TransactionApi> = defineOperation
         ],
         encode: (producer, commit) => ({ transactionalId: producer.transactionalId, producer, commit }),
       },
-      bounds: { offsets: commitOffsetsMax },
+      bounds: { offsets: commitOffsetsMax, redriveTargets: commitOffsetsMax },
       result: "results",
       send: async (call, producer, commit) => onePerItem(commit.offsets, await call(producer, commit)),
     },

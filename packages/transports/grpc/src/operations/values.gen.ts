@@ -100,7 +100,7 @@ return {
 
 export interface GroupService {
   readonly findCoordinator: Rpc<ValueCodec<FindCoordinatorRequestInput, FindCoordinatorRequest, never>, ValueCodec<FindCoordinatorResponseInput, FindCoordinatorResponse, never>>;
-  readonly commitOffsets: Rpc<ValueCodec<CommitOffsetsRequestInput, CommitOffsetsRequest, "offsets">, ValueCodec<CommitOffsetsResponseInput, CommitOffsetsResponse, "results">>;
+  readonly commitOffsets: Rpc<ValueCodec<CommitOffsetsRequestInput, CommitOffsetsRequest, "offsets" | "redriveTargets">, ValueCodec<CommitOffsetsResponseInput, CommitOffsetsResponse, "results">>;
   readonly fetchOffsets: Rpc<ValueCodec<FetchOffsetsRequestInput, FetchOffsetsRequest, "topics" | "partitions">, ValueCodec<FetchOffsetsResponseInput, FetchOffsetsResponse, "offsets">>;
   readonly deleteOffsets: Rpc<ValueCodec<DeleteOffsetsRequestInput, DeleteOffsetsRequest, "topics" | "partitions">, ValueCodec<DeleteOffsetsResponseInput, DeleteOffsetsResponse, never>>;
   readonly listGroups: Rpc<ValueCodec<ListGroupsRequestInput, ListGroupsRequest, never>, ValueCodec<ListGroupsResponseInput, ListGroupsResponse, "groups" | "inputs">>;
@@ -122,7 +122,7 @@ return {
 export interface TransactionService {
   readonly findTransactionCoordinator: Rpc<ValueCodec<FindTransactionCoordinatorRequestInput, FindTransactionCoordinatorRequest, never>, ValueCodec<FindTransactionCoordinatorResponseInput, FindTransactionCoordinatorResponse, never>>;
   readonly initTransactions: Rpc<ValueCodec<InitTransactionsRequestInput, InitTransactionsRequest, never>, ValueCodec<InitTransactionsResponseInput, InitTransactionsResponse, never>>;
-  readonly commitOffsetsInTransaction: Rpc<ValueCodec<CommitOffsetsInTransactionRequestInput, CommitOffsetsInTransactionRequest, "offsets">, ValueCodec<CommitOffsetsInTransactionResponseInput, CommitOffsetsInTransactionResponse, "results">>;
+  readonly commitOffsetsInTransaction: Rpc<ValueCodec<CommitOffsetsInTransactionRequestInput, CommitOffsetsInTransactionRequest, "offsets" | "redriveTargets">, ValueCodec<CommitOffsetsInTransactionResponseInput, CommitOffsetsInTransactionResponse, "results">>;
   readonly endTransaction: Rpc<ValueCodec<EndTransactionRequestInput, EndTransactionRequest, never>, ValueCodec<EndTransactionResponseInput, EndTransactionResponse, never>>;
   readonly listTransactions: Rpc<ValueCodec<ListTransactionsRequestInput, ListTransactionsRequest, never>, ValueCodec<ListTransactionsResponseInput, ListTransactionsResponse, "transactions">>;
   readonly describeTransaction: Rpc<ValueCodec<DescribeTransactionRequestInput, DescribeTransactionRequest, never>, ValueCodec<DescribeTransactionResponseInput, DescribeTransactionResponse, "partitions">>;
@@ -348,7 +348,7 @@ export interface ClusterService {
   readonly promoteMirror: Rpc<ValueCodec<PromoteMirrorRequestInput, PromoteMirrorRequest, never>, ValueCodec<PromoteMirrorResponseInput, PromoteMirrorResponse, never>>;
   readonly pollMirror: Rpc<ValueCodec<PollMirrorRequestInput, PollMirrorRequest, "limits">, ValueCodec<PollMirrorResponseInput, PollMirrorResponse, "reports">>;
   readonly storeMirroredOffsets: Rpc<ValueCodec<StoreMirroredOffsetsRequestInput, StoreMirroredOffsetsRequest, "groups" | "offsets">, ValueCodec<StoreMirroredOffsetsResponseInput, StoreMirroredOffsetsResponse, "activeGroups">>;
-  readonly rewindGroups: Rpc<ValueCodec<RewindGroupsRequestInput, RewindGroupsRequest, "shards" | "sourceRedrives" | "discardedRedrives">, ValueCodec<RewindGroupsResponseInput, RewindGroupsResponse, "redriveGroups">>;
+  readonly rewindGroups: Rpc<ValueCodec<RewindGroupsRequestInput, RewindGroupsRequest, "shards" | "sourceRedrives" | "abortedWriters">, ValueCodec<RewindGroupsResponseInput, RewindGroupsResponse, "redriveGroups">>;
 }
 export function clusterService(): ClusterService {
 return {
@@ -3571,12 +3571,14 @@ export type CommitOffsetsRequest = {
   readonly member: CommittingMember | undefined;
   readonly offsets: readonly OffsetCommit[];
   readonly sequence: number | undefined;
+  readonly redriveTargets?: readonly RedriveTarget[];
 };
 export type CommitOffsetsRequestInput = {
   readonly groupId?: string | undefined;
   readonly member?: CommittingMemberInput | undefined;
   readonly offsets?: readonly OffsetCommitInput[] | undefined;
   readonly sequence?: number | undefined;
+  readonly redriveTargets?: readonly RedriveTargetInput[] | undefined;
 };
 export function toCommitOffsetsRequest(message: contract.CommitOffsetsRequest, bounds: Bounds): CommitOffsetsRequest {
 return {
@@ -3584,6 +3586,7 @@ return {
   member: message.member != null ? toCommittingMember(message.member, bounds) : undefined,
   offsets: withinBound(message.offsets, "offsets", bounds.offsets).map((item) => toOffsetCommit(item, bounds)),
   sequence: message.sequence != null ? toSafeInteger(message.sequence, "sequence") : undefined,
+  ...(message.redriveTargets.length > 0 && { redriveTargets: withinBound(message.redriveTargets, "redrive_targets", bounds.redriveTargets).map((item) => toRedriveTarget(item, bounds)) }),
 };
 }
 export function fromCommitOffsetsRequest(value: CommitOffsetsRequestInput): contract.CommitOffsetsRequestInput {
@@ -3592,6 +3595,7 @@ return {
   member: value.member === undefined ? undefined : fromCommittingMember(value.member),
   offsets: value.offsets === undefined ? undefined : value.offsets.map((item) => fromOffsetCommit(item)),
   sequence: value.sequence,
+  redriveTargets: value.redriveTargets === undefined ? undefined : value.redriveTargets.map((item) => fromRedriveTarget(item)),
 };
 }
 
@@ -3642,6 +3646,31 @@ return {
   offset: value.offset,
   leaderEpoch: value.leaderEpoch,
   metadata: value.metadata,
+};
+}
+
+export type RedriveTarget = {
+  readonly id: PartitionId;
+  readonly leaderEpoch: number;
+  readonly endOffset: Offset;
+};
+export type RedriveTargetInput = {
+  readonly id: PartitionId;
+  readonly leaderEpoch?: number | undefined;
+  readonly endOffset?: number | undefined;
+};
+export function toRedriveTarget(message: contract.RedriveTarget, _bounds: Bounds): RedriveTarget {
+return {
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  leaderEpoch: message.leaderEpoch,
+  endOffset: toOffset(message.endOffset, "end_offset"),
+};
+}
+export function fromRedriveTarget(value: RedriveTargetInput): contract.RedriveTargetInput {
+return {
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  leaderEpoch: value.leaderEpoch,
+  endOffset: value.endOffset,
 };
 }
 
@@ -10628,7 +10657,8 @@ export type RewindGroupsRequest = {
   readonly shards: readonly number[];
   readonly sourceRedrives: readonly RedriveProgress[];
   readonly discardsTransactions: boolean;
-  readonly discardedRedrives: readonly string[];
+  readonly discardedOffset: Offset | undefined;
+  readonly abortedWriters: readonly AbortedWriter[];
 };
 export type RewindGroupsRequestInput = {
   readonly id: PartitionId;
@@ -10637,7 +10667,8 @@ export type RewindGroupsRequestInput = {
   readonly shards?: readonly number[] | undefined;
   readonly sourceRedrives?: readonly RedriveProgressInput[] | undefined;
   readonly discardsTransactions?: boolean | undefined;
-  readonly discardedRedrives?: readonly string[] | undefined;
+  readonly discardedOffset?: number | undefined;
+  readonly abortedWriters?: readonly AbortedWriterInput[] | undefined;
 };
 export function toRewindGroupsRequest(message: contract.RewindGroupsRequest, bounds: Bounds): RewindGroupsRequest {
 return {
@@ -10647,7 +10678,8 @@ return {
   shards: withinBound(message.shards, "shards", bounds.shards),
   sourceRedrives: withinBound(message.sourceRedrives, "source_redrives", bounds.sourceRedrives).map((item) => toRedriveProgress(item, bounds)),
   discardsTransactions: message.discardsTransactions,
-  discardedRedrives: withinBound(message.discardedRedrives, "discarded_redrives", bounds.discardedRedrives),
+  discardedOffset: message.discardedOffset != null ? toOffset(message.discardedOffset, "discarded_offset") : undefined,
+  abortedWriters: withinBound(message.abortedWriters, "aborted_writers", bounds.abortedWriters).map((item) => toAbortedWriter(item, bounds)),
 };
 }
 export function fromRewindGroupsRequest(value: RewindGroupsRequestInput): contract.RewindGroupsRequestInput {
@@ -10658,7 +10690,8 @@ return {
   shards: value.shards,
   sourceRedrives: value.sourceRedrives === undefined ? undefined : value.sourceRedrives.map((item) => fromRedriveProgress(item)),
   discardsTransactions: value.discardsTransactions,
-  discardedRedrives: value.discardedRedrives,
+  discardedOffset: value.discardedOffset,
+  abortedWriters: value.abortedWriters === undefined ? undefined : value.abortedWriters.map((item) => fromAbortedWriter(item)),
 };
 }
 
@@ -10684,6 +10717,27 @@ return {
   groupId: value.groupId,
   offset: value.offset,
   metadata: value.metadata,
+};
+}
+
+export type AbortedWriter = {
+  readonly producerId: number;
+  readonly producerEpoch: number;
+};
+export type AbortedWriterInput = {
+  readonly producerId?: number | undefined;
+  readonly producerEpoch?: number | undefined;
+};
+export function toAbortedWriter(message: contract.AbortedWriter, _bounds: Bounds): AbortedWriter {
+return {
+  producerId: message.producerId,
+  producerEpoch: message.producerEpoch,
+};
+}
+export function fromAbortedWriter(value: AbortedWriterInput): contract.AbortedWriterInput {
+return {
+  producerId: value.producerId,
+  producerEpoch: value.producerEpoch,
 };
 }
 

@@ -6,6 +6,7 @@ import type { Decision } from "../../shard/index.ts";
 import type { OffsetRecord, StoredOffset } from "../records/record.ts";
 import { type Group, type Groups, groupOfMember, groupOrNew, offsetKey, requireNoMembers } from "../state.ts";
 import type { DecisionContext } from "./context.ts";
+import { redriveEndsOf } from "./redrive-ends.ts";
 
 const encoder = new TextEncoder();
 
@@ -21,6 +22,7 @@ export function commitOffsets(
 
   const committer =
     member === undefined || sequence === undefined ? undefined : { memberId: member.memberId, sequence };
+  const redriveEnds = redriveEndsOf(request, context);
   const records: OffsetRecord[] = [];
   const response = offsets.map((commit): Outcome<void> => {
     const failure = checkCommit(group, member, commit, context);
@@ -31,7 +33,15 @@ export function commitOffsets(
     const { id, offset, leaderEpoch, metadata } = commit;
     const topicName = context.topics.get(id.topicId)!.name;
     const previous = group.offsets.get(offsetKey(topicName, id.partition));
-    const value = { topicId: id.topicId, offset, leaderEpoch, metadata, commitTimeMs: context.nowMs, committer };
+    const value = {
+      topicId: id.topicId,
+      offset,
+      leaderEpoch,
+      metadata,
+      commitTimeMs: context.nowMs,
+      committer,
+      redriveEnds,
+    };
     if (!isOvertaken(value, previous))
       records.push({ kind: "offset", groupId, topicName, partition: id.partition, value });
     return { kind: "ok", value: undefined };

@@ -63,7 +63,9 @@ export function endPending(
       continue;
     }
     if (marker.outcome === "commit" && value.transactionNumber === marker.transactionNumber) {
-      const commit = withOutputs(group, { kind: "offset", groupId, topicName, partition, value }, marker.topicIds);
+      const writer = { producerId, producerEpoch: value.producerEpoch };
+      const transaction = { writer, topicIds: marker.topicIds ?? [] };
+      const commit = withOutputs(group, { kind: "offset", groupId, topicName, partition, value }, transaction);
       records.push(...(earlier.get(key) ?? []).map(tombstoneOf), commit);
     }
     records.push(tombstoneOf(offset));

@@ -12,11 +12,14 @@ import {
 import { notePrefix } from "../pipelines.ts";
 import { type Group, type GroupOffset, type Groups, offsetKey } from "../state.ts";
 import type { TopicCatalog } from "../topic-catalog.ts";
-import { outputStartOf } from "./output-starts.ts";
+import { outputOf } from "./output-starts.ts";
+import { hasCopiesFrom } from "./redrive-ends.ts";
 
 export interface OffsetRewind extends GroupRewind {
   /** By `partitionKey`, the bounds of the partitions that `inputsToRewind` has returned. */
   readonly inputBounds: ReadonlyMap<string, LogBounds>;
+  /** The ids of the groups that cannot go back now, since the bounds of an input are unknown. */
+  readonly skippedGroups: ReadonlySet<string>;
 }
 
 /** An input partition, with one of the groups that must go back in it. */
@@ -28,14 +31,7 @@ export interface RewoundInput {
 
 /** Returns the input partitions of the groups whose transactions may have written discarded records. */
 export function inputsToRewind(groups: Groups, rewind: GroupRewind, topics: TopicCatalog): RewoundInput[] {
-  if (!rewind.discardsTransactions) return [];
-  const inputs = new Map<string, RewoundInput>();
-  for (const group of groups.values()) {
-    for (const { id, topicName, outputs } of group.offsets.values())
-      if (outputStartOf(outputs, rewind.id.topicId) !== undefined && topics.get(id.topicId))
-        inputs.set(partitionKey(id), { id, topicName, groupId: group.groupId });
-  }
-  return [...inputs.values()];
+  return [...groups.values()].flatMap((group) => (losesOutput(group, rewind) ? inputsOf(group, rewind, topics) : []));
 }
 
 /** Returns the ids of the groups which record that some dead letters of a partition are redriven or discarded. */
@@ -48,12 +44,15 @@ export function redriveGroupsIn(groups: Groups, topicName: string, partition: nu
 
 /** Returns the commits that take back a group's progress on discarded records; none once they are stored. */
 export function rewoundOffsets(group: Group | undefined, rewind: OffsetRewind, topics: TopicCatalog): NamedOffset[] {
-  if (group === undefined) return [];
+  if (group === undefined || rewind.skippedGroups.has(group.groupId)) return [];
+  const isWriter = losesOutput(group, rewind);
   return [...group.offsets.values()].flatMap((stored) => {
     const { id, topicName } = stored;
     if (topics.get(id.topicId) === undefined) return [];
+    const outputStart = isWriter ? outputOf(stored.outputs, rewind.id.topicId)?.inputOffset : undefined;
     const { offset, metadata } =
-      rewoundRedrive(group.groupId, stored, rewind, topics) ?? rewoundReader(group.groupId, stored, rewind, topics);
+      rewoundRedrive(group.groupId, stored, rewind, topics) ??
+      rewoundReader(group.groupId, stored, outputStart, rewind, topics);
     if (offset === stored.offset && metadata === stored.metadata) return [];
     return { topicName, partition: id.partition, offset, metadata, leaderEpoch: undefined };
   });
@@ -68,16 +67,39 @@ function rewoundRedrive(
   rewind: OffsetRewind,
   topics: TopicCatalog,
 ): Position | undefined {
-  // A redriven job does not name its dead letter, and the source has no progress in a topic that it lacks.
-  if (rewind.discardedRedrives.includes(groupId) && topics.get(stored.id.topicId)!.config["mirror.name"] === "")
+  const { id, discardedOffset } = rewind;
+  const losesCopies = discardedOffset !== undefined && hasCopiesFrom(stored.redriveEnds, id, discardedOffset);
+  // The progress does not tell which dead letters those were, and the source has none in a topic that it lacks.
+  if (losesCopies && topics.get(stored.id.topicId)!.config["mirror.name"] === "")
     return { offset: offsetZero, metadata: "" };
   const source = isTruncated(stored, rewind) && rewind.sourceRedrives.find((one) => one.groupId === groupId);
   if (!source || (source.offset === stored.offset && source.metadata === stored.metadata)) return undefined;
   return { offset: Math.min(stored.offset, source.offset, rewind.endOffset) as Offset, metadata: "" };
 }
 
-function rewoundReader(groupId: string, stored: GroupOffset, rewind: OffsetRewind, topics: TopicCatalog): Position {
-  const outputStart = rewind.discardsTransactions ? outputStartOf(stored.outputs, rewind.id.topicId) : undefined;
+/** Whether a group may have committed a transaction whose records are discarded or aborted. */
+function losesOutput({ offsets }: Group, { id, discardsTransactions, abortedWriters }: GroupRewind): boolean {
+  if (discardsTransactions || abortedWriters.length === 0) return discardsTransactions;
+  const writers = [...offsets.values()].flatMap(({ outputs }) => outputOf(outputs, id.topicId)?.writers ?? []);
+  return writers.some(({ producerId, producerEpoch }) =>
+    abortedWriters.some((aborted) => aborted.producerId === producerId && aborted.producerEpoch <= producerEpoch),
+  );
+}
+
+function inputsOf({ groupId, offsets }: Group, rewind: GroupRewind, topics: TopicCatalog): RewoundInput[] {
+  return [...offsets.values()].flatMap(({ id, topicName, outputs }) =>
+    outputOf(outputs, rewind.id.topicId) && topics.get(id.topicId) ? { id, topicName, groupId } : [],
+  );
+}
+
+/** @param outputStart the offset from which the group may have written lost output, if it has. */
+function rewoundReader(
+  groupId: string,
+  stored: GroupOffset,
+  outputStart: Offset | undefined,
+  rewind: OffsetRewind,
+  topics: TopicCatalog,
+): Position {
   let { offset, metadata } = stored;
   if (isTruncated(stored, rewind) && offset > rewind.endOffset) offset = rewind.endOffset;
   else if (outputStart === undefined) return stored;

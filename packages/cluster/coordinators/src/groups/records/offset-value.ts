@@ -2,9 +2,15 @@
 
 import { ClusterError, type Offset, type TopicId } from "@varve/model";
 import { schema } from "../../shard/index.ts";
-import type { StoredOffset } from "./record.ts";
+import type { RedriveEnd, StoredOffset } from "./record.ts";
 
 const { array, int32, int64, string, struct, tagged, topicId } = schema;
+
+interface OutputValue {
+  readonly inputOffset: bigint;
+  readonly topicId: TopicId | undefined;
+  readonly writers: readonly { readonly producerId: bigint; readonly producerEpoch: number }[] | undefined;
+}
 
 interface OffsetValue {
   readonly offset: bigint;
@@ -13,8 +19,12 @@ interface OffsetValue {
   readonly commitTimestamp: bigint;
   readonly topicId: TopicId | undefined;
   readonly committer: { readonly memberId: string; readonly sequence: bigint } | undefined;
-  readonly outputs: readonly { readonly inputOffset: bigint; readonly topicId: TopicId | undefined }[] | undefined;
+  readonly outputs: readonly OutputValue[] | undefined;
+  readonly redriveEnds: readonly (Omit<RedriveEnd, "endOffset"> & { readonly endOffset: bigint })[] | undefined;
 }
+
+const writer = struct({ producerId: int64, producerEpoch: int32 });
+const redriveEnd = struct({ endOffset: int64, topicId: tagged(0, topicId), partition: tagged(1, int32) });
 
 export const offsetValue: schema.Schema<OffsetValue> = struct({
   offset: int64,
@@ -23,7 +33,11 @@ export const offsetValue: schema.Schema<OffsetValue> = struct({
   commitTimestamp: int64,
   topicId: tagged(0, topicId),
   committer: tagged(1000, struct({ memberId: string, sequence: int64 })),
-  outputs: tagged(1001, array(struct({ inputOffset: int64, topicId: tagged(0, topicId) }))),
+  outputs: tagged(
+    1001,
+    array(struct({ inputOffset: int64, topicId: tagged(0, topicId), writers: tagged(1, array(writer)) })),
+  ),
+  redriveEnds: tagged(1002, array(redriveEnd)),
 });
 
 export function toOffsetValue(value: StoredOffset): OffsetValue {
@@ -34,7 +48,12 @@ export function toOffsetValue(value: StoredOffset): OffsetValue {
     commitTimestamp: BigInt(value.commitTimeMs),
     topicId: value.topicId,
     committer: value.committer && { ...value.committer, sequence: BigInt(value.committer.sequence) },
-    outputs: value.outputs?.map((output) => ({ ...output, inputOffset: BigInt(output.inputOffset) })),
+    outputs: value.outputs?.map((output) => ({
+      ...output,
+      inputOffset: BigInt(output.inputOffset),
+      writers: output.writers.map((one) => ({ ...one, producerId: BigInt(one.producerId) })),
+    })),
+    redriveEnds: value.redriveEnds?.map((end) => ({ ...end, endOffset: BigInt(end.endOffset) })),
   };
 }
 
@@ -49,6 +68,11 @@ export function fromOffsetValue(stored: OffsetValue): StoredOffset {
     metadata: stored.metadata,
     commitTimeMs: Number(stored.commitTimestamp),
     committer: stored.committer && { ...stored.committer, sequence: Number(stored.committer.sequence) },
-    outputs: stored.outputs?.map((output) => ({ ...output, inputOffset: Number(output.inputOffset) as Offset })),
+    outputs: stored.outputs?.map((output) => ({
+      ...output,
+      inputOffset: Number(output.inputOffset) as Offset,
+      writers: (output.writers ?? []).map((one) => ({ ...one, producerId: Number(one.producerId) })),
+    })),
+    redriveEnds: stored.redriveEnds?.map((end) => ({ ...end, endOffset: Number(end.endOffset) as Offset })),
   };
 }

@@ -1,7 +1,7 @@
 // The records of the offsets topic. Each replaces the previous one with its key; an undefined
 // value is a tombstone.
 
-import type { ClientIdentity, MemberIdentity, MemberSettings, Rebalance } from "@varve/api";
+import type { ClientIdentity, MemberIdentity, MemberSettings, ProducerIdentity, Rebalance } from "@varve/api";
 import type { Offset, PartitionId, TopicId } from "@varve/model";
 import type { OwnedPartition } from "../assignment.ts";
 
@@ -11,6 +11,18 @@ export interface OutputStart {
   readonly topicId: TopicId | undefined;
   /** The group's offset before the first of those transactions; 0 if it had none. */
   readonly inputOffset: Offset;
+  /** The last few producers of those transactions, oldest first, each with the epoch of its latest one. */
+  readonly writers: readonly ProducerIdentity[];
+}
+
+/** How far a redrive's copies of dead letters reach in the partition that they were sent to. */
+export interface RedriveEnd {
+  /** The copies' topic. Undefined stands for every topic, in a list that is full. */
+  readonly topicId: TopicId | undefined;
+  /** The copies' partition. Undefined stands for every partition, in a list that is nearly full. */
+  readonly partition: number | undefined;
+  /** The offset after the last copy. */
+  readonly endOffset: Offset;
 }
 
 export interface StoredOffset {
@@ -25,6 +37,8 @@ export interface StoredOffset {
   readonly committer: { readonly memberId: string; readonly sequence: number } | undefined;
   /** The topics that hold transactional output for the records below `offset`, oldest first. */
   readonly outputs?: readonly OutputStart[] | undefined;
+  /** For a redrive's progress, where the dead letters that it counts as done were copied without a transaction. */
+  readonly redriveEnds?: readonly RedriveEnd[] | undefined;
 }
 
 export interface GroupMetadata {

@@ -1,0 +1,62 @@
+// Records with a redrive's progress where its copies of dead letters end. If a mirror later discards
+// some of them, this tells which redrives must go back. Record headers cannot, since any producer may set them.
+
+import type { CommitOffsetsRequest } from "@varve/api";
+import { ClusterError, featureLevels, type Offset, type PartitionId, redriveProgressSuffix } from "@varve/model";
+import { outputTopicsMax, redrivePartitionsMax } from "../limits.ts";
+import type { OffsetRecord, RedriveEnd } from "../records/record.ts";
+import type { DecisionContext } from "./context.ts";
+
+/**
+ * Checks a commit's redrive targets, and returns them in their stored form.
+ * @throws {ClusterError} INVALID_REQUEST; POLICY_VIOLATION if a mirror may have discarded the copies.
+ */
+export function redriveEndsOf(
+  { groupId, offsets, redriveTargets }: CommitOffsetsRequest,
+  { featureLevel, topics }: DecisionContext,
+): RedriveEnd[] | undefined {
+  if (!redriveTargets?.length || featureLevel < featureLevels.rewoundGroups) return undefined;
+  if (offsets.length !== 1 || !groupId.endsWith(redriveProgressSuffix))
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      `redrive targets need a single offset of a group ID${redriveProgressSuffix}`,
+    );
+  // A return raises this epoch before it rewinds, so every commit is either rewound or rejected.
+  if (
+    redriveTargets.some(
+      ({ id, leaderEpoch }) => leaderEpoch < (topics.get(id.topicId)?.config["mirror.promoted.epoch"] ?? 0),
+    )
+  ) {
+    const problem = "the topic became a mirror during the redrive, and may lose the redriven records";
+    throw new ClusterError("POLICY_VIOLATION", `${problem}; repeat the redrive after the promotion`);
+  }
+  return merge(redriveTargets.map(({ id, endOffset }) => ({ ...id, endOffset })));
+}
+
+/** Adds the ends of the offset that a commit replaces, unless the commit counts no dead letter as done. */
+export function withRedriveEnds(commit: OffsetRecord, earlier: readonly RedriveEnd[] | undefined): OffsetRecord {
+  const { value } = commit;
+  if (earlier === undefined || (value.offset <= 0 && value.metadata === "")) return commit;
+  return { ...commit, value: { ...value, redriveEnds: merge([...earlier, ...(value.redriveEnds ?? [])]) } };
+}
+
+/** Whether a redrive may have a copy in the partition at or above `from`. */
+export function hasCopiesFrom(ends: readonly RedriveEnd[] | undefined, id: PartitionId, from: Offset): boolean {
+  return (ends ?? []).some(
+    ({ topicId = id.topicId, partition = id.partition, endOffset }) =>
+      topicId === id.topicId && partition === id.partition && endOffset > from,
+  );
+}
+
+/** Keeps the highest end of each partition. To bound the list, later entries cover a topic, and the last all topics. */
+function merge(ends: readonly RedriveEnd[]): RedriveEnd[] {
+  const merged = new Map<string, RedriveEnd>();
+  for (let { topicId, partition, endOffset } of ends) {
+    const key = () => `${topicId}/${partition}`;
+    if (!merged.has(key()) && merged.size >= redrivePartitionsMax) partition = undefined;
+    if (!merged.has(key()) && merged.size >= redrivePartitionsMax + outputTopicsMax) topicId = undefined;
+    endOffset = Math.max(endOffset, merged.get(key())?.endOffset ?? 0) as Offset;
+    merged.set(key(), { topicId, partition, endOffset });
+  }
+  return [...merged.values()];
+}

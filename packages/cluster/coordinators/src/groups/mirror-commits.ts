@@ -1,0 +1,75 @@
+// The changes that a mirror makes to the offsets in one group shard, also while their groups have members.
+
+import type { GroupRewind, NamedOffset, NamedPartition, Outcome } from "@varve/api";
+import { commitOffsetsMax } from "@varve/model";
+import type { Decision, ReplicatedState } from "../shard/index.ts";
+import { commitUnfenced, commitUnreadOffsets } from "./decide/commit-mirrored-offsets.ts";
+import type { DecisionContext } from "./decide/context.ts";
+import {
+  inputsToRewind,
+  type OffsetRewind,
+  type RewoundInput,
+  redriveGroupsIn,
+  rewoundOffsets,
+} from "./decide/rewind-offsets.ts";
+import type { GroupRecord, OffsetRecord } from "./records/record.ts";
+import type { Groups } from "./state.ts";
+
+export interface MirrorCommitsOptions extends Pick<DecisionContext, "topics"> {
+  readonly store: ReplicatedState<Groups, GroupRecord>;
+  context(): DecisionContext;
+  commit(
+    groupId: string,
+    decide: (groups: Groups) => Decision<OffsetRecord, Outcome<void>[]>,
+  ): Promise<Outcome<void>[]>;
+  removeAllMembers(groupId: string): Outcome<void>[] | Promise<Outcome<void>[]>;
+}
+
+export class MirrorCommits {
+  readonly #shard: MirrorCommitsOptions;
+
+  constructor(shard: MirrorCommitsOptions) {
+    this.#shard = shard;
+  }
+
+  commitUnreadOffsets(groupId: string, offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]> {
+    return this.#shard.commit(groupId, (groups) =>
+      commitUnreadOffsets(groups, groupId, offsets, this.#shard.context()),
+    );
+  }
+
+  /** Removes the group's members, and commits before they can join again. They then continue at these offsets. */
+  async resetOffsets(groupId: string, offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]> {
+    await this.#shard.removeAllMembers(groupId);
+    return this.#commitUnfenced(groupId, offsets);
+  }
+
+  redriveGroupsIn({ topicName, partition }: NamedPartition): string[] {
+    return redriveGroupsIn(this.#shard.store.state, topicName, partition);
+  }
+
+  inputsToRewind(rewind: GroupRewind): RewoundInput[] {
+    return inputsToRewind(this.#shard.store.state, rewind, this.#shard.topics);
+  }
+
+  /** Takes back each group's progress on records that a mirror discards, and removes those groups' members. */
+  async rewindOffsets(rewind: OffsetRewind, onRewind: (groupId: string) => void): Promise<readonly Outcome<void>[]> {
+    const plan = (groupId: string) => rewoundOffsets(this.#shard.store.state.get(groupId), rewind, this.#shard.topics);
+    const isAffected = (groupId: string) => plan(groupId).length > 0;
+    const resets = [...this.#shard.store.state.keys()].filter(isAffected).map(async (groupId) => {
+      await this.#shard.removeAllMembers(groupId);
+      // The rewind for another partition may have moved the group further back meanwhile.
+      const commits = Map.groupBy(plan(groupId), (_, at) => Math.floor(at / commitOffsetsMax));
+      if (commits.size > 0) onRewind(groupId);
+      return Promise.all(Array.from(commits.values(), (offsets) => this.#commitUnfenced(groupId, offsets)));
+    });
+    const outcomes = await Promise.all(resets);
+    // An earlier attempt's commits may still be on their way.
+    await this.#shard.store.committed();
+    return outcomes.flat(2);
+  }
+
+  #commitUnfenced(groupId: string, offsets: readonly NamedOffset[]): Promise<Outcome<void>[]> {
+    return this.#shard.commit(groupId, () => commitUnfenced(groupId, offsets, this.#shard.context()));
+  }
+}

@@ -1,0 +1,78 @@
+// Moves back the groups whose output in one partition a former primary is about to discard or abort.
+
+import type { LogCopy } from "@varve/broker";
+import { failureOf, featureLevels, type Offset, offsetZero } from "@varve/model";
+import { type MirrorContext, slices } from "../context.ts";
+import { askCoordinators } from "./rewind-groups.ts";
+import { findTailWriters, type TailWriters } from "./tail-writers.ts";
+
+/** The most transactions that one request names. */
+const requestItemsMax = 1_000;
+/** How long an abort waits for coordinators and inputs that are offline. A broker's failover takes less. */
+const abortWaitMsMax = 15_000;
+
+/**
+ * The rewinds of one partition's writers. Each is safe to repeat, and throws `ClusterError` if it must be.
+ * Call them before the log changes, since after a crash only the log tells that a group must go back.
+ */
+export class WriterRewinds {
+  readonly #context: MirrorContext;
+  readonly #copy: LogCopy;
+  /** The writers of the tail that is about to be discarded, kept so that a retry need not read it again. */
+  #tail: { readonly from: Offset; readonly writers: TailWriters } | undefined;
+  /** The monotonic time from which `beforeAbort` tolerates failures. */
+  #abortDeadlineMs: number | undefined;
+
+  constructor(context: MirrorContext, copy: LogCopy) {
+    this.#context = context;
+    this.#copy = copy;
+  }
+
+  /** Moves back the groups whose transactions or redrives have written the log's records from `from` on. */
+  async beforeDiscard(from: Offset): Promise<void> {
+    if (!this.#isSupported) return;
+    const context = this.#context;
+    if (this.#tail?.from !== from) this.#tail = { from, writers: await findTailWriters(context, this.#copy, from) };
+    const { lastTransactions, hasTransactions } = this.#tail.writers;
+    for (const some of slices(lastTransactions, requestItemsMax)) await context.host.endTransactions(some);
+    await askCoordinators(context, this.#copy, { discardsTransactions: hasTransactions, discardedOffset: from });
+    this.#copy.check();
+  }
+
+  /** Takes back every redrive to the partition, for when nothing tells which of its offsets the source has had. */
+  async takeBackRedrives(): Promise<void> {
+    await askCoordinators(this.#context, this.#copy, { discardedOffset: offsetZero });
+    this.#copy.check();
+  }
+
+  /**
+   * Moves back the groups that have committed a transaction which is still open in the log, since a mirrored
+   * log takes no marker from this cluster. A forced promotion must succeed with only the mirror's own partitions
+   * online, so after `abortWaitMsMax` the groups that cannot be reached keep their offsets.
+   */
+  async beforeAbort(): Promise<void> {
+    const { id, topicName, log } = this.#copy.partition;
+    const { host, ports } = this.#context;
+    const open = Array.from(log.openTransactions(), (one) => ({ id, producerId: one.id, producerEpoch: one.epoch }));
+    if (!this.#isSupported || open.length === 0) return;
+    this.#abortDeadlineMs ??= ports.clock.monotonicMs() + abortWaitMsMax;
+    const isOverdue = ports.clock.monotonicMs() >= this.#abortDeadlineMs;
+    const tolerate = (error: unknown) => {
+      if (!isOverdue) throw error;
+      this.#copy.check();
+      ports.logger.error("a mirror aborts a transaction whose offsets may be committed; seek its group back", {
+        partition: `${topicName}-${id.partition}`,
+        cause: failureOf(error).message,
+      });
+    };
+    for (const abortedWriters of slices(open, requestItemsMax)) {
+      await host.endTransactions(abortedWriters).catch(tolerate);
+      await askCoordinators(this.#context, this.#copy, { abortedWriters }).catch(tolerate);
+    }
+    this.#copy.check();
+  }
+
+  get #isSupported(): boolean {
+    return this.#context.host.metadata.image.featureLevel >= featureLevels.rewoundGroups;
+  }
+}
