@@ -7,6 +7,7 @@ import type { Random } from "@varve/sim";
 import type { ProductEvent } from "../event.ts";
 import type { Product } from "../product.ts";
 import { linksBetween, type Site } from "../site.ts";
+import { checkStrayGroups, prepareStrayGroups, runStrayGroups } from "./stray-groups.ts";
 
 const mirrorName = "dr";
 /** Between healthy clusters, a mirror has caught up by then, whatever its status says. */
@@ -22,14 +23,18 @@ export const forcedPromotion: ProductEvent = standbyEvent("forced-promotion", la
 });
 
 export const returning: ProductEvent = standbyEvent("return", lastSeconds, async (product, random) => {
+  const hasStrays = product.site.image.featureLevel >= featureLevels.rewoundGroups && product.world.seed % 2 === 0;
+  if (hasStrays) await prepareStrayGroups(product);
   const old = await handOver(product, random, random.chance(0.5));
   await product.sleep(random.below(6_000));
   // A cluster with tiered topics is rejected, and the documented remedy is an empty one.
   const isTiered = [...old.image.topics.values()].some(({ config }) => config["remote.storage.enable"]);
   if (isTiered) await retire(product, old);
+  else if (hasStrays) await runStrayGroups(product, old);
   old.expectCopies();
   product.costs.declareDiscard(old.hosts);
   await retire(product, await handOver(product, random, false, isTiered ? undefined : old));
+  if (hasStrays && !isTiered) await checkStrayGroups(product, old);
 });
 
 /** Waits its turn, since another operator may be upgrading the old cluster. */
