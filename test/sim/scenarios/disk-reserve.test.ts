@@ -105,6 +105,23 @@ test.each([1, 3])("an open transaction can be aborted on %i full disks", (broker
   }),
 );
 
+test("a follower with a full disk leaves the ISR well within the lag limit, and rejoins with space", () =>
+  withBacklog(3, async ({ world, servers, ports, varve, run }) => {
+    const describe = async () => (await run(varve.admin.describeTopic("jobs"))).partitions[0];
+    const follower = ((await describe()).leader % 3) + 1;
+    const { disk } = servers[follower - 1].node;
+    disk.capacityBytes = disk.usedBytes + freeBytesMin / 3;
+    await world.runFor(3_000);
+    const startMs = ports.clock.monotonicMs();
+    await run(varve.send("jobs", { value: "d" }));
+    expect(ports.clock.monotonicMs() - startMs).toBeLessThan(1_500);
+    await world.runFor(3_000);
+    expect((await describe()).inSyncReplicas).not.toContain(follower);
+    disk.capacityBytes += 2 * freeBytesMin;
+    await world.runFor(10_000);
+    expect((await describe()).inSyncReplicas).toContain(follower);
+  }));
+
 test("when the reserve is used up too, members, lag and health say so", () =>
   withBacklog(1, async ({ world, varve, warnings, run, leaveFree }) => {
     await run(varve.admin.groups.seek("readers", "earliest", { topics: ["jobs"] }));

@@ -154,7 +154,7 @@ export class Replication {
       stream,
       clock,
       find: (id) => partitions.get(id),
-      mayJoin: (partition) => this.#isrUpdater.evaluate(partition),
+      evaluateIsr: (partition) => this.#isrUpdater.evaluate(partition),
       throttle: this.#throttle,
       ratesOf: (id) => this.#image && this.#throttled.ratesOf(this.#image, id, from.nodeId),
     });

@@ -21,4 +21,14 @@ export interface FollowerReport extends ReplicaEnds {
   cleanedOffset: number;
   /** The follower is replicating this partition on an open stream. */
   isReplicating: boolean;
+  /** How often in a row it has failed to append at `logEnd`. */
+  failedAppends: number;
+}
+
+/** With their backoff these take about 600 ms, within which a transient error passes. */
+const failedAppendsMax = 6;
+
+/** Whether the follower responds but cannot append, as on a full disk. */
+export function isStuck(report: FollowerReport | undefined): boolean {
+  return report !== undefined && report.failedAppends >= failedAppendsMax;
 }

@@ -8,7 +8,7 @@ import { InvariantError, invariant, offsetZero, partitionKey, queueHeaders } fro
 import { baseOffsetOf, surelyLacksHeaders } from "@varve/record";
 import { type CommitCallback, type CommitWait, CommitWaiters } from "./commit-waiters.ts";
 import { DeletionWaiters } from "./deletion-waiters.ts";
-import type { FollowerEnds, FollowerReport } from "./follower-report.ts";
+import { type FollowerEnds, type FollowerReport, isStuck } from "./follower-report.ts";
 import { leastSecuredEnd, securedEnd } from "./high-watermark.ts";
 import { desiredIsr, mayJoin, withoutSilent } from "./isr-rule.ts";
 import { type IsrProposal, type IsrResponse, IsrState } from "./isr-state.ts";
@@ -247,13 +247,14 @@ export class Leadership {
     if (this.#resigned !== undefined) return false;
     let report = this.#reports.get(follower);
     if (report?.incarnation === incarnation) {
+      if (report.logEnd !== logEnd) report.failedAppends = 0;
       report.logEnd = logEnd;
       report.durableEnd = durableEnd;
       report.logStart = logStart;
       report.cleanedOffset = cleanedOffset;
       report.isReplicating = true;
     } else {
-      report = { incarnation, logEnd, durableEnd, logStart, cleanedOffset, isReplicating: true };
+      report = { incarnation, logEnd, durableEnd, logStart, cleanedOffset, isReplicating: true, failedAppends: 0 };
       this.#reports.set(follower, report);
       this.#refreshIsrReports();
     }
@@ -274,6 +275,13 @@ export class Leadership {
     this.#updateCleaning();
   }
 
+  /** A follower asks again for batches that it was sent. @returns whether it should leave the ISR. */
+  followerFailedToAppend(follower: NodeId): boolean {
+    const report = this.#reports.get(follower);
+    if (report !== undefined) report.failedAppends += 1;
+    return isStuck(report) && this.#isr.committed.includes(follower);
+  }
+
   /**
    * Samples the log end, which followers must reach within `replica.lag.time.max.ms`, and announces
    * any log start raised by retention. See `lagChecks`.
@@ -289,7 +297,8 @@ export class Leadership {
    * the new members.
    * @param fenced brokers not to add: writes would wait for them until the controller rejected the
    * change (KIP-841).
-   * @param silent followers that hang. They are not added either, and dropped while min ISR holds.
+   * @param silent followers that hang. They are not added either, and dropped while min ISR holds, as are those
+   * that cannot append.
    */
   proposeIsr(fenced: readonly NodeId[] = [], silent: readonly NodeId[] = []): IsrProposal | undefined {
     if (this.#resigned !== undefined) return undefined;
@@ -308,7 +317,8 @@ export class Leadership {
       epochStart: this.epochStart,
       lagThreshold: this.#lagThreshold,
     });
-    const request = this.#isr.propose(withoutSilent(members, silent, this.#minInSync));
+    const blocking = members.filter((node) => silent.includes(node) || isStuck(this.#reports.get(node)));
+    const request = this.#isr.propose(withoutSilent(members, blocking, this.#minInSync));
     invariant(
       request?.members.every((node) => this.#isr.maximal.includes(node)) ?? true,
       "a proposed member is missing from the maximal ISR",

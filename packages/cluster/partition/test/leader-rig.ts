@@ -22,7 +22,7 @@ export function served(count = 1) {
     stream: sent,
     clock: ports.clock,
     find: (id) => held[id.partition]?.partition,
-    mayJoin: (partition) => joining.push(partition),
+    evaluateIsr: (partition) => joining.push(partition),
     throttle: new CopyThrottle({ clock: ports.clock, readBytesMax: 1, onCopied() {}, onOutpaced() {} }),
     ratesOf: () => undefined,
   });

@@ -167,7 +167,7 @@ export const clusterErrors = {
   KAFKA_STORAGE_ERROR: {
     code: 56,
     retriable: true,
-    about: "The partition's log is offline on this broker: its disk failed or is full. See the broker's log.",
+    about: "The broker's disk is full or has failed. See `varve cluster health` and the broker's log.",
   },
   UNKNOWN_PRODUCER_ID: {
     code: 59,

@@ -48,7 +48,7 @@ export function healthProblems(health: ClusterHealth): readonly HealthProblem[] 
   if (underReplicated.count > 0)
     add(
       `${partitions(underReplicated)} replicas that are not in sync`,
-      "they catch up automatically once their brokers are up",
+      "they catch up automatically once their brokers are up and have disk space",
     );
   return problems;
 }

@@ -50,8 +50,8 @@ export interface LeaderStreamOptions {
   readonly stream: PeerStream<LeaderMessage>;
   readonly clock: Clock;
   readonly find: (id: PartitionId) => Partition | undefined;
-  /** Called when the follower could join the partition's ISR. */
-  readonly mayJoin: (partition: Partition) => void;
+  /** Called when the follower could join the partition's ISR, or should leave it. */
+  readonly evaluateIsr: (partition: Partition) => void;
   readonly throttle: CopyThrottle;
   /** The throttle of the follower's replica, if it has one. */
   readonly ratesOf: (id: PartitionId) => CopyRates | undefined;
@@ -195,6 +195,9 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
     const sender = new ReplicaSender(this, subject, partition, led.leadership, entry.logEnd);
     this.#senders.set(id, sender);
     this.#handleProgress(sender, entry);
+    const isRetry = before !== undefined && before.next > entry.logEnd;
+    if (isRetry && led.leadership.followerFailedToAppend(this.#options.follower.nodeId))
+      this.#options.evaluateIsr(partition);
     this.#addToMessage(sender);
     if (sender.next < partition.log.logEnd) this.enqueue(sender);
   }
@@ -210,7 +213,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
         ),
       );
     }
-    if (sender.leadership.updateFollowerState(nodeId, incarnation, ends)) this.#options.mayJoin(sender.partition);
+    if (sender.leadership.updateFollowerState(nodeId, incarnation, ends)) this.#options.evaluateIsr(sender.partition);
   }
 
   #respond(entry: LeaderEntry): void {

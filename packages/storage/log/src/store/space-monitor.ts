@@ -144,7 +144,7 @@ export class SpaceMonitor {
       logger.warn("the disk is nearly full: rejecting appends", { freeBytes, freeBytesMin });
     this.#rejection = {
       code: "KAFKA_STORAGE_ERROR",
-      message: `the disk has ${freeBytes} bytes free, and appends resume above ${freeBytesMin * resumeFactor}; delete topics or records, shorten the retention, or make the disk larger`,
+      message: `the disk has ${freeBytes} bytes free, and appends resume above ${freeBytesMin * resumeFactor}; make the disk larger or, on topics that are not tiered, delete records or lower retention.ms`,
     };
     this.#poll();
   }
