@@ -5,6 +5,7 @@ import type { Varve } from "@varve/client";
 import { byteLengthOf } from "@varve/runtime";
 import { type Directory, openExisting, openOrCreate, writeAt } from "./context.ts";
 import { ReplayError } from "./error.ts";
+import { cleanUpExchange, exchange } from "./exchange.ts";
 import { Hash } from "./hash.ts";
 import type { PartitionRange, TopicRange } from "./range.ts";
 import type { Step } from "./targets/target.ts";
@@ -30,6 +31,8 @@ export interface Checkpoint {
   readonly remaining: readonly PartitionRange[];
   readonly counts: ReplayCounts;
   readonly isFinished: boolean;
+  /** The warnings with which the replay finished. A rerun and a verification repeat them. */
+  readonly warnings?: readonly string[] | undefined;
   /** The target may hold all, part or none of it. */
   readonly step: Step;
 }
@@ -47,6 +50,13 @@ const newline = 10;
 /** A step of this size is probably followed by another, for which overwriting a file is faster than growing a new one. */
 const bulkStepBytesMin = 1_048_576;
 const loadAttemptsMax = 4;
+
+/** Makes the directory of a killed run safe to write to. The caller holds its lock. */
+export async function recoverDirectory(directory: Directory): Promise<void> {
+  await cleanUpExchange(directory);
+  // The run may have renamed its checkpoint without syncing the directory.
+  await directory.syncDirectory("");
+}
 
 /** Writes the next checkpoint beside the current one, which stays in force. */
 export async function stageCheckpoint(
@@ -75,8 +85,7 @@ export async function stageCheckpoint(
 
 /** Durably replaces the current checkpoint with the staged one. */
 export async function commitCheckpoint(directory: Directory, { step }: Checkpoint): Promise<void> {
-  if (directory.exchange !== undefined && byteLengthOf(step.chunks) >= bulkStepBytesMin)
-    await directory.exchange(temporaryName, fileName);
+  if (byteLengthOf(step.chunks) >= bulkStepBytesMin) await exchange(directory, temporaryName, fileName);
   else await directory.rename(temporaryName, fileName);
   await directory.syncDirectory("");
 }

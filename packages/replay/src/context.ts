@@ -5,8 +5,11 @@ import { type Disk, DiskError, type DiskFile, syncWriteBytesMax } from "@varve/r
 import type { RecordFilter } from "./filter.ts";
 
 export interface Directory extends Pick<Disk, "open" | "rename" | "syncDirectory" | "lock"> {
-  /** Like `rename`, but may leave the replaced file under the name `from`, to be overwritten. */
-  exchange?(from: string, to: string): Promise<void>;
+  /** Hard links let a large checkpoint overwrite the file of an earlier one, which is faster. */
+  readonly hardLinks?: {
+    add(existing: string, name: string): Promise<void>;
+    remove(name: string): Promise<void>;
+  };
 }
 
 export interface ReplayPorts {

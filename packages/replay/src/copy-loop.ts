@@ -13,6 +13,7 @@ import { type FetchedSlice, readByTimestamp, readRange, type Slice } from "./rea
 import type { Replay } from "./replay.ts";
 import { checkSource, sourceLossError } from "./source-loss.ts";
 import type { Sink } from "./targets/target.ts";
+import { compactionWarnings } from "./warnings.ts";
 
 export interface ReplayProgress extends Readonly<ReplayCounts> {
   /** The number of offsets in the replay's range. */
@@ -53,6 +54,7 @@ export class CopyLoop {
   readonly #next: number[] = [];
   readonly #startedMs: number;
   #sealedMs = 0;
+  #warnings: readonly string[] | undefined;
   /** The last sealed step's checkpoint and write. A failure carries over to every later step. */
   #saving: Promise<void> = Promise.resolve();
   #writing: Promise<void> = Promise.resolve();
@@ -66,7 +68,8 @@ export class CopyLoop {
     for (const { partition, from } of options.remaining) this.#next[partition] = from;
   }
 
-  async run(): Promise<void> {
+  /** @returns warnings on records that compaction may have removed before they were read. */
+  async run(): Promise<readonly string[]> {
     // Freezes the range before the first record is delivered.
     await this.#flush();
     try {
@@ -76,7 +79,9 @@ export class CopyLoop {
       await this.#flush();
     }
     await this.#replay.target.checkWritten?.(this.#options.sink.seal(), false);
+    this.#warnings = await compactionWarnings(this.#replay, this.#options.range, this.#options.counts);
     await this.#flush(true);
+    return this.#warnings;
   }
 
   get #remaining(): TopicRange {
@@ -98,7 +103,10 @@ export class CopyLoop {
 
   async #copyRemaining(): Promise<void> {
     const replay = this.#replay;
-    if (replay.spec.speed !== undefined) {
+    // A topic that has grown holds a key's old and new records in different partitions. In fetch
+    // order, an old value could follow the new one into the key's partition of the target.
+    const joinsKeys = this.#options.sink.repartitions && this.#options.range.partitions.length > 1;
+    if (replay.spec.speed !== undefined || joinsKeys) {
       for await (const slice of readByTimestamp(replay, this.#remaining)) await this.#copySlice(slice);
       return;
     }
@@ -202,6 +210,7 @@ export class CopyLoop {
       remaining: this.#remaining.partitions,
       counts: { ...counts },
       isFinished,
+      warnings: this.#warnings,
       step: sink.seal(),
     };
     this.#saving = this.#save(checkpoint, this.#writing);

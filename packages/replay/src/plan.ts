@@ -10,6 +10,7 @@ import type { ReplaySpec } from "./spec.ts";
 import { checkCandidate } from "./state-path.ts";
 import type { Guarantee } from "./targets/target.ts";
 import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
+import { overlapWarnings, transactionWarnings } from "./warnings.ts";
 
 export interface ReplayPlan {
   /** How far earlier runs have taken this replay. Running a finished replay does nothing. */
@@ -29,6 +30,8 @@ export interface ReplayPlan {
   /** The directory of the checkpoint. */
   readonly checkpoint: string | undefined;
   readonly notes: readonly string[];
+  /** The notes which say that the target may lack or repeat records although the replay succeeds. */
+  readonly warnings: readonly string[];
 }
 
 export interface Prepared {
@@ -57,7 +60,7 @@ export async function planReplay<T extends TopicRef>(
 }
 
 export async function prepare(replay: Replay): Promise<Prepared> {
-  const { spec, target, statePath } = replay;
+  const { spec, target, statePath, siblings = [] } = replay;
   const saved = spec.restart ? undefined : await findCheckpoint(replay);
   if (saved !== undefined) await checkSource(replay, saved.range, saved.remaining);
   const checked = saved && (await target.checkWritten?.(saved.step, saved.isFinished));
@@ -67,8 +70,10 @@ export async function prepare(replay: Replay): Promise<Prepared> {
   const readable = await withoutExpired(replay, { ...range, partitions: remaining }, spec.skipExpired);
   const expired = offsetCount(remaining) - offsetCount(readable.partitions);
   const targetPlan = await target.plan(range, saved?.step);
-  const notes = [...targetPlan.notes, ...(checked?.notes ?? [])];
-  if (saved === undefined) notes.push(...checkCandidate(replay));
+  const warnings = [...(checked?.notes ?? []), ...transactionWarnings(range), ...(saved?.warnings ?? [])];
+  if (saved === undefined) warnings.push(...checkCandidate(replay));
+  warnings.push(...siblings.flatMap((sibling) => overlapWarnings(range, sibling)));
+  const notes = [...targetPlan.notes, ...warnings];
   if (offsetCount(range.partitions) === 0) notes.push("The range is empty.");
   if (expired > 0) notes.push(`${expired} offsets of the range have been deleted and will be skipped.`);
   if (statePath === undefined) notes.push("No checkpoint is kept: another run starts from the beginning.");
@@ -83,6 +88,7 @@ export async function prepare(replay: Replay): Promise<Prepared> {
     remaining: offsetCount(remaining),
     checkpoint: statePath,
     notes,
+    warnings,
   };
   return { plan, range, saved: checked ? { ...saved, step: { ...saved.step, state: checked.state } } : saved };
 }

@@ -23,6 +23,10 @@ export interface TopicRange {
   readonly isolation?: Isolation | undefined;
   /** By partition: the era (see `eraOf`) of the range's last batch when a replay froze the range. */
   readonly eras?: Readonly<Record<number, number>>;
+  /** The selected offsets that the range leaves out because they lay behind an open transaction, if any. */
+  readonly withheld?: readonly PartitionRange[] | undefined;
+  /** The wall time at which the bounds were resolved. Older versions did not write it. */
+  readonly resolvedAtMs?: number;
 }
 
 export function offsetCount(partitions: readonly PartitionRange[]): number {
@@ -58,13 +62,16 @@ export async function resolveRange(
   const from = absolute("from", selection.from ?? "earliest", nowMs);
   const until = absolute("until", selection.until ?? "latest", nowMs);
   const starts = await logBounds(context, topic, "earliest", partitions);
+  // The high watermarks are read first, so that only an open transaction can put an end below them.
+  const highWatermarks = await logBounds(context, topic, "latest", partitions);
   const ends = await logBounds(context, topic, "latest", partitions, isolation);
+  const hasOpenTransaction = ends.some((end, at) => end < highWatermarks[at]!);
   const log = { topic, partitions, starts, ends };
   const [froms, untils] = [await locate(context, log, from), await locate(context, log, until)];
   if (froms.every((offset, at) => offset > ends[at]!)) {
     throw new ReplayError(
       "invalid",
-      `the range starts at offset ${Math.min(...froms)}, but ${topic} ends at offset ${Math.max(...ends)}`,
+      `the range starts at offset ${Math.min(...froms)}, but ${topic} ends at offset ${Math.max(...ends)}${hasOpenTransaction ? " while a transaction is open" : ""}`,
     );
   }
   const ranges = partitions.map((partition, at) => {
@@ -83,7 +90,29 @@ export async function resolveRange(
     partitionCount: description.partitions.length,
     partitions: ranges,
     isolation,
+    withheld: hasOpenTransaction
+      ? await findWithheld(context, { ...log, ends: highWatermarks }, ends, [from, until])
+      : undefined,
+    resolvedAtMs: nowMs,
   };
+}
+
+/** Finds the offsets between two bounds that lie at or above the last stable offsets. */
+async function findWithheld(
+  context: Context,
+  log: LogExtent,
+  stableEnds: readonly number[],
+  bounds: readonly [from: AbsoluteBound, until: AbsoluteBound],
+): Promise<PartitionRange[] | undefined> {
+  const [froms, untils] = [await locate(context, log, bounds[0]), await locate(context, log, bounds[1])];
+  const withheld = log.partitions
+    .map((partition, at) => ({
+      partition,
+      from: Math.max(froms[at]!, stableEnds[at]!),
+      until: Math.min(untils[at]!, log.ends[at]!),
+    }))
+    .filter(({ from, until }) => from < until);
+  return withheld.length === 0 ? undefined : withheld;
 }
 
 /**

@@ -27,6 +27,8 @@ interface ReadOptions {
 
 /** The merge holds one fetch per partition; together they stay near this size. */
 const mergeBytes = 16 * 1024 * 1024;
+/** The most consecutive records of one partition that the merge yields at once. */
+const runRecordsMax = 256;
 
 export async function* readRange(
   context: Context,
@@ -51,8 +53,8 @@ export async function* readByTimestamp(context: Context, range: TopicRange): Asy
   const heads: { record: ConsumerRecord; rest: Iterator<ConsumerRecord>; slice: Slice }[] = [];
   let fetching = ends.size;
 
-  function* advance(slice: Slice, rest: Iterator<ConsumerRecord>): Generator<Slice> {
-    const { done, value: record } = rest.next();
+  function* advance(slice: Slice, rest: Iterator<ConsumerRecord>, next = rest.next()): Generator<Slice> {
+    const { done, value: record } = next;
     if (!done && record.offset < slice.nextOffset) {
       heads.splice(heads.findLastIndex((head) => head.record.timestamp >= record.timestamp) + 1, 0, {
         record,
@@ -76,8 +78,19 @@ export async function* readByTimestamp(context: Context, range: TopicRange): Asy
       yield* advance(slice, slice.records[Symbol.iterator]());
     } else {
       const { record, rest, slice } = heads.pop()!;
-      yield { partition: slice.partition, records: [record], nextOffset: record.offset + 1 };
-      yield* advance(slice, rest);
+      const untilMs = heads.at(-1)?.record.timestamp ?? Number.POSITIVE_INFINITY;
+      const records = [record];
+      let next: IteratorResult<ConsumerRecord>;
+      try {
+        for (next = rest.next(); !next.done && records.length < runRecordsMax; next = rest.next()) {
+          if (next.value.offset >= slice.nextOffset || next.value.timestamp > untilMs) break;
+          records.push(next.value);
+        }
+      } finally {
+        // The records before a malformed one are delivered too.
+        yield { partition: slice.partition, records, nextOffset: records.at(-1)!.offset + 1 };
+      }
+      for (const end of advance(slice, rest, next)) yield end;
     }
   }
 }

@@ -2,7 +2,7 @@
 
 import type { TopicRef, Varve } from "@varve/client";
 import { DiskError, type DiskLock } from "@varve/runtime";
-import type { ReplayCounts } from "./checkpoint.ts";
+import { type ReplayCounts, recoverDirectory } from "./checkpoint.ts";
 import type { Directory, ReplayOptions } from "./context.ts";
 import { CopyLoop, type ReplayProgress } from "./copy-loop.ts";
 import { ReplayError } from "./error.ts";
@@ -29,6 +29,8 @@ export interface ReplayResult extends Readonly<ReplayCounts> {
    * A sentence on the records that the filter could not evaluate in this run, if there were any.
    */
   readonly filterWarning: string | undefined;
+  /** The plan's warnings, and those on records that compaction may have removed before this run read them. */
+  readonly warnings: readonly string[];
 }
 
 /**
@@ -61,18 +63,18 @@ export async function runReplay<T extends TopicRef>(
     if (ports.findDirectory(statePath) === undefined) await prepare(replay);
     directory = ports.makeDirectory(statePath);
     held = await lock(directory, statePath);
-    // A killed run may have renamed its checkpoint without syncing the directory.
-    await directory.syncDirectory("");
+    await recoverDirectory(directory);
   }
   const { plan, range, saved } = await prepare(replay);
   options.onPlan?.(plan);
   const counts = saved?.counts ?? { written: 0, bytes: 0, filtered: 0, expired: 0 };
+  const warnings = [...plan.warnings];
   if (plan.status !== "finished") {
     const frozen = range.eras === undefined ? await withEras(replay, range) : range;
     const sink = await target.open(range, saved?.step);
     await using _close = { [Symbol.asyncDispose]: async () => sink.close?.() };
     const remaining = saved?.remaining ?? range.partitions;
-    await new CopyLoop(replay, {
+    const loop = new CopyLoop(replay, {
       range: frozen,
       remaining,
       counts,
@@ -80,9 +82,10 @@ export async function runReplay<T extends TopicRef>(
       directory,
       failure,
       onProgress: options.onProgress,
-    }).run();
+    });
+    warnings.push(...(await loop.run()));
   }
-  return { ...counts, plan, filterFailures: filter?.failures, filterWarning: filter?.warning() };
+  return { ...counts, plan, filterFailures: filter?.failures, filterWarning: filter?.warning(), warnings };
 }
 
 async function lock(directory: Directory, path: string): Promise<DiskLock> {

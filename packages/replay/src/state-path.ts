@@ -11,11 +11,18 @@ import type { ReplaySpec } from "./spec.ts";
 import type { Target } from "./targets/target.ts";
 import type { TopicState } from "./targets/topic-sink.ts";
 
+/** The progress of another replay, and the directory of its checkpoint. */
+export interface Sibling extends Pick<Checkpoint, "range" | "remaining"> {
+  readonly path: string;
+}
+
 export interface StateLocation {
   /** The directory of the replay's checkpoint, if it keeps one. */
   readonly statePath: string | undefined;
   /** A checkpoint between the same topics that has no `specId`. It may be this replay's, or another's. */
   readonly candidate?: { readonly path: string; readonly isFinished: boolean } | undefined;
+  /** The unfinished replays of other selections between the same topics, if this replay has no checkpoint. */
+  readonly siblings?: readonly Sibling[];
 }
 
 /** What identifies a replay's checkpoint. */
@@ -47,16 +54,19 @@ export async function locateState(replay: StateLookup, id: string): Promise<Stat
   if (own !== undefined && (await fitsCluster(own))) return { statePath };
   const isCopy = source.partitions.some(({ leaderEpoch }) => eraOf(leaderEpoch) > 0);
   let candidate: StateLocation["candidate"];
+  const siblings: Sibling[] = [];
   for (const name of (await ports.listDirectory?.(stateDirectory).catch(ignoreUnusable)) ?? []) {
     const path = `${stateDirectory}/${name}`;
     const saved = name.startsWith(prefix) || name.startsWith(`_${prefix}`) ? await peek(replay, path) : undefined;
     if (saved === undefined) continue;
     if (saved.specId === specId && (await fitsCluster(saved))) return { statePath: path };
     const isIntoTopic = "topic" in to && (saved.step.state as Partial<TopicState> | null)?.topicId !== undefined;
+    if (isIntoTopic && !saved.isFinished && saved.counts.written > 0 && (await fitsCluster(saved)))
+      siblings.push({ path, range: saved.range, remaining: saved.remaining });
     if (saved.specId !== undefined || !isCopy || !isIntoTopic || candidate?.isFinished === false) continue;
     if (await fitsCluster(saved)) candidate = { path, isFinished: saved.isFinished };
   }
-  return { statePath, candidate };
+  return { statePath, candidate, siblings };
 }
 
 /**

@@ -18,9 +18,10 @@ export class MemoryFiles implements ReplayPorts {
   readonly #syncedNames = new Map<string, Inode>();
   readonly #locks = new Set<string>();
 
-  losePower(): void {
+  /** @param keepsWrites whether unsynced content reaches the disk, although unsynced names do not. */
+  losePower(keepsWrites = false): void {
     this.files = new Map(this.#syncedNames);
-    for (const inode of this.files.values()) inode.bytes = inode.synced;
+    if (!keepsWrites) for (const inode of this.files.values()) inode.bytes = inode.synced;
   }
 
   findDirectory(path: string): Directory | undefined {
@@ -50,6 +51,18 @@ export class MemoryFiles implements ReplayPorts {
             throw new Error("Windows cannot rename or replace an open file");
           this.files.set(`${root}/${to}`, this.files.get(`${root}/${from}`)!).delete(`${root}/${from}`);
         }),
+      hardLinks: {
+        add: (existing, name) =>
+          this.#change(() => {
+            const inode = this.files.get(`${root}/${existing}`);
+            if (inode === undefined || this.files.has(`${root}/${name}`)) throw new Error("cannot link");
+            this.files.set(`${root}/${name}`, inode);
+          }),
+        remove: (name) =>
+          this.#change(() => {
+            if (!this.files.delete(`${root}/${name}`)) throw new DiskError("not-found", name, "no such file");
+          }),
+      },
       syncDirectory: () =>
         this.#change(() => {
           for (const path of this.#syncedNames.keys()) if (path.startsWith(root)) this.#syncedNames.delete(path);

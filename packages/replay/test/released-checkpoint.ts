@@ -8,7 +8,7 @@ export function downgradeCheckpoint({ files }: MemoryFiles): void {
   const [file] = files.values();
   const [, header, ...chunks] = file!.bytes.toString("latin1").split("\n");
   const old = JSON.stringify(JSON.parse(header!), (key, value) =>
-    ["specId", "eras", "history"].includes(key) ? undefined : value,
+    ["specId", "eras", "history", "warnings", "withheld", "resolvedAtMs"].includes(key) ? undefined : value,
   );
   file!.bytes = Buffer.from([new Hash().text(old).value, old, ...chunks].join("\n"), "latin1");
 }

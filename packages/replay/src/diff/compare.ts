@@ -8,6 +8,7 @@ import { Hash } from "../hash.ts";
 import { resolveRange, withoutExpired } from "../range.ts";
 import { checkPositive } from "../spec.ts";
 import { type TypedSelection, untypedSelection } from "../typed.ts";
+import { transactionWarnings } from "../warnings.ts";
 import { align, Lookahead } from "./align.ts";
 import { decodeExamples } from "./decode-examples.ts";
 import { type Fingerprint, readFingerprints, type Side } from "./fingerprints.ts";
@@ -97,6 +98,7 @@ export async function compare(context: Context, source: Side, target: Side, opti
     notes: orderChecked ? [] : ["The partition counts differ, so order was not compared."],
   };
   for (const { range, filter } of [source, target]) {
+    report.notes.push(...transactionWarnings(range));
     const warning = filter?.warning();
     if (warning !== undefined) report.notes.push(`In ${range.topic}, ${warning}.`);
   }

@@ -1,11 +1,11 @@
 // The replay's ports on Node's file system and `fetch`.
 
 import { existsSync, statSync } from "node:fs";
+import { link } from "node:fs/promises";
 import { basename, dirname, resolve } from "node:path";
 import { nodeDisk } from "@varve/runtime/node";
 import type { ReplayPorts } from "../context.ts";
 import { ReplayError } from "../error.ts";
-import { exchange } from "./exchange.ts";
 
 export const nodePorts: ReplayPorts = {
   findDirectory: (path) => (existsSync(path) ? nodeDisk(path) : undefined),
@@ -13,7 +13,11 @@ export const nodePorts: ReplayPorts = {
   makeDirectory(relative) {
     const path = resolve(relative);
     const disk = nodeDisk(relative);
-    return Object.assign(disk, { exchange: (from: string, to: string) => exchange(disk, path, from, to) });
+    const hardLinks = {
+      add: (existing: string, name: string) => link(resolve(path, existing), resolve(path, name)),
+      remove: (name: string) => disk.unlink(name),
+    };
+    return Object.assign(disk, { hardLinks });
   },
   locateFile(relative) {
     const path = resolve(relative);

@@ -1,15 +1,26 @@
 // Sends a step's batches in several concurrent requests. A partition has one batch in flight, so a
 // failed batch is never overtaken and leaves no hole.
 
-import type { RawBatch } from "@varve/client";
+import { ClusterError, type RawBatch } from "@varve/client";
 import { forEachConcurrently } from "@varve/runtime";
 import type { Context } from "../context.ts";
+import { ReplayError } from "../error.ts";
 
 /** Partitions share a request up to this size. */
 const requestBytes = 1024 * 1024;
 const requestsMax = 8;
 /** A request's timeout allows only for its own upload, so a slower link carries one request at a time. */
 const concurrentBytesPerMsMin = 500;
+
+const sizeRemedy = "A resumed replay splits the batch; if one record exceeds the limit, raise the limit first";
+/** The remedy for each error with which a topic rejects the content of a batch. */
+const remedies: Partial<Record<ClusterError["code"], string>> = {
+  MESSAGE_TOO_LARGE: sizeRemedy,
+  RECORD_LIST_TOO_LARGE: sizeRemedy,
+  INVALID_TIMESTAMP:
+    "A replay keeps timestamps, so raise that topic's message.timestamp.before.max.ms or message.timestamp.after.max.ms",
+  INVALID_RECORD: "Change that topic's settings to allow the record",
+};
 
 /** The batches of one partition, in order. */
 type Queue = readonly RawBatch[];
@@ -39,10 +50,20 @@ export class BatchSender {
     for (let round = 0; ; round += 1) {
       const request = group.flatMap((queue) => queue[round] ?? []);
       if (request.length === 0) return;
-      const offsets = await varve.raw.append(request, signal);
+      const offsets = await varve.raw.append(request, signal).catch((error: unknown) => {
+        throw explainRejection(error, request[0]!.topic);
+      });
       for (const [at, batch] of request.entries()) this.#onStored(batch, offsets[at]!);
     }
   }
+}
+
+/** Adds the topic and a remedy to a rejection. It keeps its class and code, on which callers match. */
+function explainRejection(error: unknown, topic: string): unknown {
+  if (!(error instanceof ClusterError && error.code in remedies)) return error;
+  const message = `topic ${topic} rejected a batch: ${error.message}. ${remedies[error.code]}`;
+  const cause = new ReplayError("rejected", message, { cause: error });
+  return new ClusterError(error.code, message, { cause, details: error.details });
 }
 
 /** Groups the partitions so that one batch of each fits a request. */

@@ -57,7 +57,9 @@ function toField(bytes: Uint8Array | null): string | { readonly b64: string } | 
     return strictUtf8.decode(bytes);
   } catch {
     let binary = "";
-    for (let at = 0; at < bytes.length; at += 4096) binary += String.fromCharCode(...bytes.subarray(at, at + 4096));
+    // Spreading the bytes would step through an iterator, which is several times slower.
+    for (let at = 0; at < bytes.length; at += 4096)
+      binary += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + 4096));
     return { b64: btoa(binary) };
   }
 }

@@ -49,6 +49,8 @@ export interface Sink<State = unknown> {
    * @returns false if the record needs `add`.
    */
   addEncoded?(partition: number, record: RecordReader): boolean;
+  /** Whether records of one key from several source partitions end up in one target partition. */
+  readonly repartitions?: boolean;
   /** The step must be sealed before the next `add`. */
   readonly isFull: boolean;
   /** May be called while the previous step is being written. */

@@ -5,7 +5,6 @@
 import { type Codec, type ConsumerRecord, partitionOfKey, type RawBatch, type TopicId } from "@varve/client";
 import {
   BatchBuilder,
-  baseSequenceOf,
   checksummedAt,
   crcOf,
   encodedContentAt,
@@ -19,6 +18,7 @@ import type { Context } from "../context.ts";
 import { logBounds, type TopicRange, withoutExpired } from "../range.ts";
 import { batchesOfProducer, readRange } from "../reader.ts";
 import { BatchSender } from "./batch-sender.ts";
+import { dropStored, type PendingBatch, splitToFit } from "./pending-batches.ts";
 import { rejected, type Sink, type Step } from "./target.ts";
 
 interface PartitionState {
@@ -80,6 +80,10 @@ export class TopicSink implements Sink<TopicState> {
     this.#sender = new BatchSender(context, ({ partition, batch }, baseOffset) => {
       state.partitions[partition]!.end = baseOffset + lastOffsetDeltaOf(batch, 0) + 1;
     });
+  }
+
+  get repartitions(): boolean {
+    return !this.#options.keepsPartitions;
   }
 
   add(record: ConsumerRecord): void {
@@ -147,7 +151,7 @@ export class TopicSink implements Sink<TopicState> {
   async recover(step: Step<TopicState>): Promise<void> {
     const { topic } = this.#options;
     const { topicId, producerId, partitions: states } = this.#state;
-    const queues = this.#queues(step);
+    const queues = new Map<number, PendingBatch[]>(this.#queues(step));
     const touched = [...queues.keys()];
     const ends = await logBounds(this.#context, topic, "latest", touched);
     for (const [index, partition] of touched.entries()) {
@@ -164,16 +168,14 @@ export class TopicSink implements Sink<TopicState> {
       };
       for await (const { records } of readRange(this.#context, await withoutExpired(this.#context, tail, true))) {
         for (const at of batchesOfProducer(records.bytes, producerId)) {
-          queue.splice(
-            0,
-            queue.findIndex(({ batch }) => baseSequenceOf(batch, 0) === baseSequenceOf(records.bytes, at)) + 1,
-          );
+          dropStored(queue, records.bytes, at);
           state.end = lastOffsetOf(records.bytes, at) + 1;
         }
         if (queue.length === 0) break;
       }
     }
-    await this.#sender.send([...queues.values()]);
+    const fit = (pending: PendingBatch) => splitToFit(this.#context, pending, this.#options.batchBytesMax);
+    await this.#sender.send([...queues.values()].map((queue) => queue.flatMap(fit)));
   }
 
   #noteAdded(builder: BatchBuilder, batches: readonly Uint8Array[]): void {

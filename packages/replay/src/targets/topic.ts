@@ -144,7 +144,7 @@ async function describeExisting(
   else if (ends.some((end) => end > 0)) notes.push(`${name} already has records; the replay appends to them.`);
   if (partitions.length !== source.partitionCount) {
     notes.push(
-      `The partition count changes from ${source.partitionCount} to ${partitions.length}: records are partitioned by key.`,
+      `The partition count changes from ${source.partitionCount} to ${partitions.length}: records are partitioned by key, and merged by timestamp.`,
     );
   }
   if (config["message.timestamp.type"] === "LogAppendTime")

@@ -1,0 +1,81 @@
+// Words the warnings for a replay that succeeds, but whose target may not hold what the caller expects.
+
+import { ClusterError } from "@varve/client";
+import type { ReplayCounts } from "./checkpoint.ts";
+import type { Context } from "./context.ts";
+import { logBounds, offsetCount, type PartitionRange, type TopicRange } from "./range.ts";
+import type { Sibling } from "./state-path.ts";
+import { isCompacted, readConfig } from "./targets/topic.ts";
+
+const listedPartitionsMax = 8;
+
+/** Warns if an open transaction ended the range before the requested end. */
+export function transactionWarnings({ topic, withheld }: TopicRange): string[] {
+  if (withheld === undefined) return [];
+  return [
+    `The range leaves out ${offsetCount(withheld)} offsets that lay behind an open transaction: ${listStarts(topic, withheld)}. ` +
+      "Once the transaction has ended, a range that starts there covers them.",
+  ];
+}
+
+/** Warns if an unfinished replay between the same topics has already read part of a new replay's range. */
+export function overlapWarnings({ topic, partitions }: TopicRange, { path, range, remaining }: Sibling): string[] {
+  const selected = new Map(partitions.map((each) => [each.partition, each]));
+  const overlaps = range.partitions.some(({ partition, from }, at) => {
+    const own = selected.get(partition);
+    return own !== undefined && Math.max(own.from, from) < Math.min(own.until, remaining[at]!.from);
+  });
+  if (!overlaps) return [];
+  const unread = remaining.filter(({ from, until }) => from < until);
+  return [
+    `A replay between the same topics, with another range or filter, is unfinished (${path}). ` +
+      "This one does not continue it, so records that both select are written twice." +
+      (unread.length === 0 ? "" : ` The other has yet to read ${listStarts(topic, unread)}.`),
+  ];
+}
+
+/** Warns if compaction of the source may have left a finished replay's target with other keys than the source. */
+export async function compactionWarnings(
+  context: Context,
+  { topic, partitions, resolvedAtMs = 0 }: TopicRange,
+  { written, filtered, expired }: ReplayCounts,
+): Promise<string[]> {
+  if (written + filtered + expired === offsetCount(partitions)) return [];
+  const warnings: string[] = [];
+  try {
+    const config = await readConfig(context, topic);
+    if (!isCompacted(config)) return [];
+    if (context.varve.raw.ports.clock.wallMs() - resolvedAtMs > Number(config["delete.retention.ms"])) {
+      warnings.push(
+        `The target may keep deleted keys: compaction removes the tombstones of ${topic} after delete.retention.ms, ` +
+          "and this replay may have missed some. To rule that out, replay into an empty target within that time.",
+      );
+    }
+    const ends = await logBounds(
+      context,
+      topic,
+      "latest",
+      partitions.map(({ partition }) => partition),
+    );
+    const newer = partitions
+      .map(({ partition, until }, at) => ({ partition, from: until, until: ends[at]! }))
+      .filter(({ from, until }) => from < until);
+    if (newer.length > 0) {
+      warnings.push(
+        "The target may lack keys that were written again after the range, since compaction removes their older records. " +
+          `To get them, also replay ${listStarts(topic, newer)}.`,
+      );
+    }
+  } catch (error) {
+    // A failed check must not fail a complete replay, whose user need not be allowed to read settings.
+    if (!(error instanceof ClusterError)) throw error;
+  }
+  return warnings;
+}
+
+function listStarts(topic: string, ranges: readonly PartitionRange[]): string {
+  const listed = ranges
+    .slice(0, listedPartitionsMax)
+    .map(({ partition, from }) => `${topic}-${partition} from offset ${from}`);
+  return listed.join(", ") + (ranges.length > listed.length ? ` and ${ranges.length - listed.length} more` : "");
+}
