@@ -73,6 +73,15 @@ export function withStoreAdvice(error: unknown): never {
   throw help === undefined ? error : new CommandError(exitOf(error.code), error.message, { cause: error, help });
 }
 
+/** As `withStoreAdvice`, for taking a backup, which also reads the cluster's logs. */
+export function withCreateAdvice(error: unknown): never {
+  if (!(error instanceof ClusterError && error.code === "CORRUPT_MESSAGE")) return withStoreAdvice(error);
+  const help =
+    "`varve cluster health` lists the corrupt logs and missing tiered objects. Repair them and repeat the command, " +
+    "or back up the other topics with --topics '*,!NAME'. `varve backup verify` checks the backups' own objects.";
+  throw new CommandError(exitOf(error.code), error.message, { cause: error, help });
+}
+
 const advice: Partial<Record<ClusterError["code"], string>> = {
   CORRUPT_MESSAGE:
     "`varve backup verify` lists the bad objects of a backup, and `varve backup restore --allow-gaps` restores the rest. `varve cluster health` lists the corrupt logs.",

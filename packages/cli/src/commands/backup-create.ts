@@ -5,7 +5,7 @@ import { createBackup, expiredBackups, type Repository, removeBackups, summaryOf
 import { ClusterError, topicPatternProblem } from "@varve/model";
 import type { createFlags, storeFlags, throttleFlags } from "../backup/flags.ts";
 import { openRepository } from "../backup/open-repository.ts";
-import { TransferReport, withStoreAdvice } from "../backup/reporting.ts";
+import { TransferReport, withCreateAdvice } from "../backup/reporting.ts";
 import { withCluster } from "../cluster/connection.ts";
 import { type Invocation, UsageError } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
@@ -54,7 +54,7 @@ async function backUp(invocation: Invocation<Flags>, repository: Repository): Pr
     createBackup(admin.backupCalls, repository, options),
   )
     .finally(report.clear)
-    .catch(withStoreAdvice);
+    .catch(withCreateAdvice);
   const warnings = [...created.warnings];
   let removed: string[] = [];
   let hasPruned = true;

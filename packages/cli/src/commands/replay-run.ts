@@ -2,18 +2,11 @@
 
 import process from "node:process";
 import type { Varve } from "@varve/client";
-import {
-  ReplayError,
-  type ReplayPlan,
-  type ReplayProgress,
-  type ReplayResult,
-  type ReplaySpec,
-  runReplay,
-} from "@varve/replay";
+import { type ReplayPlan, type ReplayProgress, type ReplayResult, type ReplaySpec, runReplay } from "@varve/replay";
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
 import { exitCodes } from "../process/exit-codes.ts";
-import { rethrow } from "../replay/errors.ts";
+import { rethrow, throwUnlessResumable } from "../replay/errors.ts";
 import type { PlanFlags, runFlags } from "../replay/flags.ts";
 import { planSummary, progressLine } from "../replay/print.ts";
 import { specOf } from "../replay/spec.ts";
@@ -38,6 +31,8 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   }
   const result = await withCluster(invocation, (varve) => runWithProgress(invocation, varve, spec)).catch(rethrow);
   if (result.filterWarning !== undefined) say(`varve: ${result.filterWarning}`);
+  if (flags.format === "text")
+    for (const warning of result.warnings) if (!result.plan.warnings.includes(warning)) say(`varve: ${warning}`);
   const summary = flags.format === "json" ? JSON.stringify(result) : resultLine(result);
   if (!usesStdout) output.print(summary);
   else if (!flags.quiet) say(summary);
@@ -58,6 +53,7 @@ async function runWithProgress(
 
   function onPlan(plan: ReplayPlan): void {
     if (isShown && isText) say(planSummary(plan));
+    else if (isText) for (const warning of plan.warnings) say(`varve: ${warning}`);
   }
 
   function onProgress(progress: ReplayProgress): void {
@@ -72,8 +68,8 @@ async function runWithProgress(
   try {
     return await runReplay(varve, spec, { signal, onPlan, onProgress }).finally(() => redraw(""));
   } catch (error) {
-    const isStale = error instanceof ReplayError && error.kind === "stale";
-    if (isResumable && isText && !isStale)
+    if (isResumable) throwUnlessResumable(error);
+    if (isResumable && isText)
       say(`varve: the replay is unfinished; the same command${flags.restart ? " without --restart" : ""} resumes it`);
     throw error;
   }

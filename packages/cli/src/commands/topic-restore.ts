@@ -26,7 +26,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
       else output.print(topics.length === 0 ? "the object store has no topics" : topicTable(topics));
       return 0;
     }
-    const source = select(topics, wanted);
+    const source = selectTopic(topics, wanted);
     if (flags["dry-run"]) {
       const { name, config: settings, partitions } = await admin.archive.describe(source, { signal });
       const { clusterId, topicId } = source;
@@ -51,13 +51,19 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   });
 }
 
-function select(topics: readonly ArchivedTopic[], wanted: string): ArchivedTopic {
-  const matching = topics.filter(({ name, topicId }) => name === wanted || topicId === wanted);
+/** Finds the one topic that a name, an id or `CLUSTER/ID` stands for. */
+export function selectTopic(topics: readonly ArchivedTopic[], wanted: string): ArchivedTopic {
+  const matching = topics.filter(({ name, topicId, clusterId }) =>
+    [name, topicId, `${clusterId}/${topicId}`].includes(wanted),
+  );
   const [only, another] = matching;
   if (only === undefined)
     throw new CommandError("failed", `the object store has no topic ${wanted}; \`varve topic restore\` lists them`);
   if (another === undefined) return only;
-  throw new CommandError("failed", `several topics are named ${wanted}; give the id of one\n\n${topicTable(matching)}`);
+  // A cluster that was restored from a backup, or mirrored, has the topic ids of the original.
+  const sharesIds = matching.some((one) => topics.some((other) => other !== one && other.topicId === one.topicId));
+  const advice = sharesIds ? `give one as CLUSTER/ID, such as ${only.clusterId}/${only.topicId}` : "give the id of one";
+  throw new CommandError("failed", `several topics are named ${wanted}; ${advice}\n\n${topicTable(matching)}`);
 }
 
 function withAdvice(error: unknown): never {

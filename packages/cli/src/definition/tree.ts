@@ -178,7 +178,9 @@ export const tree: readonly Command[] = [
   command({
     path: "topic restore",
     about: "Rebuild a tiered topic from the object store, or list the topics there",
-    arguments: [{ usage: "[topic]", about: "Its name or id in the object store; without it, they are listed" }],
+    arguments: [
+      { usage: "[topic]", about: "Its name, id or CLUSTER/ID in the object store; without it, they are listed" },
+    ],
     flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...topicRestoreFlags },
     shared,
     example: "topic restore orders",
