@@ -160,7 +160,7 @@ export class PartitionCopy {
     }
     if (tornRange !== undefined && !this.#haveFollowersTruncated) return;
     // A transaction of this cluster may have committed its offsets, although a mirrored log takes no marker.
-    if (this.prefix.wasReturning) await this.#writers.beforeAbort();
+    if (this.prefix.wasReturning) await this.#writers.beforeAbort("limited");
     await this.log.detach();
     this.isSealed = true;
   }

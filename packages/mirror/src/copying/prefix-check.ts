@@ -106,7 +106,7 @@ export class PrefixCheck {
     }
     if (this.#isReturning) {
       // The source's markers abort the open transactions, even if the mirror may discard nothing.
-      await this.#writers.beforeAbort();
+      await this.#writers.beforeAbort("unlimited");
       if (!this.#context.mirror.discard) return;
       // The source's epochs expire with its records, so it may never have had the offsets that both have deleted.
       if (log.logStart > 0 && log.logEnd <= bounds.logStart) await this.#writers.takeBackRedrives();

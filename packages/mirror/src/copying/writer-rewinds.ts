@@ -8,7 +8,7 @@ import { findTailWriters, type TailWriters } from "./tail-writers.ts";
 
 /** The most transactions that one request names. */
 const requestItemsMax = 1_000;
-/** How long an abort waits for coordinators and inputs that are offline. A broker's failover takes less. */
+/** How long a forced promotion waits for coordinators and inputs that are offline. A broker's failover takes less. */
 const abortWaitMsMax = 15_000;
 
 /**
@@ -47,21 +47,23 @@ export class WriterRewinds {
 
   /**
    * Moves back the groups that have committed a transaction which is still open in the log, since a mirrored
-   * log takes no marker from this cluster. A forced promotion must succeed with only the mirror's own partitions
-   * online, so after `abortWaitMsMax` the groups that cannot be reached keep their offsets.
+   * log takes no marker from this cluster.
+   * @param patience "limited" lets the groups that cannot be reached within `abortWaitMsMax` keep their offsets, since
+   * a forced promotion must succeed with only the mirror's own partitions online.
    */
-  async beforeAbort(): Promise<void> {
+  async beforeAbort(patience: "limited" | "unlimited"): Promise<void> {
     const { id, topicName, log } = this.#copy.partition;
     const { host, ports } = this.#context;
     const open = Array.from(log.openTransactions(), (one) => ({ id, producerId: one.id, producerEpoch: one.epoch }));
     if (!this.#isSupported || open.length === 0) return;
-    this.#abortDeadlineMs ??= ports.clock.monotonicMs() + abortWaitMsMax;
-    const isOverdue = ports.clock.monotonicMs() >= this.#abortDeadlineMs;
+    if (patience === "limited") this.#abortDeadlineMs ??= ports.clock.monotonicMs() + abortWaitMsMax;
+    const isOverdue = patience === "limited" && ports.clock.monotonicMs() >= this.#abortDeadlineMs!;
     const tolerate = (error: unknown) => {
       if (!isOverdue) throw error;
       this.#copy.check();
       ports.logger.error("a mirror aborts a transaction whose offsets may be committed; seek its group back", {
         partition: `${topicName}-${id.partition}`,
+        producerIds: open.map(({ producerId }) => producerId).join(","),
         cause: failureOf(error).message,
       });
     };

@@ -360,7 +360,7 @@ test("a redrive cannot commit its progress after its copies are discarded", asyn
 test.each([
   ["a forced promotion", "an input"],
   ["a forced promotion", "a coordinator"],
-  ["a return without a discard", "an input"],
+  ["forcing a return that waits", "an input"],
 ])("%s aborts a transaction although %s is offline", async (step, lost) => {
   using m = twoSiteWorld();
   const config = lost === "a coordinator" ? { "offsets.topic.replication.factor": 1 } : {};
@@ -386,9 +386,12 @@ test.each([
   const { partitions } = topics.get(topicIds.get(lost === "an input" ? "single" : "__consumer_offsets"));
   old.machine(partitions.get(0).leader).kill("power");
   await m.world.runFor(6_000);
-  const force = step === "a forced promotion";
-  if (!force) isReady.mockRestore();
-  await m.world.run(old.mirrors.promote("back", { force }), 60_000);
+  if (step === "forcing a return that waits") {
+    isReady.mockRestore();
+    await m.world.runFor(25_000);
+    expect(JSON.stringify(await old.status())).toMatch(/group copy must go back, but its input single-0/);
+  }
+  await m.world.run(old.mirrors.promote("back", { force: true }), 60_000);
   expect(await old.read("out")).toMatchObject([{ value: "v0" }]);
 });
 

@@ -1,7 +1,6 @@
 // The changes that a mirror makes to the offsets in one group shard, also while their groups have members.
 
 import type { GroupRewind, NamedOffset, NamedPartition, Outcome } from "@varve/api";
-import { commitOffsetsMax } from "@varve/model";
 import type { Decision, ReplicatedState } from "../shard/index.ts";
 import { commitUnfenced, commitUnreadOffsets } from "./decide/commit-mirrored-offsets.ts";
 import type { DecisionContext } from "./decide/context.ts";
@@ -14,6 +13,9 @@ import {
 } from "./decide/rewind-offsets.ts";
 import type { GroupRecord, OffsetRecord } from "./records/record.ts";
 import type { Groups } from "./state.ts";
+
+/** The offsets in one commit of a rewind. With its outputs, each can take 3 KB of the batch. */
+const rewoundOffsetsMax = 500;
 
 export interface MirrorCommitsOptions extends Pick<DecisionContext, "topics"> {
   readonly store: ReplicatedState<Groups, GroupRecord>;
@@ -59,7 +61,7 @@ export class MirrorCommits {
     const resets = [...this.#shard.store.state.keys()].filter(isAffected).map(async (groupId) => {
       await this.#shard.removeAllMembers(groupId);
       // The rewind for another partition may have moved the group further back meanwhile.
-      const commits = Map.groupBy(plan(groupId), (_, at) => Math.floor(at / commitOffsetsMax));
+      const commits = Map.groupBy(plan(groupId), (_, at) => Math.floor(at / rewoundOffsetsMax));
       if (commits.size > 0) onRewind(groupId);
       return Promise.all(Array.from(commits.values(), (offsets) => this.#commitUnfenced(groupId, offsets)));
     });

@@ -45,6 +45,7 @@ export class ReplicaFetcher {
   #reportedLogStart = 0;
   /** Failures since an entry was last appended in full. */
   #failures = 0;
+  #isAppendFailing = false;
   #retry: Timer | undefined;
   /** Settles when the log may have capacity again. */
   #wait = Promise.resolve();
@@ -152,7 +153,9 @@ export class ReplicaFetcher {
         if (wait !== undefined) return this.#resumeAfter(wait);
       }
       this.#chunk = 0;
-      this.#failures = 0;
+      // An empty entry precedes the batches that failed, and must not end their backoff.
+      if (entry.byteLength > 0) this.#isAppendFailing = false;
+      if (!this.#isAppendFailing) this.#failures = 0;
       this.#blockedTimer?.cancel();
       this.#blockedTimer = undefined;
       this.#buffered.shift();
@@ -177,6 +180,7 @@ export class ReplicaFetcher {
       followership.append(chunk);
       return undefined;
     } catch (error) {
+      this.#isAppendFailing = true;
       this.#retryWithBackoff(failureOf(error));
       return "failed";
     }

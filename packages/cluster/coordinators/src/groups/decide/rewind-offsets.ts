@@ -9,6 +9,7 @@ import {
   partitionKey,
   redriveProgressSuffix,
 } from "@varve/model";
+import { outputWritersMax } from "../limits.ts";
 import { notePrefix } from "../pipelines.ts";
 import { type Group, type GroupOffset, type Groups, offsetKey } from "../state.ts";
 import type { TopicCatalog } from "../topic-catalog.ts";
@@ -80,10 +81,14 @@ function rewoundRedrive(
 /** Whether a group may have committed a transaction whose records are discarded or aborted. */
 function losesOutput({ offsets }: Group, { id, discardsTransactions, abortedWriters }: GroupRewind): boolean {
   if (discardsTransactions || abortedWriters.length === 0) return discardsTransactions;
-  const writers = [...offsets.values()].flatMap(({ outputs }) => outputOf(outputs, id.topicId)?.writers ?? []);
-  return writers.some(({ producerId, producerEpoch }) =>
-    abortedWriters.some((aborted) => aborted.producerId === producerId && aborted.producerEpoch <= producerEpoch),
-  );
+  const lists = Array.from(offsets.values(), ({ outputs }) => outputOf(outputs, id.topicId)?.writers ?? []);
+  // A full list may have dropped an aborted writer.
+  if (lists.some((writers) => writers.length >= outputWritersMax)) return true;
+  return lists
+    .flat()
+    .some(({ producerId, producerEpoch }) =>
+      abortedWriters.some((aborted) => aborted.producerId === producerId && aborted.producerEpoch <= producerEpoch),
+    );
 }
 
 function inputsOf({ groupId, offsets }: Group, rewind: GroupRewind, topics: TopicCatalog): RewoundInput[] {
