@@ -38,7 +38,7 @@ test("each Kafka listener advertises its own address, holds its port, and closes
     /exit code 69: .*cannot listen on .*EADDRINUSE/s,
   );
   const sdkError = () => connect(first, { requestTimeoutMs: 500 }).catch(String);
-  await expect.poll(sdkError, { timeout: 30_000 }).toContain("Is this a Kafka port?");
+  await expect.poll(sdkError, { timeout: 30_000 }).toContain("Is this a port for HTTP, Kafka");
 
   await node.stop("SIGTERM");
   await idleClosed;

@@ -51,7 +51,7 @@ async function withConnection<T>(
   const warn = () =>
     mayWarn &&
     say(
-      `varve: no response from ${bootstrap} yet; still trying. Is a broker running there? A Kafka port does not work here.`,
+      `varve: no response from ${bootstrap} yet; still trying. Is a broker running there? An HTTP or Kafka port does not work here.`,
     );
   const slow = setTimeout(warn, slowConnectMs);
   let isConnected = false;

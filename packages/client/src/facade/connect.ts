@@ -133,11 +133,11 @@ export async function connect(bootstrap: string | readonly string[], options: Co
 
 /**
  * Returns a connection error's message. If the peer accepted the connection and then broke it, as a
- * Kafka listener does with a gRPC client, a hint to check the port is added.
+ * listener of another protocol does with a gRPC client, a hint to check the port is added.
  */
 function withPortHint({ message, details }: Pick<Failure, "message" | "details">): string {
   if (details?.reason !== "connection-broken") return message;
-  return `${message.trimEnd()}\nIs this a Kafka port? Varve's SDK and CLI connect to the gRPC listener, on port ${defaultPort} by default.`;
+  return `${message.trimEnd()}\nIs this a port for HTTP, Kafka or another protocol? Varve's SDK and CLI connect to the gRPC listener, on port ${defaultPort} by default.`;
 }
 
 async function nodePorts(): Promise<ClientPorts> {
