@@ -75,7 +75,7 @@ const foreignLoaders = {
   },
 };
 
-/** With a class of its own, a library's `instanceof ClusterError` would miss the SDK's errors. */
+/** A library throws the SDK's own `ClusterError`, so that even their constructors are identical. */
 const sharedErrorClass = {
   name: "shared-error-class",
   transform: {

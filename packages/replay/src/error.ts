@@ -1,5 +1,7 @@
 // Failures of a replay itself. Failures of the cluster stay `ClusterError`s.
 
+import { brandClass } from "@varve/runtime";
+
 export type ReplayErrorKind =
   /** A bad range, target or option. Nothing was changed. */
   | "invalid"
@@ -17,6 +19,10 @@ export type ReplayErrorKind =
   | "rejected";
 
 export class ReplayError extends Error {
+  static {
+    brandClass(ReplayError, "ReplayError");
+  }
+
   override readonly name = "ReplayError";
   readonly kind: ReplayErrorKind;
 

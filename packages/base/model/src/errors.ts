@@ -1,5 +1,6 @@
 // The error class that carries a code of the error table, and the same error as a value.
 
+import { brandClass } from "./brand.ts";
 import { type ErrorCode, errorTable } from "./error-table.ts";
 
 /** Tells apart the causes that share an error code. A reason with a dot names the topic config that was violated. */
@@ -33,6 +34,10 @@ export interface ErrorDetails {
 
 /** A failed operation. Programs should match on `code`; the text of `message` may change. */
 export class ClusterError extends Error {
+  static {
+    brandClass(ClusterError, "ClusterError");
+  }
+
   override readonly name: string = "ClusterError";
   readonly code: ErrorCode;
   declare readonly details?: ErrorDetails;

@@ -4,6 +4,7 @@ export * from "./address.ts";
 export * from "./amqp-headers.ts";
 export * from "./amqp-policies.ts";
 export * from "./appended.ts";
+export * from "./brand.ts";
 export * from "./byte-reader.ts";
 export * from "./byte-writer.ts";
 export * from "./compression.ts";

@@ -84,7 +84,11 @@ export class ClientResources {
     if (!(name instanceof QueueDefinition))
       return new Queue(this.#queueHost, new QueueDefinition(name, options === undefined ? {} : options));
     if (options !== undefined) throw name.kinds.invalid("pass its options to defineQueue");
-    if (!this.#definedQueues.has(name)) this.#definedQueues.set(name, new Queue(this.#queueHost, name));
+    if (!this.#definedQueues.has(name)) {
+      // Another copy of the SDK may be another release, whose checked jobs have a different form.
+      const own = name.constructor === QueueDefinition ? name : new QueueDefinition(name.name, name.options);
+      this.#definedQueues.set(name, new Queue(this.#queueHost, own));
+    }
     return this.#definedQueues.get(name)!;
   }
 

@@ -1,6 +1,6 @@
 // The SDK's error classes, which carry what an application needs to recover.
 
-import { ClusterError, type ErrorCode, type Offset, toFailure } from "@varve/model";
+import { brandClass, brandKey, ClusterError, type ErrorCode, type Offset, toFailure } from "@varve/model";
 
 /**
  * Whether a failed write may have taken effect.
@@ -11,6 +11,10 @@ export type DeliveryOutcome = "refused" | "unknown";
 
 /** No bootstrap broker responded. */
 export class ConnectError extends ClusterError {
+  static {
+    brandClass(ConnectError, "ConnectError");
+  }
+
   override readonly name = "ConnectError";
 
   override get help(): string {
@@ -20,6 +24,10 @@ export class ConnectError extends ClusterError {
 
 /** A record was not acknowledged. */
 export class DeliveryError extends ClusterError {
+  static {
+    brandClass(DeliveryError, "DeliveryError");
+  }
+
   override readonly name = "DeliveryError";
   readonly topic: string;
   /** The record's partition. Undefined if the record failed before it was assigned a partition. */
@@ -48,6 +56,10 @@ export interface DeliveryErrorFields {
 
 /** An admin request failed as a whole. Per-topic failures are returned as outcomes instead. */
 export class ChangeError extends ClusterError {
+  static {
+    brandClass(ChangeError, "ChangeError");
+  }
+
   override readonly name = "ChangeError";
   /**
    * `refused`: nothing changed. `unknown`: the change may take or have taken effect; check before
@@ -63,6 +75,10 @@ export class ChangeError extends ClusterError {
 
 /** Fetched records are corrupt. */
 export class DamagedRecordsError extends ClusterError {
+  static {
+    brandClass(DamagedRecordsError, "DamagedRecordsError");
+  }
+
   override readonly name = "DamagedRecordsError";
   readonly topic: string;
   readonly partition: number;
@@ -90,6 +106,10 @@ export interface DamageFields {
 
 /** A loop body, handler or callback of a group member exceeded `processingTimeoutMs`. */
 export class ProcessingTimeoutError extends Error {
+  static {
+    brandClass(ProcessingTimeoutError, "ProcessingTimeoutError");
+  }
+
   override readonly name = "ProcessingTimeoutError";
 
   constructor(what: string, timeoutMs: number, option = "processingTimeoutMs") {
@@ -99,6 +119,10 @@ export class ProcessingTimeoutError extends Error {
 
 /** `run` or a pipeline could neither handle a record nor dead-letter it. The record is not committed. */
 export class HandlerError extends Error {
+  static {
+    brandClass(HandlerError, "HandlerError");
+  }
+
   override readonly name = "HandlerError";
   readonly topic: string;
   readonly partition: number;
@@ -117,16 +141,7 @@ export class HandlerError extends Error {
     this.offset = offset;
     if (typeof cause === "object" && cause !== null && "code" in cause) this.code = cause.code;
   }
-
-  static override [Symbol.hasInstance](value: unknown): boolean {
-    // biome-ignore lint/complexity/noThisInStatic: a subclass inherits this method
-    const { prototype } = this;
-    if (prototype === HandlerError.prototype && blended.has(value as object)) return true;
-    return Object.prototype.isPrototypeOf.call(prototype, value as object);
-  }
 }
-
-const blended = new WeakSet<object>();
 
 /**
  * Makes `error` also an instance of its cause's class, with the cause's fields and methods.
@@ -135,11 +150,11 @@ const blended = new WeakSet<object>();
 export function blendWithCause(error: HandlerError): HandlerError {
   const { cause } = error;
   if (!(cause instanceof Error)) return error;
-  blended.add(error);
   // Getters and methods may use private fields, which only the cause itself has.
   const get = (_: object, key: string | symbol): unknown => {
     const value: unknown = Reflect.get(cause, key);
     return typeof value === "function" && !(key in Error.prototype) ? value.bind(cause) : value;
   };
-  return Object.setPrototypeOf(error, new Proxy(Object.create(cause), { get }));
+  const prototype = Object.create(cause, { [brandKey("HandlerError")]: { configurable: true } });
+  return Object.setPrototypeOf(error, new Proxy(prototype, { get }));
 }

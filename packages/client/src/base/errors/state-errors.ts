@@ -1,6 +1,6 @@
 // The errors of pipelines with state.
 
-import { ClusterError } from "@varve/model";
+import { brandClass, ClusterError } from "@varve/model";
 import { describeValue } from "./describe-value.ts";
 
 /**
@@ -15,6 +15,10 @@ export type StateErrorReason = "partition-count" | "schema" | "definition" | "re
 
 /** Continuing would give wrong results. It ends the pipeline, whatever `retry` and `deadLetter` say. */
 export class StateError extends Error {
+  static {
+    brandClass(StateError, "StateError");
+  }
+
   override readonly name = "StateError";
   readonly reason: StateErrorReason;
 

@@ -1,6 +1,6 @@
 // A consumed record. Its key, value and header values are views into the fetch response.
 
-import type { Offset } from "@varve/model";
+import { brandClass, type Offset } from "@varve/model";
 import type { RecordHeader } from "@varve/record";
 
 const decoder = new TextDecoder();
@@ -20,6 +20,10 @@ export interface RecordJson extends Pick<ConsumerRecord, "topic" | "partition" |
 
 /** A record that was read from a topic. */
 export class ConsumerRecord {
+  static {
+    brandClass(ConsumerRecord, "ConsumerRecord");
+  }
+
   readonly topic: string;
   readonly partition: number;
   readonly offset: Offset;

@@ -2,7 +2,7 @@
 // Partition leaders are tracked in metadata-cache.ts.
 
 import type { ClusterDescription, JobSubscription, QueueApi, SubscriptionEnded } from "@varve/api";
-import { ClusterError, type ErrorCode, type NodeId } from "@varve/model";
+import { brandClass, ClusterError, type ErrorCode, type NodeId } from "@varve/model";
 import { Backoff, type Clock, type Entropy, retry } from "@varve/runtime";
 import { type DataCallEvents, type FetchCall, isAccessError, type ProduceCall } from "@varve/transport-grpc";
 import { ChangeError } from "../../base/errors/errors.ts";
@@ -364,6 +364,10 @@ const unknownOutcomeCodes: ReadonlySet<ErrorCode> = new Set([
 
 /** Wraps an error that must not be retried, even if its code is retriable. */
 export class FinalError extends Error {
+  static {
+    brandClass(FinalError, "FinalError");
+  }
+
   override readonly name = "FinalError";
 
   constructor(cause: unknown) {

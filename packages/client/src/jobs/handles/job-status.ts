@@ -1,7 +1,7 @@
 // What the SDK tells of one job, and the error of a job that has no result.
 
 import type { JobDescription, JobEnding, JobState } from "@varve/api";
-import { ClusterError, featureLevels, type Offset } from "@varve/model";
+import { brandClass, ClusterError, featureLevels, type Offset } from "@varve/model";
 import { decodeProgress, decodeResult, type StoredResult } from "../../log/job-records/job-values.ts";
 import type { PeekedJob } from "../listing/peek.ts";
 
@@ -147,6 +147,10 @@ function toPosition(position: JobDescription["position"]): JobPosition | undefin
  * does not help.
  */
 export class JobError extends Error {
+  static {
+    brandClass(JobError, "JobError");
+  }
+
   override readonly name = "JobError";
   /** How the job ended. "accepted" means that it succeeded, and only its result is missing. */
   readonly state: JobStatus["state"];

@@ -1,6 +1,6 @@
 // A queue's name, jobs and policy, without a client.
 
-import { ClusterError, validateGroupId, validateTopicName } from "@varve/model";
+import { brandClass, ClusterError, validateGroupId, validateTopicName } from "@varve/model";
 import { checkNames } from "../../base/options/option-names.ts";
 import type { Job } from "../../log/job-records/job.ts";
 import { nameOf } from "../../log/job-records/job-fields.ts";
@@ -16,6 +16,10 @@ import type { AddOptions, AnyJobs, JobDefinitions, QueueOptions } from "./queue-
  * and `fakeJob` take it.
  */
 export class QueueDefinition<Jobs extends JobDefinitions = AnyJobs> {
+  static {
+    brandClass(QueueDefinition, "QueueDefinition");
+  }
+
   readonly name: string;
   readonly options: QueueOptions<Jobs>;
   /**

@@ -1,6 +1,6 @@
 // `varve.request`: sends a request to a queue and waits for its reply. Each topic has one reply reader.
 
-import { ClusterError, uuidToText, validateTopicName } from "@varve/model";
+import { brandClass, ClusterError, uuidToText, validateTopicName } from "@varve/model";
 import type { Timer } from "@varve/runtime";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { withDefaults } from "../../base/options/options.ts";
@@ -27,6 +27,10 @@ export interface RequestOptions extends CallOptions {
 
 /** Thrown by `request` when the server's handler threw. The message is that of the handler's error. */
 export class RemoteError extends Error {
+  static {
+    brandClass(RemoteError, "RemoteError");
+  }
+
   override readonly name = "RemoteError";
 }
 

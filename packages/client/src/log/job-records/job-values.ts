@@ -1,7 +1,7 @@
 // Encodes and decodes the results and the progress of jobs.
 
 import type { JobAction, JobResult } from "@varve/api";
-import { jobProgressBytesMax, jobResultBytesMax, queueHeaders, toFailure } from "@varve/model";
+import { brandClass, jobProgressBytesMax, jobResultBytesMax, queueHeaders, toFailure } from "@varve/model";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 
 export interface StoredResult {
@@ -16,6 +16,10 @@ const problemLengthMax = 500;
 
 /** A handler's return value that its result schema has already encoded or rejected. It is stored as it is. */
 export class EncodedResult {
+  static {
+    brandClass(EncodedResult, "EncodedResult");
+  }
+
   readonly stored: JobResult;
 
   constructor(stored: JobResult) {

@@ -1,7 +1,14 @@
 // A record that a queue has locked for this worker, and the error of a failed acknowledgement.
 
 import type { JobAction } from "@varve/api";
-import { ClusterError, deadLetterCauseLengthMax, type ErrorCode, type Offset, toFailure } from "@varve/model";
+import {
+  brandClass,
+  ClusterError,
+  deadLetterCauseLengthMax,
+  type ErrorCode,
+  type Offset,
+  toFailure,
+} from "@varve/model";
 import { describeFailure } from "../../base/errors/describe-failure.ts";
 import type { DeliveryOutcome } from "../../base/errors/errors.ts";
 import { ConsumerRecord } from "../../base/records/consumer-record.ts";
@@ -144,6 +151,10 @@ export function causeText(cause: unknown): string {
 
 /** Thrown when the broker has not confirmed a job's `accept`, `release`, `postpone` or `reject`. */
 export class AckError extends ClusterError {
+  static {
+    brandClass(AckError, "AckError");
+  }
+
   override readonly name = "AckError";
   readonly topic: string;
   readonly partition: number;

@@ -1,9 +1,14 @@
 // The rows of a table, and the listeners that watch them.
 
+import { brandClass } from "@varve/model";
 import type { TableChange } from "./contract.ts";
 
 /** Stands for a row that cannot be read. */
 export class FailedRow {
+  static {
+    brandClass(FailedRow, "FailedRow");
+  }
+
   readonly error: Error;
 
   constructor(error: Error) {

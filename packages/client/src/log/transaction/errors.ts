@@ -1,6 +1,6 @@
 // The errors that end a transaction.
 
-import { ClusterError, type ErrorCode, toFailure } from "@varve/model";
+import { brandClass, ClusterError, type ErrorCode, toFailure } from "@varve/model";
 import { DeliveryError } from "../../base/errors/errors.ts";
 import { isTransient } from "../../connection/brokers/brokers.ts";
 import { isTooLarge } from "../producer/rejections.ts";
@@ -17,6 +17,10 @@ const repeatableCodes: ReadonlySet<ErrorCode> = new Set([
 
 /** The transaction has committed or will abort as a whole, but the client could not learn which. */
 export class CommitUnknownError extends Error {
+  static {
+    brandClass(CommitUnknownError, "CommitUnknownError");
+  }
+
   override readonly name = "CommitUnknownError";
   readonly transactionalId: string;
 
@@ -30,6 +34,10 @@ export class CommitUnknownError extends Error {
 }
 
 export class TransactionTimeoutError extends ClusterError {
+  static {
+    brandClass(TransactionTimeoutError, "TransactionTimeoutError");
+  }
+
   constructor(transactionalId: string, timeoutMs: number) {
     super("TRANSACTION_ABORTABLE", `transaction ${transactionalId} took longer than timeoutMs (${timeoutMs} ms)`);
   }

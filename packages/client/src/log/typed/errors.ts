@@ -1,6 +1,6 @@
 // The errors for a value that may not be sent and a record that cannot be read, with bounded issues.
 
-import { ClusterError, type Offset } from "@varve/model";
+import { brandClass, ClusterError, type Offset } from "@varve/model";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { SchemaIssue } from "./standard-schema.ts";
 
@@ -43,6 +43,10 @@ export function keysOf(path: SchemaIssue["path"]): PropertyKey[] {
 
 /** A value does not match its topic's schema, or cannot be encoded. The call has sent nothing. */
 export class InvalidValueError extends ClusterError {
+  static {
+    brandClass(InvalidValueError, "InvalidValueError");
+  }
+
   override readonly name = "InvalidValueError";
   readonly topic: string;
   /** The first 100 ways in which the value fails its schema. */
@@ -66,6 +70,10 @@ export class InvalidValueError extends ClusterError {
 
 /** A stored record does not match its topic's schema, or cannot be decoded. */
 export class InvalidRecordError extends ClusterError {
+  static {
+    brandClass(InvalidRecordError, "InvalidRecordError");
+  }
+
   override readonly name = "InvalidRecordError";
   readonly topic: string;
   readonly partition: number;

@@ -101,7 +101,8 @@ class DecodedJob extends DecodedRecord {
 
 /** @returns a `TypedJob` for a job. */
 export function withValue(raw: ConsumerRecord, value: unknown, resultFormat: ValueFormat | undefined): TypedRecord {
-  return raw instanceof Job ? new DecodedJob(raw, value, resultFormat) : new DecodedRecord(raw, value);
+  // The job may come from another copy of the SDK than the topic that decodes it.
+  return "accept" in raw ? new DecodedJob(raw as Job, value, resultFormat) : new DecodedRecord(raw, value);
 }
 
 export function withRecords<Item>(raw: ConsumedBatch, records: readonly Item[]): TypedBatch<Item> {

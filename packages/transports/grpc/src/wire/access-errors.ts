@@ -1,10 +1,14 @@
 // The errors of a connection that a broker does not admit. Retrying does not help until something is
 // reconfigured, and the requests that fail with them were not executed.
 
-import { ClusterError, type ErrorCode, type ErrorDetails } from "@varve/model";
+import { brandClass, ClusterError, type ErrorCode, type ErrorDetails } from "@varve/model";
 
 /** One end rejected the other's certificate, or only one end uses TLS. The message names the cause. */
 export class TlsError extends ClusterError {
+  static {
+    brandClass(TlsError, "TlsError");
+  }
+
   override readonly name = "TlsError";
 
   constructor(message: string, details?: ErrorDetails) {
@@ -18,6 +22,10 @@ export class TlsError extends ClusterError {
 
 /** The user already has as many connections to a broker as its `connections` quota allows. */
 export class ConnectionQuotaError extends ClusterError {
+  static {
+    brandClass(ConnectionQuotaError, "ConnectionQuotaError");
+  }
+
   override readonly name = "ConnectionQuotaError";
 
   constructor(message: string) {

@@ -1,0 +1,26 @@
+// Makes `instanceof` work across copies of a package, as when two dependencies each install the SDK.
+
+/** The property that marks the prototype of the class with this brand, in every copy and release. */
+export function brandKey(name: string): symbol {
+  return Symbol.for(`varve.class.${name}`);
+}
+
+/**
+ * Makes `value instanceof type` true for an instance of any class with the same brand. Instances get
+ * no property of their own, and a subclass without its own brand keeps the ordinary `instanceof`.
+ * Code that has tested a value in this way must not read its `#private` fields.
+ * @param name is spelled out because minifiers rename classes. It must never change.
+ */
+export function brandClass(type: { readonly prototype: object }, name: string): void {
+  const key = brandKey(name);
+  Object.defineProperty(type.prototype, key, { value: true });
+  Object.defineProperty(type, Symbol.hasInstance, {
+    configurable: true,
+    value(this: unknown, value: unknown): boolean {
+      if (this !== type) return Function.prototype[Symbol.hasInstance].call(this, value);
+      if (typeof value !== "object" || value === null) return false;
+      const prototype: object | null = Object.getPrototypeOf(value);
+      return prototype !== null && key in prototype;
+    },
+  });
+}
