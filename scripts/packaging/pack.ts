@@ -53,6 +53,9 @@ const subpathFields = {
   typesVersions: { "*": { state: ["./dist/state.d.cts"], tooling: ["./dist/tooling.d.cts"] } },
 };
 
+/** Declares `Symbol.asyncDispose` and its kin for a project with an older `target` and without Node's types. */
+const libReference = '/// <reference lib="esnext.disposable" />\n';
+
 interface Manifest {
   readonly version: string;
   readonly description: string;
@@ -107,7 +110,7 @@ async function writeLibraryEntries(source: PackageSource, chunks: readonly Outpu
   for (const { fileName, code } of output.filter(({ fileName }) => fileName.endsWith(".d.ts")) as OutputChunk[]) {
     // The entries of one package import the declarations that they share.
     const declarations = code.replaceAll(/( from "\.\/[\w.-]+)\.js"/g, '$1.cjs"');
-    writeFileSync(join(dist, fileName.replace(/\.ts$/, ".cts")), declarations);
+    writeFileSync(join(dist, fileName.replace(/\.ts$/, ".cts")), libReference + declarations);
   }
   for (const { name, exports } of chunks.filter((chunk) => chunk.isEntry)) {
     writeFileSync(join(dist, `${name}.d.mts`), `export * from "./${name}.cjs";\n`);

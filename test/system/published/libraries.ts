@@ -31,6 +31,12 @@ export async function checkExamples(project: Project, bootstrap: string): Promis
   const compilerOptions = { ...strictness, target: "es2022", module: "nodenext", types: ["node"], noEmit: true };
   project.write("tsconfig.json", JSON.stringify({ compilerOptions, include: ["*.mts"] }));
   await project.run("node", tsc);
+
+  const withoutNodeTypes = { compilerOptions: { ...compilerOptions, types: [] }, files: ["bare.cts"] };
+  const entries = ["client", "client/state", "client/tooling", "replay", "testing"];
+  project.write("bare.cts", entries.map((entry) => `import "@varve/${entry}";\n`).join(""));
+  project.write("bare.json", JSON.stringify(withoutNodeTypes));
+  await project.run("node", tsc, "-p", "bare.json");
 }
 
 /** Type-checks the sources against the project's @types/node, to find calls that the oldest Node lacks. */
