@@ -70,7 +70,7 @@ function build(commands: readonly Command[], { sayRaw, output }: ProcessContext,
     .option("-V, --version", "Print the version")
     .addHelpText(
       "after",
-      "\nExample:\n  varve server & varve topic create orders && seq 10 | varve produce orders && varve consume orders",
+      "\nExample:\n  varve server & varve topic create numbers && seq 10 | varve produce numbers && varve consume numbers",
     );
   const parents = new Map<string, Program>();
   for (const command of commands) {

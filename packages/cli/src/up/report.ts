@@ -103,10 +103,10 @@ export function reportText(report: ClusterReport, environment: ReadonlyMap<strin
     ...(remote === undefined ? [] : [`Topics with remote.storage.enable=true upload their segments to ${remote}`]),
     ...(gatewayUrl === null ? [] : [`The console and the HTTP API are at ${gatewayUrl}`]),
     "",
-    `  varve topic create orders --partitions 6${to}`,
-    `  ${sampleLinesCommand()} | varve produce orders${to}`,
-    `  varve topic desc orders${to}`,
-    ...(gatewayUrl === null ? [] : [`  ${curlExample(gatewayUrl, "orders", security)}`]),
+    `  varve topic create numbers --partitions 6${to}`,
+    `  ${sampleLinesCommand()} | varve produce numbers${to}`,
+    `  varve topic desc numbers${to}`,
+    ...(gatewayUrl === null ? [] : [`  ${curlExample(gatewayUrl, "numbers", security)}`]),
   ];
   const victim = up.findLast(({ address }) => address !== null);
   if (nodes.length > 1 && victim !== undefined)
@@ -166,7 +166,7 @@ function securityLines(
     `\nTLS, logins and ACLs are on. The super user is ${user}, with the password in ${passwordFile}`,
     ...(profile === null ? [] : [`\`varve profile use ${profile}\` makes --profile unnecessary.`]),
     `  varve user add alice --generate${to}`,
-    `  varve acl allow alice read,write --topic orders${to}`,
+    `  varve acl allow alice read,write --topic numbers${to}`,
     ...(gatewayUrl === null ? [] : browser),
     "\nThe SDK:",
     '  import { readFileSync } from "node:fs";',
