@@ -7,9 +7,10 @@ import { type Checkpoint, commitCheckpoint, type ReplayCounts, stageCheckpoint }
 import type { Directory } from "./context.ts";
 import { EncodedRecords } from "./encoded-records.ts";
 import { eraOf } from "./era.ts";
+import { readByTimestamp } from "./merge.ts";
 import { Pacer } from "./pacer.ts";
 import { offsetCount, type PartitionRange, type TopicRange, withoutExpired } from "./range.ts";
-import { type FetchedSlice, readByTimestamp, readRange, type Slice } from "./reader.ts";
+import { type FetchedSlice, readRange, type Slice } from "./reader.ts";
 import type { Replay } from "./replay.ts";
 import { checkSource, sourceLossError } from "./source-loss.ts";
 import type { Sink } from "./targets/target.ts";
@@ -49,6 +50,8 @@ export class CopyLoop {
   readonly #replay: Replay;
   readonly #options: CopyOptions;
   readonly #clock: Clock;
+  /** Times the decoding of records across slices, since a slice of a merge may hold a single record. */
+  readonly #slicer: TimeSlicer;
   readonly #pacer: Pacer | undefined;
   /** By partition: the first offset that the sink has not taken. */
   readonly #next: number[] = [];
@@ -63,6 +66,7 @@ export class CopyLoop {
     this.#replay = replay;
     this.#options = options;
     this.#clock = replay.varve.raw.ports.clock;
+    this.#slicer = new TimeSlicer(this.#clock);
     this.#pacer = (replay.spec.rate ?? replay.spec.speed) === undefined ? undefined : new Pacer(replay.spec);
     this.#startedMs = this.#clock.monotonicMs();
     for (const { partition, from } of options.remaining) this.#next[partition] = from;
@@ -155,7 +159,7 @@ export class CopyLoop {
     const lastEra = this.#lastEraOf(partition);
     const { varve, filter, signal } = this.#replay;
     const [needs, readMs] = [filter?.needs, this.#clock.monotonicMs()];
-    const slicer = new TimeSlicer(this.#clock);
+    const slicer = this.#slicer;
     for (const record of records) {
       if (record.offset >= nextOffset) break;
       if (record.offset < this.#next[partition]!) continue;

@@ -31,7 +31,7 @@ export interface ReplayPlan {
   readonly checkpoint: string | undefined;
   readonly notes: readonly string[];
   /** The notes which say that the target may lack or repeat records although the replay succeeds. */
-  readonly warnings: readonly string[];
+  readonly warnings?: readonly string[];
 }
 
 export interface Prepared {

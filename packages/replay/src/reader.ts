@@ -1,4 +1,4 @@
-// Reads a range of a topic, either in fetch order or merged across partitions by timestamp.
+// Reads a range of a topic in fetch order.
 
 import { ClusterError, type ConsumedBatch, type Consumer, type ConsumerRecord } from "@varve/client";
 import { batchSize, producerIdOf } from "@varve/record";
@@ -25,11 +25,6 @@ interface ReadOptions {
   readonly reusesBuffers?: boolean;
 }
 
-/** The merge holds one fetch per partition; together they stay near this size. */
-const mergeBytes = 16 * 1024 * 1024;
-/** The most consecutive records of one partition that the merge yields at once. */
-const runRecordsMax = 256;
-
 export async function* readRange(
   context: Context,
   range: TopicRange,
@@ -43,71 +38,19 @@ export async function* readRange(
   while (ends.size > 0) yield await take(context, range, consumer, ends);
 }
 
-/** Yields the oldest record among the partitions' heads, so each partition keeps its order. */
-export async function* readByTimestamp(context: Context, range: TopicRange): AsyncGenerator<Slice> {
-  const ends = endsOf(range);
-  if (ends.size === 0) return;
-  await using consumer = consume(context, range, Math.ceil(mergeBytes / Math.max(16, ends.size)));
-  await checkTopicId(context, range, consumer);
-  /** Newest first. */
-  const heads: { record: ConsumerRecord; rest: Iterator<ConsumerRecord>; slice: Slice }[] = [];
-  let fetching = ends.size;
-
-  function* advance(slice: Slice, rest: Iterator<ConsumerRecord>, next = rest.next()): Generator<Slice> {
-    const { done, value: record } = next;
-    if (!done && record.offset < slice.nextOffset) {
-      heads.splice(heads.findLastIndex((head) => head.record.timestamp >= record.timestamp) + 1, 0, {
-        record,
-        rest,
-        slice,
-      });
-      return;
-    }
-    if (ends.has(slice.partition)) {
-      consumer.resume(slice.partition);
-      fetching += 1;
-    }
-    yield { ...slice, records: [] };
-  }
-
-  while (fetching > 0 || heads.length > 0) {
-    if (fetching > 0) {
-      const slice = await take(context, range, consumer, ends);
-      consumer.pause(slice.partition);
-      fetching -= 1;
-      yield* advance(slice, slice.records[Symbol.iterator]());
-    } else {
-      const { record, rest, slice } = heads.pop()!;
-      const untilMs = heads.at(-1)?.record.timestamp ?? Number.POSITIVE_INFINITY;
-      const records = [record];
-      let next: IteratorResult<ConsumerRecord>;
-      try {
-        for (next = rest.next(); !next.done && records.length < runRecordsMax; next = rest.next()) {
-          if (next.value.offset >= slice.nextOffset || next.value.timestamp > untilMs) break;
-          records.push(next.value);
-        }
-      } finally {
-        // The records before a malformed one are delivered too.
-        yield { partition: slice.partition, records, nextOffset: records.at(-1)!.offset + 1 };
-      }
-      for (const end of advance(slice, rest, next)) yield end;
-    }
-  }
-}
-
 /** The byte positions, in `bytes`, of the batches that one producer wrote. */
 export function* batchesOfProducer(bytes: Uint8Array, producerId: number): Generator<number> {
   for (let at = 0; at < bytes.length; at += batchSize(bytes, at)) if (producerIdOf(bytes, at) === producerId) yield at;
 }
 
 /** End offsets of the partitions that have something to read. */
-function endsOf({ partitions }: TopicRange): Map<number, number> {
+export function endsOf({ partitions }: TopicRange): Map<number, number> {
   return new Map(
     partitions.filter(({ from, until }) => from < until).map(({ partition, until }) => [partition, until]),
   );
 }
 
-function consume(
+export function consume(
   { varve }: Context,
   { topic, partitions, isolation }: TopicRange,
   partitionMaxBytes?: number,
@@ -120,14 +63,14 @@ function consume(
 }
 
 /** A started consumer detects a recreated topic itself; this covers the time before it started. */
-async function checkTopicId(context: Context, range: TopicRange, consumer: Consumer): Promise<void> {
+export async function checkTopicId(context: Context, range: TopicRange, consumer: Consumer): Promise<void> {
   await unlessStalled(context, range, (signal) => consumer.ready({ signal }));
   const { topicId } = await context.varve.admin.describeTopic(range.topic, { signal: context.signal });
   if (topicId !== range.topicId) throw new ReplayError("stale", `topic ${range.topic} was deleted and created again`);
 }
 
 /** Takes the next fetch, and removes its partition from `ends` if that completes it. */
-async function take(
+export async function take(
   context: Context,
   range: TopicRange,
   consumer: Consumer,

@@ -30,7 +30,7 @@ export interface ReplayResult extends Readonly<ReplayCounts> {
    */
   readonly filterWarning: string | undefined;
   /** The plan's warnings, and those on records that compaction may have removed before this run read them. */
-  readonly warnings: readonly string[];
+  readonly warnings?: readonly string[];
 }
 
 /**
@@ -68,7 +68,7 @@ export async function runReplay<T extends TopicRef>(
   const { plan, range, saved } = await prepare(replay);
   options.onPlan?.(plan);
   const counts = saved?.counts ?? { written: 0, bytes: 0, filtered: 0, expired: 0 };
-  const warnings = [...plan.warnings];
+  const warnings = [...(plan.warnings ?? [])];
   if (plan.status !== "finished") {
     const frozen = range.eras === undefined ? await withEras(replay, range) : range;
     const sink = await target.open(range, saved?.step);

@@ -69,6 +69,11 @@ export async function compactionWarnings(
   } catch (error) {
     // A failed check must not fail a complete replay, whose user need not be allowed to read settings.
     if (!(error instanceof ClusterError)) throw error;
+    context.signal.throwIfAborted();
+    if (error.code !== "TOPIC_AUTHORIZATION_FAILED")
+      warnings.push(
+        `If ${topic} is compacted, the target may lack keys or keep deleted ones. The check failed: ${error.message}`,
+      );
   }
   return warnings;
 }

@@ -1,8 +1,11 @@
 // Replays whose source or target grows, expires, is compacted or gets other settings.
 
 import { toOffset } from "@varve/client";
+import { BatchBuilder } from "@varve/record";
 import { expect, test } from "vitest";
+import { createContext } from "../src/context.ts";
 import { diffTopics, planReplay, verifyReplay } from "../src/index.ts";
+import { checkOutput } from "../src/targets/topic-loss.ts";
 import { defaultSpec, onStage, orders, recordsOf } from "./stage.ts";
 
 const keyed = (count: number, value: string | null) =>
@@ -85,6 +88,47 @@ test.each([300, 200, 100_000])(
       expect(await read("copy")).toEqual(await read("orders"));
     }),
 );
+
+test.each(["before", "after"])("split batches are written once if every run is killed %s an append", (moment) =>
+  onStage(async ({ varve, create, read, replay }) => {
+    await create("orders", orders(80), { partitions: 1 });
+    const append = varve.raw.append.bind(varve.raw);
+    varve.raw.append = () => Promise.reject(new Error("killed"));
+    await expect(replay()).rejects.toThrow("killed");
+    let runs = 0;
+    for (let result: unknown; result === undefined; runs += 1) {
+      await varve.admin.alterConfigs("copy", { set: { "max.message.bytes": 200 + 70 * (runs % 3) } });
+      let requests = 0;
+      varve.raw.append = async (batches) => {
+        const offsets = ++requests === 1 ? await append(batches) : undefined;
+        if (offsets === undefined || moment === "after") throw new Error("killed");
+        return offsets;
+      };
+      result = await replay().catch((error) => void expect(error.message).toBe("killed"));
+    }
+    expect(runs).toBeGreaterThan(5);
+    expect(await read("copy")).toEqual(await read("orders"));
+  }),
+);
+
+test("after a failover, a target that ends within a split batch has lost nothing", () =>
+  onStage(async ({ varve, create }) => {
+    await create("copy", [], { partitions: 1 });
+    const { topicId } = await varve.admin.describeTopic("copy");
+    const { producerId, producerEpoch } = await varve.raw.initProducerId();
+    const batchOf = (baseSequence: number, count: number) => {
+      const builder = new BatchBuilder({ bytesTarget: 1_000, bytesMax: 1_000 }, varve.raw.ports.compression);
+      for (let at = 0; at < count; at += 1) builder.append(Math.floor(varve.raw.ports.clock.wallMs()), null, null, []);
+      return builder.finish({ codec: "none", producer: { id: producerId, epoch: producerEpoch, baseSequence } });
+    };
+    for (const batch of [batchOf(0, 2), batchOf(2, 1)])
+      await varve.raw.append([{ topic: "copy", topicId, partition: 0, batch }]);
+    await varve.admin.deleteRecords("copy", [{ partition: 0, before: toOffset(2) }]);
+    const partitions = [{ start: 0, end: 2, sequence: 5 }];
+    const state = { topicId, history: "east:0", producerId, producerEpoch, partitions, pending: [0] };
+    const output = { topic: "copy", clusterId: "west", isCompacted: false, step: { state, chunks: [batchOf(2, 3)] } };
+    expect((await checkOutput(createContext(varve, {}), output, false)).notes).toEqual([]);
+  }));
 
 test("a new filter warns that it does not continue the unfinished replay", () =>
   onStage(async ({ varve, ports, create, replay }) => {

@@ -87,6 +87,22 @@ test("a handler module gets records until it throws", async () => {
   });
 });
 
+test("a quiet replay prints each warning once, on standard error", async () => {
+  await using varve = await connect(server.address);
+  await varve.admin.createTopic({ name: "prices", partitions: 1, config: { "cleanup.policy": "compact" } });
+  // The commit marker leaves an offset without a record, as compaction does.
+  await varve.transaction((tx) => tx.send("prices", { key: "a", value: "1" }));
+  await varve.transaction(async (tx) => {
+    await tx.send("prices", { key: "a", value: "2" });
+    const warnings = [expect.stringContaining("open transaction"), expect.stringContaining("may lack keys")];
+    const { code, out, err } = await replay("run prices --to-topic old-prices --yes -q");
+    expect(code).toBe(0);
+    expect(out).toMatch(/^Replayed 1 record.*\n$/);
+    expect(err.trimEnd().split("\n")).toEqual(warnings);
+    expect(JSON.parse((await replay("run prices --to-stdout -q --format json")).err)).toEqual({ warnings });
+  });
+});
+
 test("a closed standard output ends the replay quietly", async () => {
   const { stderr } = await shell(
     '{ varve replay run orders --to-stdout --rate 5 --quiet; echo "exit $?" >&2; } | head -n 1',

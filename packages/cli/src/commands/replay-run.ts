@@ -31,8 +31,10 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   }
   const result = await withCluster(invocation, (varve) => runWithProgress(invocation, varve, spec)).catch(rethrow);
   if (result.filterWarning !== undefined) say(`varve: ${result.filterWarning}`);
-  if (flags.format === "text")
-    for (const warning of result.warnings) if (!result.plan.warnings.includes(warning)) say(`varve: ${warning}`);
+  const { warnings = [], plan } = result;
+  if (flags.format === "text") {
+    for (const warning of warnings) if (!plan.warnings?.includes(warning)) say(`varve: ${warning}`);
+  } else if (usesStdout && flags.quiet && warnings.length > 0) say(JSON.stringify({ warnings }));
   const summary = flags.format === "json" ? JSON.stringify(result) : resultLine(result);
   if (!usesStdout) output.print(summary);
   else if (!flags.quiet) say(summary);
@@ -53,7 +55,7 @@ async function runWithProgress(
 
   function onPlan(plan: ReplayPlan): void {
     if (isShown && isText) say(planSummary(plan));
-    else if (isText) for (const warning of plan.warnings) say(`varve: ${warning}`);
+    else if (isText) for (const warning of plan.warnings ?? []) say(`varve: ${warning}`);
   }
 
   function onProgress(progress: ReplayProgress): void {

@@ -92,10 +92,11 @@ async function findBatches(
   logEnd: number,
 ): Promise<Finding> {
   const { start, end, sequence } = state.partitions[partition]!;
-  const pending = chunks.filter((_, at) => state.pending[at] === partition);
-  /** The sequences at which a complete log may continue, since it holds any prefix of the step. */
-  const complete = [...pending.map((batch) => baseSequenceOf(batch, 0)), sequence];
-  if (complete[0] === 0 && end === start) return "present";
+  const pending = chunks.find((_, at) => state.pending[at] === partition);
+  const firstPending = pending === undefined ? sequence : baseSequenceOf(pending, 0);
+  // A complete log may end at any record of the step, since a resumed run may split its batches.
+  const isComplete = (next: number) => sequenceMinus(next, firstPending) <= sequenceMinus(sequence, firstPending);
+  if (firstPending === 0 && end === start) return "present";
   const written: TopicRange = {
     topic,
     topicId: state.topicId,
@@ -117,9 +118,9 @@ async function findBatches(
       if (sequenceMinus(baseSequenceOf(bytes, at), nextSequence) > removed) return "lost";
       nextSequence = sequencePlus(baseSequenceOf(bytes, at), lastOffsetDeltaOf(bytes, at) + 1);
       removed = 0;
-      if (nextOffset >= end && complete.includes(nextSequence)) return "present";
+      if (nextOffset >= end && isComplete(nextSequence)) return "present";
     }
   }
   if (isCompacted) removed += Math.max(0, logEnd - nextOffset);
-  return sequenceMinus(complete[0]!, nextSequence) > removed ? "lost" : "removed";
+  return sequenceMinus(firstPending, nextSequence) > removed ? "lost" : "removed";
 }

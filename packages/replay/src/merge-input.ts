@@ -1,0 +1,87 @@
+// Holds the fetched records of one partition until a merge by timestamp has delivered them.
+
+import { ConsumerRecord } from "@varve/client";
+import type { Slice } from "./reader.ts";
+
+/** Roughly the heap size of a decoded record or header, without its content. */
+const objectBytes = 256;
+
+export interface BufferedSlice extends Slice {
+  /** The memory that the slice counts against the merge's limit for whole fetches. */
+  readonly bytes: number;
+  /** The timestamp of the record at `nextOffset`, if `trim` has dropped that record. */
+  readonly nextTimestamp?: number;
+}
+
+export class MergeInput {
+  readonly partition: number;
+  readonly until: number;
+  /** The input's sort key: the timestamp of its next record, or -Infinity while that is unknown. */
+  timestamp: number = Number.NEGATIVE_INFINITY;
+  /** The next record of `current`, if it has one left. */
+  head: ConsumerRecord | undefined;
+  current: BufferedSlice | undefined;
+  /** The fetch that follows `current`. */
+  prefetched: BufferedSlice | undefined;
+  #rest: Iterator<ConsumerRecord> | undefined;
+
+  constructor(partition: number, until: number) {
+    this.partition = partition;
+    this.until = until;
+  }
+
+  /** Ties go to the lower partition, since a topic that grows moves most keys to higher ones. */
+  precedes(other: MergeInput | undefined): boolean {
+    if (other === undefined) return true;
+    return this.timestamp === other.timestamp ? this.partition < other.partition : this.timestamp < other.timestamp;
+  }
+
+  open(slice: BufferedSlice): void {
+    this.current = slice;
+    this.#rest = slice.records[Symbol.iterator]();
+    this.advance();
+  }
+
+  /** Moves `head` to the next record. @throws if that record is malformed. */
+  advance(): void {
+    const { nextOffset, nextTimestamp } = this.current!;
+    const { done, value } = this.#rest!.next();
+    this.head = done || value.offset >= nextOffset ? undefined : value;
+    this.timestamp = this.head?.timestamp ?? nextTimestamp ?? Number.NEGATIVE_INFINITY;
+    if (this.head === undefined) this.#rest = undefined;
+  }
+
+  /** Replaces `current` with copies of its next records, up to `bytesMax`. The sort key stays. */
+  trim(bytesMax: number): void {
+    const records: ConsumerRecord[] = [];
+    let bytes = 0;
+    try {
+      while (this.head !== undefined) {
+        bytes += memoryOf(this.head);
+        if (bytes > bytesMax) break;
+        records.push(copyOf(this.head));
+        this.advance();
+      }
+    } catch {
+      // The next fetch starts at `head`, and meets the malformed record after it again.
+      records.pop();
+    }
+    const nextOffset = this.head?.offset ?? this.current!.nextOffset;
+    this.open({ partition: this.partition, records, nextOffset, nextTimestamp: this.timestamp, bytes: 0 });
+  }
+}
+
+/** Estimates the memory of a decoded record. */
+export function memoryOf({ key, value, headers }: ConsumerRecord): number {
+  let bytes = objectBytes + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += objectBytes + header.key.length + (header.value?.length ?? 0);
+  return bytes;
+}
+
+/** A record's fields are views, which would keep its whole batch in memory. */
+function copyOf(record: ConsumerRecord): ConsumerRecord {
+  const { topic, partition, offset, timestamp, key, value, leaderEpoch } = record;
+  const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes);
+  const headers = record.headers.map((header) => ({ ...header, value: copy(header.value) }));
+  return new ConsumerRecord(topic, partition, offset, timestamp, copy(key), copy(value), headers, leaderEpoch);
+}
