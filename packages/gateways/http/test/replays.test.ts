@@ -46,7 +46,7 @@ test("a plan changes nothing, a run copies the selection, and a diff finds what 
   expect([status, headers.location, json.spec]).toEqual([202, `/v1/replays/${json.id}`, spec]);
   await expect
     .poll(() => runOf(call, json.id), patiently)
-    .toMatchObject({ state: "finished", progress: { written: 15, filtered: 1, remaining: 0 } });
+    .toMatchObject({ state: "finished", warnings: [], progress: { written: 15, filtered: 1, remaining: 0 } });
   expect((await call(`POST /v1/replays/${json.id}/cancel`)).json.state).toBe("finished");
   expect(
     (await call("POST /v1/replays/diff", { source: { topic: "orders", from: "2" }, target: { topic: "copy" } })).json,
@@ -81,6 +81,22 @@ test("a run that the target rejects fails with the reason", async () => {
     .toMatchObject({
       state: "failed",
       error: { code: "INVALID_RECORD", detail: expect.stringContaining("offset 0 of keyless-0") },
+    });
+});
+
+test("a finished run warns that compaction may have removed keys of its range", async () => {
+  await varve.admin.createTopic({ name: "prices", partitions: 1, config: { "cleanup.policy": "compact" } });
+  // The commit marker leaves an offset without a record, as compaction does.
+  await varve.transaction((tx) => tx.send("prices", { key: "a", value: "1" }));
+  await expect.poll(() => varve.admin.listOffsets("prices", "latest"), patiently).toMatchObject([{ offset: 2 }]);
+  await varve.send("prices", { key: "a", value: "2" });
+  const { id } = (await call("POST /v1/replays", { topic: "prices", until: "2", to: { topic: "old-prices" } })).json;
+  await expect
+    .poll(() => runOf(call, id), patiently)
+    .toMatchObject({
+      state: "finished",
+      warning: null,
+      warnings: [expect.stringMatching(/may lack keys.*prices-0 from offset 2/)],
     });
 });
 

@@ -57,26 +57,31 @@ export const replayPlanSchema = object({
 });
 
 export type ReplayRun = Static<typeof replayRunSchema>;
-export const replayRunSchema = object({
-  id: text(),
-  nodeId: integer("Only this node knows the replay."),
-  spec: replayRequestSchema,
-  plan: replayPlanSchema,
-  state: text(undefined, { enum: ["running", "finished", "failed", "cancelled"] }),
-  startedMs: integer(),
-  endedMs: nullable(integer()),
-  progress: object({
-    total: integer("Offsets in the range."),
-    remaining: integer(),
-    written: integer("Records that the target has acknowledged. After a cancel or a failure it may hold more."),
-    bytes: integer(),
-    filtered: integer(),
-    expired: integer(),
-    timeLeftMs: nullable(integer()),
-  }),
-  warning: nullable(text("The filter could not evaluate some records.")),
-  error: anyOf(problemRef, unchecked<null>({ type: "null" })),
-});
+export const replayRunSchema = object(
+  {
+    id: text(),
+    nodeId: integer("Only this node knows the replay."),
+    spec: replayRequestSchema,
+    plan: replayPlanSchema,
+    state: text(undefined, { enum: ["running", "finished", "failed", "cancelled"] }),
+    startedMs: integer(),
+    endedMs: nullable(integer()),
+    progress: object({
+      total: integer("Offsets in the range."),
+      remaining: integer(),
+      written: integer("Records that the target has acknowledged. After a cancel or a failure it may hold more."),
+      bytes: integer(),
+      filtered: integer(),
+      expired: integer(),
+      timeLeftMs: nullable(integer()),
+    }),
+    warning: nullable(text("The filter could not evaluate some records.")),
+    error: anyOf(problemRef, unchecked<null>({ type: "null" })),
+  },
+  {
+    warnings: array(text(), "Why the target may be incomplete. Those on compaction appear when the replay finishes."),
+  },
+);
 
 export type DiffPlace = Static<typeof location>;
 const location = nullable(object({ partition: integer(), offset: integer() }));

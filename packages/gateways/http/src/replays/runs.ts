@@ -27,6 +27,8 @@ export interface Run {
   progress?: ReplayProgress;
   endedMs?: number;
   warning?: string | undefined;
+  /** Why the target may be incomplete: the warnings of the plan, and later those of the result. */
+  warnings?: readonly string[] | undefined;
   error?: Problem;
 }
 
@@ -132,11 +134,12 @@ export class ReplayRuns {
     using _timer = { [Symbol.dispose]: () => timer.cancel() };
 
     using lease = await gateway.acquire(owner);
-    const { filterWarning } = await runReplay(lease.varve, spec, {
+    const { filterWarning, warnings } = await runReplay(lease.varve, spec, {
       signal: stop.signal,
       compileFilter: compileBoundedFilter,
       onPlan(plan) {
         run.plan = plan;
+        run.warnings = plan.warnings;
         logger.info("replay started", {
           id: run.id,
           user: owner.user,
@@ -151,6 +154,7 @@ export class ReplayRuns {
       },
     });
     run.warning = filterWarning;
+    run.warnings = warnings;
   }
 
   #end(run: Run, error: unknown): void {

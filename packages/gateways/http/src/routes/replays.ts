@@ -42,11 +42,11 @@ export function replayRoutes(app: App, context: AppContext): void {
     });
   }
 
-  function describe({ id, request, plan, state, startedMs, endedMs, progress, warning, error }: Run) {
+  function describe({ id, request, plan, state, startedMs, endedMs, progress, warning, warnings = [], error }: Run) {
     const { total, remaining } = plan!;
     const counts = progress ?? { total, remaining, written: 0, bytes: 0, filtered: 0, expired: 0 };
     const timeLeftMs = state === "running" ? (progress?.timeLeftMs ?? null) : null;
-    const details = { progress: { ...counts, timeLeftMs }, warning: warning ?? null, error: error ?? null };
+    const details = { progress: { ...counts, timeLeftMs }, warning: warning ?? null, warnings, error: error ?? null };
     return {
       id,
       nodeId,

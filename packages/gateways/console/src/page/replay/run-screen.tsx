@@ -77,6 +77,11 @@ function Run({ run }: { run: ReplayRun }) {
   return (
     <>
       {run.warning && <Notice tone="warn">{sentence(run.warning)}</Notice>}
+      {run.warnings?.map((warning) => (
+        <Notice key={warning} tone="warn">
+          {warning}
+        </Notice>
+      ))}
       <RunProgress run={run} />
       <Figures
         figures={{
