@@ -88,6 +88,22 @@ const sharedErrorClass = {
   },
 };
 
+/**
+ * Each library has a copy of the runtime, but buffers pass between them. With separate reference counts,
+ * a test cluster's network would free a response that the SDK has retained. A new form of `Lease` needs a new key.
+ */
+const sharedLeases = {
+  name: "shared-leases",
+  transform: {
+    filter: { id: /runtime[\\/]src[\\/]leases\.ts$/ },
+    handler(code) {
+      const shared = code.replace(/^const leases = /m, '$&globalThis[Symbol.for("varve.leases.1")] ??= ');
+      if (shared === code) throw new Error("leases.ts no longer declares `const leases`");
+      return shared;
+    },
+  },
+};
+
 export function inputOptions({ directory, kind, shares, subpaths = [] }) {
   const entry = kind === "library" ? "index" : "main";
   const isBundled = (specifier) => isAbsolute(specifier) || /^(?:\.|@varve\/|@oxc-project\/)/.test(specifier);
@@ -119,6 +135,7 @@ export async function buildPackage(source, outputDirectory) {
       prebuiltConsole,
       source.shares.includes("@varve/client") && sharedErrorClass,
       isLibrary && foreignLoaders,
+      isLibrary && sharedLeases,
     ],
     transform: {
       target: "es2023",

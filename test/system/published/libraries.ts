@@ -8,6 +8,19 @@ import { type Project, root } from "./project.ts";
 
 const tsc = join(root, "node_modules/typescript/bin/tsc");
 
+/** Passes leased buffers through three packages, each of which has its own copy of the runtime. */
+const replayInMemory = `
+import { runReplay } from "@varve/replay";
+import { startCluster } from "@varve/testing";
+
+await using cluster = await startCluster({ brokers: 1 });
+const varve = await cluster.connect();
+await varve.admin.createTopic({ name: "source" });
+await varve.send("source", [{ value: "x" }, { value: "y".repeat(100_000) }]);
+await runReplay(varve, { topic: "source", to: { topic: "copy" } });
+for await (const record of varve.consume("copy", { from: "earliest", until: "end" })) console.log(String(record.value.length));
+`;
+
 /** Compiles the examples strictly and runs them. Needs a Node that runs TypeScript and `await using`. */
 export async function checkExamples(project: Project, bootstrap: string): Promise<void> {
   for (const [index, example] of selfContainedPages.flatMap(examplesOf).entries()) {
@@ -19,6 +32,8 @@ export async function checkExamples(project: Project, bootstrap: string): Promis
     project.write(`client-${index}.mts`, example);
     assert.match(await project.run("node", `client-${index}.mts`), exampleOutput);
   }
+  project.write("replay-in-memory.mjs", replayInMemory);
+  assert.equal(await project.run("node", "replay-in-memory.mjs"), "1\n100000\n");
   // They would use fixed ports, so they are only compiled.
   project.write("socket-io.mts", examplesOf("docs/socket-io.md")[0]!);
   project.write("state.mts", examplesOf("docs/state.md").slice(0, 3).join(""));
