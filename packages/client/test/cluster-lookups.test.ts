@@ -151,7 +151,14 @@ test("a stale broker cannot revert the client to a deleted topic, even if no oth
     expect(cluster.values("orders")).toEqual(["a", "b", "c", "d"]);
   }));
 
-test("a client misled to an old topic id recovers without duplicates once the broker catches up", () =>
+test.each([
+  ["a lone broker with an old topic id is not believed at first", 4_000, undefined],
+  [
+    "a client misled to an old topic id recovers without duplicates once the broker catches up",
+    25_000,
+    { code: "UNKNOWN_TOPIC_ID", outcome: "unknown" },
+  ],
+])("%s", (_, pauseMs, error) =>
   onCluster(async (fixture) => {
     const { cluster, run, varve, world } = fixture;
     cluster.create("orders");
@@ -161,15 +168,16 @@ test("a client misled to an old topic id recovers without duplicates once the br
     fixture.node(3).pause(500);
     await run(varve.send("orders", { value: "a" }));
     await world.runFor(1_000);
-    for (const id of [1, 2]) fixture.node(id).pause(4_000);
+    for (const id of [1, 2]) fixture.node(id).pause(pauseMs);
     // Broker 1 reads the request when it resumes, and its response is ignored.
     const turned = rejection(varve.send("orders", { value: "b" }));
-    await world.runFor(5_000);
+    await world.runFor(pauseMs + 1_000);
     cluster.broker(3).catchUp();
-    expect(await run(turned)).toMatchObject({ code: "UNKNOWN_TOPIC_ID", outcome: "unknown" });
+    expect({ error: await run(turned) }).toMatchObject({ error });
     expect(await run(varve.send("orders", { value: "c" }))).toMatchObject({ offset: 2 });
     expect(cluster.values("orders")).toEqual(["a", "b", "c"]);
-  }));
+  }),
+);
 
 test("waiting for a new partition's metadata does not block other partitions", () =>
   onCluster(async (fixture) => {

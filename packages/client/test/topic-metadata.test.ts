@@ -32,7 +32,7 @@ function response(
 function after(...responses: readonly Outcome<TopicDescription>[]): TopicMetadata | MissingTopic {
   let known: TopicMetadata | MissingTopic | undefined;
   responses.forEach((one, at) => {
-    known = mergeTopic(known, "orders", one, at * 1_000, 3_000).topic;
+    known = mergeTopic(known, "orders", one, { address: "a", atMs: at * 1_000 }, 3_000).topic;
   });
   return known!;
 }
@@ -66,7 +66,13 @@ test("each partition keeps its newest leader in any order of responses", () => {
 
 test("a response with nothing newer reports no change", () => {
   const known = after(response(oldId, [[1, 5]])) as TopicMetadata;
-  const { hasChanged, topic } = mergeTopic(known, "orders", response(oldId, [[2, 4]]), 9_000, 3_000);
+  const { hasChanged, topic } = mergeTopic(
+    known,
+    "orders",
+    response(oldId, [[2, 4]]),
+    { address: "a", atMs: 9_000 },
+    3_000,
+  );
   expect(hasChanged).toBe(false);
   expect((topic as TopicMetadata).partitions).toBe(known.partitions);
 });

@@ -206,7 +206,7 @@ export class Brokers {
     this.#sawOtherCluster = false;
     const callAny = (address: string, within: AbortSignal) =>
       this.call(address, (connection) => lookUp(connection, within));
-    const onUnresponsive = (address: string) => this.#unresponsive.set(address, clock.monotonicMs());
+    const onUnresponsive = (address: string) => this.demote(address);
     try {
       const prefersTlsError = this.clusterId === undefined;
       const response = await hedgedRequest(
@@ -221,6 +221,11 @@ export class Brokers {
       if (this.#sawOtherCluster && isBrokerUnavailable(error) && !signal.aborted) this.#view.reset();
       throw error;
     }
+  }
+
+  /** Makes `callAny` try this broker among the unresponsive ones, which come last. */
+  demote(address: string): void {
+    this.#unresponsive.set(address, this.#options.clock.monotonicMs());
   }
 
   /**

@@ -171,7 +171,7 @@ export class MetadataCache {
   async #refreshAndConfirm(name: string, signal: AbortSignal | undefined): Promise<void> {
     await abandonable(this.refresh(name), signal);
     const topic = this.#topics.get(name);
-    if (topic?.kind === "known" && topic.contradiction !== undefined && topic.contradiction !== "missing")
+    if (topic?.kind === "known" && topic.contradiction !== undefined && topic.contradiction.claim !== "missing")
       await abandonable(this.refresh(name), signal);
   }
 
@@ -230,13 +230,16 @@ export class MetadataCache {
     const nowMs = clock.monotonicMs();
     // Must exceed the interval at which a missing topic is polled.
     const missingResetMs = Math.max(unknownTopicMs, 2 * lookupBackoffMsMax);
+    const origin = { address, atMs: nowMs };
     let anyChanged = false;
     names.forEach((name, at) => {
       const known = this.#topics.get(name);
       const response = value[at]!;
       const isStale = response.kind === "ok" && this.#ids.isStale(address, response.value.topicId, nowMs);
       if (isStale && known?.kind === "known") return;
-      const { hasChanged, topic } = mergeTopic(known, name, isStale ? deletedTopic : response, nowMs, missingResetMs);
+      const outcome = isStale ? deletedTopic : response;
+      const { hasChanged, topic, isDoubted } = mergeTopic(known, name, outcome, origin, missingResetMs);
+      if (isDoubted) brokers.demote(address);
       if (topic.kind === "known") this.#ids.found(name, topic.topicId, address, nowMs);
       this.#topics.delete(name);
       this.#topics.set(name, topic);

@@ -4,6 +4,20 @@
 import type { Outcome, TopicDescription } from "@varve/api";
 import type { Failure, NodeId, TopicId } from "@varve/model";
 
+/** After this long, one broker's repeated contradiction is believed, since no other broker may be left. */
+const loneContradictionMsMin = 15_000;
+const witnessesMax = 8;
+
+/** Which broker sent a response, and when (monotonic). */
+export interface Origin {
+  readonly address: string;
+  readonly atMs: number;
+}
+
+interface Contradiction extends Origin {
+  readonly claim: TopicId | "missing";
+}
+
 export interface PartitionMetadata {
   /** Undefined if the partition has no leader. */
   readonly leader: NodeId | undefined;
@@ -19,7 +33,9 @@ export interface TopicMetadata {
   /** When a broker last confirmed this (monotonic). */
   readonly fetchedAtMs: number;
   /** The last response had another topic id, or none. It may be stale, so a second must confirm it. */
-  readonly contradiction: TopicId | "missing" | undefined;
+  readonly contradiction: Contradiction | undefined;
+  /** The addresses of some brokers that have reported this topic id. */
+  readonly witnesses: readonly string[];
 }
 
 /** No broker knows the topic, or the client may not see it. */
@@ -34,6 +50,8 @@ export interface MissingTopic {
 export interface MergeResult {
   readonly topic: TopicMetadata | MissingTopic;
   readonly hasChanged: boolean;
+  /** The broker has repeated a contradiction that another must confirm. */
+  readonly isDoubted?: true;
 }
 
 /** @param missingResetMs a gap this long between lookups restarts `MissingTopic.sinceMs`. */
@@ -41,12 +59,17 @@ export function mergeTopic(
   known: TopicMetadata | MissingTopic | undefined,
   name: string,
   response: Outcome<TopicDescription>,
-  nowMs: number,
+  origin: Origin,
   missingResetMs: number,
 ): MergeResult {
-  const contradiction = contradictionOf(known, response);
-  if (known?.kind === "known" && contradiction !== undefined && contradiction !== known.contradiction)
-    return { topic: { ...known, contradiction }, hasChanged: false };
+  const { address, atMs: nowMs } = origin;
+  const claim = contradictionOf(known, response);
+  if (known?.kind === "known" && claim !== undefined) {
+    if (claim !== known.contradiction?.claim)
+      return { topic: { ...known, contradiction: { ...origin, claim } }, hasChanged: false };
+    if (!confirms(origin, known.contradiction, known.witnesses))
+      return { topic: known, hasChanged: false, isDoubted: true };
+  }
   if (response.kind === "failed") {
     const isStillMissing = known?.kind === "missing" && nowMs - known.fetchedAtMs < missingResetMs;
     const sinceMs = isStillMissing ? known.sinceMs : nowMs;
@@ -56,7 +79,8 @@ export function mergeTopic(
     };
   }
   const { topicId, partitions: described } = response.value;
-  const before = known?.kind === "known" && known.topicId === topicId ? known.partitions : [];
+  const same = known?.kind === "known" && known.topicId === topicId ? known : undefined;
+  const { partitions: before = [], witnesses = [] } = same ?? {};
   const partitions = newestOf(before, described);
   const topic: TopicMetadata = {
     kind: "known",
@@ -65,14 +89,20 @@ export function mergeTopic(
     partitions,
     fetchedAtMs: nowMs,
     contradiction: undefined,
+    witnesses: witnesses.includes(address) ? witnesses : [...witnesses, address].slice(-witnessesMax),
   };
   return { topic, hasChanged: partitions !== before };
+}
+
+/** A witness's metadata only gets newer. Any other broker may be stale, so repeating itself proves nothing. */
+function confirms({ address, atMs }: Origin, first: Contradiction, witnesses: readonly string[]): boolean {
+  return witnesses.includes(address) || address !== first.address || atMs - first.atMs >= loneContradictionMsMin;
 }
 
 function contradictionOf(
   known: TopicMetadata | MissingTopic | undefined,
   response: Outcome<TopicDescription>,
-): TopicMetadata["contradiction"] {
+): Contradiction["claim"] | undefined {
   if (known?.kind !== "known") return undefined;
   if (response.kind === "failed") return response.failure.code === "UNKNOWN_TOPIC_OR_PARTITION" ? "missing" : undefined;
   return response.value.topicId === known.topicId ? undefined : response.value.topicId;
