@@ -12,6 +12,8 @@ import { comparedPhases, quickPartitions, type Topic, topicsFor } from "./scale.
 const partitionsPreset = 10_000;
 const nodeCount = 3;
 const phaseMsMax = 900_000;
+/** A write is repeated after this long. Right after a failover, Kafka can hold one until the next arrives. */
+const writeMsMax = 20_000;
 const pollMs = 250;
 const exitPollMs = 10;
 /** The idle time before the crash, per partition. It lets both systems finish their background writes. */
@@ -58,7 +60,7 @@ class Driver {
     for (const { name, partitions } of this.#topics) {
       const messages = Array.from({ length: partitions }, (_, partition) => ({ partition, value: "x" }));
       const send = async (producer: Producer) =>
-        (await producer.send({ topic: name, messages, acks: -1, timeout: phaseMsMax })).length === partitions;
+        (await producer.send({ topic: name, messages, acks: -1, timeout: writeMsMax })).length === partitions;
       await poll(`a write to ${name}`, () => connected(this.#client().producer(options), send));
     }
   }
