@@ -14,6 +14,7 @@ const rules: FieldRules = [
     /(TestAccess.host|Produce.transactionalId|Offsets.*\.member|DeleteTopics.topicIds|definition.limit|changes.set)$/,
     undefined,
   ],
+  [/\.redriveTargets$/, undefined],
   [/\.topicIds?$/, (names: Names) => names.handlesOf("topic", "topic").topicId],
   [/(\.names|CreatePartitions.name|resource.name|Records\/Subscribe.topics)$/, (names: Names) => names.of("topic")],
   [/Schedule.name$/, (names: Names) => names.of("schedule")],
