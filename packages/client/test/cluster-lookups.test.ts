@@ -179,6 +179,19 @@ test.each([
   }),
 );
 
+test("the offsets of a recreated topic cover all its partitions, although one broker responds twice", () =>
+  onCluster(async (fixture) => {
+    const { cluster, run, varve, world } = fixture;
+    cluster.create("orders", 2);
+    fixture.node(3).pause(500);
+    await run(varve.send("orders", { value: "old", partition: 0 }));
+    await world.runFor(1_000);
+    cluster.delete("orders");
+    cluster.create("orders", 6);
+    for (const id of [1, 2]) fixture.node(id).pause(4_000);
+    expect(await run(varve.admin.listOffsets("orders", "latest"))).toHaveLength(6);
+  }));
+
 test("waiting for a new partition's metadata does not block other partitions", () =>
   onCluster(async (fixture) => {
     const { cluster, run, varve, world } = fixture;

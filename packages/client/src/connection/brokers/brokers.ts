@@ -82,6 +82,11 @@ export class Brokers {
     return this.#view.clusterId;
   }
 
+  /** The addresses that the known brokers advertise. */
+  get advertised(): readonly string[] {
+    return this.#view.addresses;
+  }
+
   /** Undefined if the broker is unknown. */
   addressOf(id: NodeId): string | undefined {
     return this.#view.addressOf(id);

@@ -167,12 +167,21 @@ export class MetadataCache {
     return this.resolve(name, signal);
   }
 
-  /** One response with another topic id may be stale, so the entry changes only after a second one. */
+  /** A response with another topic id may be stale, so lookups continue until one confirms or refutes it. */
   async #refreshAndConfirm(name: string, signal: AbortSignal | undefined): Promise<void> {
-    await abandonable(this.refresh(name), signal);
-    const topic = this.#topics.get(name);
-    if (topic?.kind === "known" && topic.contradiction !== undefined && topic.contradiction.claim !== "missing")
-      await abandonable(this.refresh(name), signal);
+    const { clock, requestTimeoutMs } = this.#options;
+    const sinceMs = clock.monotonicMs();
+    for (let waitedMs = 0; waitedMs < requestTimeoutMs; waitedMs = clock.monotonicMs() - sinceMs) {
+      await abandonable(this.refresh(name, waitedMs), signal);
+      const topic = this.#topics.get(name);
+      const claim = topic?.kind === "known" ? topic.contradiction?.claim : undefined;
+      if (claim === undefined || claim === "missing") return;
+      if (this.#lastError !== undefined && !isTransient(this.#lastError)) throw this.#lastError;
+    }
+    throw (
+      this.#lastError ??
+      new ClusterError("REQUEST_TIMED_OUT", `no second broker has confirmed that topic ${name} was recreated`)
+    );
   }
 
   /** Runs one lookup at a time, with a backoff in between. */
@@ -230,7 +239,7 @@ export class MetadataCache {
     const nowMs = clock.monotonicMs();
     // Must exceed the interval at which a missing topic is polled.
     const missingResetMs = Math.max(unknownTopicMs, 2 * lookupBackoffMsMax);
-    const origin = { address, atMs: nowMs };
+    const origin = { address, atMs: nowMs, advertised: brokers.advertised };
     let anyChanged = false;
     names.forEach((name, at) => {
       const known = this.#topics.get(name);

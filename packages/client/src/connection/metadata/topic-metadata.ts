@@ -12,10 +12,16 @@ const witnessesMax = 8;
 export interface Origin {
   readonly address: string;
   readonly atMs: number;
+  /** The advertised addresses of all brokers. Any other address may be an alias of one of them. */
+  readonly advertised: readonly string[];
 }
 
-interface Contradiction extends Origin {
+interface Contradiction {
   readonly claim: TopicId | "missing";
+  /** When the claim was first made (monotonic). */
+  readonly sinceMs: number;
+  /** The first advertised address that made the claim. */
+  readonly claimant: string | undefined;
 }
 
 export interface PartitionMetadata {
@@ -65,10 +71,14 @@ export function mergeTopic(
   const { address, atMs: nowMs } = origin;
   const claim = contradictionOf(known, response);
   if (known?.kind === "known" && claim !== undefined) {
-    if (claim !== known.contradiction?.claim)
-      return { topic: { ...known, contradiction: { ...origin, claim } }, hasChanged: false };
-    if (!confirms(origin, known.contradiction, known.witnesses))
-      return { topic: known, hasChanged: false, isDoubted: true };
+    const first = known.contradiction;
+    const claimant = origin.advertised.includes(address) ? address : undefined;
+    if (claim !== first?.claim)
+      return { topic: { ...known, contradiction: { claim, sinceMs: nowMs, claimant } }, hasChanged: false };
+    if (!confirms(origin, first, known.witnesses)) {
+      const contradiction = { ...first, claimant: first.claimant ?? claimant };
+      return { topic: { ...known, contradiction }, hasChanged: false, isDoubted: true };
+    }
   }
   if (response.kind === "failed") {
     const isStillMissing = known?.kind === "missing" && nowMs - known.fetchedAtMs < missingResetMs;
@@ -95,8 +105,10 @@ export function mergeTopic(
 }
 
 /** A witness's metadata only gets newer. Any other broker may be stale, so repeating itself proves nothing. */
-function confirms({ address, atMs }: Origin, first: Contradiction, witnesses: readonly string[]): boolean {
-  return witnesses.includes(address) || address !== first.address || atMs - first.atMs >= loneContradictionMsMin;
+function confirms({ address, atMs, advertised }: Origin, first: Contradiction, witnesses: readonly string[]): boolean {
+  const isAnother = first.claimant !== undefined && first.claimant !== address && advertised.includes(address);
+  const isAlone = advertised.length === 1 || atMs - first.sinceMs >= loneContradictionMsMin;
+  return witnesses.includes(address) || isAnother || isAlone;
 }
 
 function contradictionOf(
