@@ -1409,6 +1409,9 @@ importers:
       '@varve/client':
         specifier: workspace:*
         version: link:../client
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../base/model
       '@varve/record':
         specifier: workspace:*
         version: link:../base/record

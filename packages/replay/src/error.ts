@@ -1,6 +1,6 @@
 // Failures of a replay itself. Failures of the cluster stay `ClusterError`s.
 
-import { brandClass } from "@varve/runtime";
+import { brandClass } from "@varve/model";
 
 export type ReplayErrorKind =
   /** A bad range, target or option. Nothing was changed. */

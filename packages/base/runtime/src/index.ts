@@ -1,7 +1,5 @@
 // Ports: the interfaces for all I/O, implemented in `@varve/runtime/node` and `@varve/sim`.
 
-// For the replay library, which has no other use for the model.
-export { brandClass } from "@varve/model";
 export { formatAddress, splitAddress } from "./address.ts";
 export * from "./backoff.ts";
 export * from "./bulk-copy.ts";
