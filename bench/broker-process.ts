@@ -3,7 +3,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -12,6 +11,7 @@ import type { MessageNetwork } from "@varve/runtime";
 import { nodeClock, nodeEntropy, nodeHashing } from "@varve/runtime/node";
 import { type GrpcCaller, grpcCaller, loadGrpcNetwork, secureNetwork } from "@varve/transport-grpc";
 import { freshProgramOf, type Program } from "../scripts/program.mjs";
+import { freePort } from "../test/peers/free-port.ts";
 import { cpuSeconds, ticksPerSecond } from "./load/proc.ts";
 import type { LoadLogin } from "./load/protocol.ts";
 
@@ -87,15 +87,6 @@ export async function spawnBroker(options: BrokerOptions): Promise<BrokerProcess
     if (options.dataDirectory === undefined) rmSync(dataDirectory, { recursive: true, force: true });
   };
   return { pid: child.pid as number, address, httpAddress, dataDirectory, spawnedMs, end, remove };
-}
-
-export async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, "close");
-  return port;
 }
 
 /**

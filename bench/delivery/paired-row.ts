@@ -2,7 +2,8 @@
 
 import { tmpdir } from "node:os";
 import { connect, type Varve } from "@varve/client";
-import { freePort, spawnBroker } from "../broker-process.ts";
+import { freePort } from "../../test/peers/free-port.ts";
+import { spawnBroker } from "../broker-process.ts";
 import type { Measure } from "../figures.ts";
 import { interleaved, type Row } from "../row.ts";
 

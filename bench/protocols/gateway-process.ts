@@ -1,7 +1,8 @@
 // Runs a broker that serves one messaging protocol.
 
 import type { ProtocolName } from "@varve/model";
-import { type BrokerProcess, freePort, retry, settled, spawnBroker } from "../broker-process.ts";
+import { freePort } from "../../test/peers/free-port.ts";
+import { type BrokerProcess, retry, settled, spawnBroker } from "../broker-process.ts";
 
 export async function startGateway(
   directory: string,

@@ -2,7 +2,8 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ConfirmChannel, connect } from "amqplib";
-import { freePort, retry } from "../broker-process.ts";
+import { freePort } from "../../test/peers/free-port.ts";
+import { retry } from "../broker-process.ts";
 import { type CountedBroker, startCountedBroker } from "../delivery/counted-broker.ts";
 import { type Row, rowOfPairs } from "../row.ts";
 

@@ -1,9 +1,10 @@
 // REST produce against a bare fastify route, and the memory that a live subscriber takes.
 
 import { setTimeout as delay } from "node:timers/promises";
+import { freePort } from "../../test/peers/free-port.ts";
 import { bareDefaults } from "../bare/protocol.ts";
 import { startServer } from "../bare/server-process.ts";
-import { freePort, retry, settled, spawnBroker } from "../broker-process.ts";
+import { retry, settled, spawnBroker } from "../broker-process.ts";
 import { post, postRepeatedly, type Subscribe, subscribeBySocket, subscribeBySse } from "../load/http-load.ts";
 import { cpuSeconds, residentBytes } from "../load/proc.ts";
 import { interleaved, type Row, type RunContext, rowOfPairs, shown } from "../row.ts";

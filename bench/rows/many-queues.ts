@@ -1,7 +1,8 @@
 // Whether the broker's memory stays flat while 10,000 queues with a consumer each are in use.
 
 import { connect } from "amqplib";
-import { freePort, retry } from "../broker-process.ts";
+import { freePort } from "../../test/peers/free-port.ts";
+import { retry } from "../broker-process.ts";
 import { startCountedBroker } from "../delivery/counted-broker.ts";
 import { type Row, rowOfPairs, shown } from "../row.ts";
 

@@ -1,7 +1,8 @@
 // A node with two brokers against a node with one: CPU per byte, and how evenly the two share the load.
 
 import { readFileSync } from "node:fs";
-import { callerWhenListening, freePort, retry, spawnBroker } from "../broker-process.ts";
+import { freePort } from "../../test/peers/free-port.ts";
+import { callerWhenListening, retry, spawnBroker } from "../broker-process.ts";
 import type { ServerEndpoint } from "../load/protocol.ts";
 import { retentionFlags, runLoadOn } from "../load/run-load.ts";
 import { interleaved, type Row, type RunContext, rowOfPairs, shown, throughputSamples } from "../row.ts";
