@@ -50,6 +50,15 @@ const questions = {
   "unit test my handler": "testing",
 };
 
+test("a wide screen shows every column of the settings", async () => {
+  const { page, visit } = await open(1440);
+  await visit("reference/settings.html");
+  const hiddenWidths = await page
+    .locator("table")
+    .evaluateAll((all) => all.map((one) => one.scrollWidth - one.clientWidth));
+  expect(Math.max(...hiddenWidths)).toBe(0);
+});
+
 describe.for([
   { name: "wide", width: 1440 },
   { name: "narrow", width: 390 },
