@@ -7,6 +7,7 @@ import { expect, test, vi } from "vitest";
 import { settledMarkerFile } from "../src/directory/settled-marker.ts";
 import type { LogStore, LogStoreOptions } from "../src/log.ts";
 import { deferredFileBytesMax } from "../src/segments/deferred-writes.ts";
+import { fileSystem } from "./file-system.ts";
 import { append, appendDurably, batch, contents, machine, open, partition, topicConfig } from "./harness.ts";
 
 const directory = partitionKey(partition(0));
@@ -187,7 +188,8 @@ test("thousands of journaled logs wait longer for their sync, but an unjournaled
     expect(host.disk.root.names()).toContain(directory);
     // Their syncs began about a second ago, at 200 per second.
     expect(host.disk.root.names().length).toBeLessThan(300);
-    await sleep(ports.clock, 20_000);
+    // On Windows, a sync also waits for the files that a virus scanner holds.
+    await sleep(ports.clock, fileSystem.startsWith("windows") ? 60_000 : 20_000);
     expect(host.disk.root.names().length).toBeGreaterThan(2_000);
   };
   await run(host, use, { journalFileBytes: 1_048_576 });
