@@ -58,6 +58,8 @@ export interface BrokerOptions {
   readonly startMirrors?: StartMirrors | undefined;
   /** Absent on a single node, where the whole log is committed. */
   readonly checkpoint?: Pick<HighWatermarkCheckpoint, "restore"> | undefined;
+  /** This node's wall clock minus the majority's. Undefined while it is within tolerance, or unknown. */
+  readonly clockErrorMs?: (() => number | undefined) | undefined;
   /** Called with each committed image, in order, before it is applied. */
   readonly onImage?: (image: MetadataImage) => void;
 }

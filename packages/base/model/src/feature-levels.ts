@@ -153,6 +153,8 @@ export const featureLevels = {
   snsOutbox: 7,
   /** The data directory has the marker that lets crash recovery skip the fsyncs of idle logs. */
   settledMarker: 7,
+  /** Demotions in broker records, the probes between brokers, and the cluster's setting `auto.demotion.enable`. */
+  demotions: 8,
 } as const;
 
 /** Both bounds are inclusive. */
