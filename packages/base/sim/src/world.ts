@@ -6,6 +6,7 @@
 // - a full, slow or stalled disk, descriptor exhaustion, read errors and bad sectors
 // - the file systems of Windows and macOS, and programs that briefly hold a file
 // - delayed, lost, duplicated or reordered packets, clogs, and one-way or two-way partitions
+// - firewalls that drop large packets or those to one port, and DNS that does not respond
 // - connections that are refused or break mid-message; peers that never read, stall or vanish
 // - an object store that is down, slow or silent, applies requests late, or garbles responses
 // - clock drift, clock jumps and event loop stalls

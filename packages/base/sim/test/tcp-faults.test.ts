@@ -77,3 +77,38 @@ test.each<[string, "reset" | "keepalive", (world: World) => void]>([
   await world.runFor(120_000);
   expect(seen.clientCloses).toBe(1);
 });
+
+test("a filter on large packets blocks the connection behind its first large write", async () => {
+  const { world, seen, socket } = await connect(1);
+  const remove = world.network.links.drop(({ bytes }) => bytes > 1_400);
+  for (const length of [10, 3_000, 20]) socket.write([pattern(length)], () => {});
+  await world.runFor(10_000);
+  expect(seen.chunks.flat()).toHaveLength(10);
+  remove();
+  await world.runFor(10_000);
+  expect(seen.chunks.flat()).toHaveLength(3_030);
+});
+
+test("a filter on a port blocks the connections to it, and spares those that its host dials", async () => {
+  const { world, seen, socket } = await connect(1);
+  world.network.links.drop(({ to, port }) => to === "client" && port === 9092);
+  socket.write([Uint8Array.of(1)], () => {});
+  await dial(world);
+  world.network.links.drop(({ to, port }) => to === "server" && port === 9092);
+  socket.write([Uint8Array.of(2)], () => {});
+  await expect(dial(world)).rejects.toThrow("no answer");
+  expect(seen.chunks).toEqual([[1]]);
+});
+
+test("without DNS an open connection works, and another host's name does not resolve", async () => {
+  const { world, seen, socket } = await connect(1);
+  world.network.setDns("client", "down");
+  socket.write([Uint8Array.of(1)], () => {});
+  await expect(dial(world, "other:9092")).rejects.toThrow("EAI_AGAIN other");
+  expect(seen.chunks).toEqual([[1]]);
+});
+
+function dial(world: World, address = "server:9092"): Promise<unknown> {
+  const { tcp } = world.node("client").ports;
+  return world.run(tcp.connect(address, { data() {}, closed() {} }, new AbortController().signal));
+}

@@ -6,6 +6,7 @@ import type { Death, Incarnation } from "../incarnation.ts";
 import type { Random } from "../random.ts";
 import { quiet, type Scheduler } from "../scheduler.ts";
 import type { FileContent, PowerCut } from "./content.ts";
+import { type DeviceOperation, DiskDegradation } from "./degradation.ts";
 import { Directory } from "./directory.ts";
 import { type DiskFaults, healthyDisk } from "./faults.ts";
 import type { FileSystem } from "./file-system.ts";
@@ -50,6 +51,7 @@ interface InFlight {
   readonly effect: Effect<unknown>;
 }
 
+const syncEffects: ReadonlySet<string> = new Set(["disk.sync", "disk.sync-folder", "store.open", "store.write"]);
 const tebibyte = 1_099_511_627_776;
 /** The free space needed to create a file or directory. */
 export const entryBytes = 64;
@@ -65,6 +67,7 @@ export class SimDisk {
   /** Decides which names survive a power loss. Undefined if directories can be fsynced. */
   readonly metadataJournal: MetadataJournal | undefined;
   faults: DiskFaults;
+  readonly degradation: DiskDegradation = new DiskDegradation();
   /** May be set below `usedBytes`; files then cannot grow until space is freed. */
   capacityBytes: number;
   openFilesMax: number;
@@ -301,7 +304,8 @@ export class SimDisk {
       this.#inFlight.delete(inFlight);
       return this.perform(effect) as Value;
     };
-    return this.#afterLatency(incarnation, meanMs, act, () => this.#stalledUntilOf(effect.path, "changes"));
+    const operation = syncEffects.has(effect.kind) ? "sync" : undefined;
+    return this.#afterLatency(incarnation, operation, meanMs, act, () => this.#stalledUntilOf(effect.path, "changes"));
   }
 
   /**
@@ -309,7 +313,8 @@ export class SimDisk {
    * @param path the file to read from the device; empty if the kernel has the result cached.
    */
   query<Value>(incarnation: Incarnation, meanMs: number, path: string, query: () => Value): Promise<Value> {
-    return this.#afterLatency(incarnation, meanMs, query, () => this.#stalledUntilOf(path, "all"));
+    const operation = path === "" ? undefined : "read";
+    return this.#afterLatency(incarnation, operation, meanMs, query, () => this.#stalledUntilOf(path, "all"));
   }
 
   /** Decides whether this fsync fails. */
@@ -375,13 +380,19 @@ export class SimDisk {
 
   #afterLatency<Value>(
     incarnation: Incarnation,
+    operation: DeviceOperation | undefined,
     meanMs: number,
     act: () => Value,
     stalledUntilMs: () => number,
   ): Promise<Value> {
     return new Promise((resolve, reject) => {
+      const start = (): void => {
+        const delayMs = operation === "sync" ? this.degradation.syncDelayMs : 0;
+        this.scheduler.after(delayMs + this.#latencyMs(meanMs), attempt);
+      };
       const attempt = (): unknown => {
         if (!incarnation.alive) return quiet;
+        if (operation !== undefined && this.degradation.holds(operation, start)) return quiet;
         const stuckMs = stalledUntilMs() - this.scheduler.nowMs;
         if (stuckMs > 0) {
           this.scheduler.after(stuckMs + this.#latencyMs(meanMs), attempt);
@@ -395,7 +406,7 @@ export class SimDisk {
         }
         return incarnation.deliver(() => ("error" in outcome ? reject(outcome.error) : resolve(outcome.value)));
       };
-      this.scheduler.after(this.#latencyMs(meanMs), attempt);
+      start();
     });
   }
 

@@ -8,6 +8,17 @@ import type { NetworkFaults } from "./faults.ts";
 /** Loopback latency. */
 const localDelayMs = 0.02;
 
+/**
+ * A firewall rule, which returns true to drop a packet.
+ * @param port the destination port, if the packet goes to the side that accepted the connection.
+ */
+export type PacketFilter = (packet: {
+  readonly from: string;
+  readonly to: string;
+  readonly bytes: number;
+  readonly port: number | undefined;
+}) => boolean;
+
 interface Link {
   isCut: boolean;
   clearFromMs: number;
@@ -21,6 +32,7 @@ export class Links {
   faults: NetworkFaults;
   readonly #random: Random;
   readonly #links = new Map<string, Link>();
+  readonly #filters = new Set<PacketFilter>();
 
   constructor(scheduler: Scheduler, random: Random, faults: NetworkFaults) {
     this.scheduler = scheduler;
@@ -47,6 +59,12 @@ export class Links {
     }
   }
 
+  /** Drops the matching packets between hosts until the returned function is called. `healAll` keeps the filter. */
+  drop(filter: PacketFilter): () => void {
+    this.#filters.add(filter);
+    return () => void this.#filters.delete(filter);
+  }
+
   isCut(from: string, to: string): boolean {
     return this.#link(from, to).isCut;
   }
@@ -58,8 +76,8 @@ export class Links {
     link.clearFromMs = Math.max(link.clearFromMs, this.scheduler.nowMs + durationMs);
   }
 
-  /** Sends a packet. `arrive` runs later: once, twice or never. */
-  send(from: string, to: string, bytes: number, arrive: () => unknown): void {
+  /** Sends a packet. `arrive` runs later: once, twice or never. For `port`, see `PacketFilter`. */
+  send(from: string, to: string, bytes: number, arrive: () => unknown, port?: number): void {
     const { faults, scheduler } = this;
     if (from === to) {
       scheduler.after(localDelayMs, arrive);
@@ -69,6 +87,8 @@ export class Links {
     const { random } = link;
     if (random.chance(faults.clogRate)) this.clog(from, to, random.exponential(faults.clogMs));
     if (link.isCut) return this.#lose("network.fault.cut-off");
+    for (const drops of this.#filters)
+      if (drops({ from, to, bytes, port })) return this.#lose("network.fault.filtered");
     if (random.chance(faults.lossRate)) return this.#lose("network.fault.lost");
     const startMs = Math.max(scheduler.nowMs, link.freeFromMs);
     link.freeFromMs = startMs + bytes / faults.bytesPerMs;

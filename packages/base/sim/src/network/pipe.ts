@@ -17,6 +17,9 @@ const duplicateAcksMax = 3;
 export interface PipeEnds<Frame> {
   readonly from: string;
   readonly to: string;
+  /** The listener's port, at the end that accepted the connection. */
+  readonly fromPort: number | undefined;
+  readonly toPort: number | undefined;
   /** Supplies the next frame when the send window has space. */
   next(): Frame | undefined;
   /**
@@ -108,7 +111,8 @@ export class Pipe<Frame extends { readonly bytes: number }> {
   }
 
   #send({ start, end }: Packet): void {
-    this.#links.send(this.#ends.from, this.#ends.to, ackBytes + end - start, () => this.#arrive(start, end));
+    const { from, to, toPort } = this.#ends;
+    this.#links.send(from, to, ackBytes + end - start, () => this.#arrive(start, end), toPort);
   }
 
   #scheduleResend(): void {
@@ -143,7 +147,7 @@ export class Pipe<Frame extends { readonly bytes: number }> {
       return quiet;
     }
     const acked = this.#receivedEnd;
-    this.#links.send(this.#ends.to, this.#ends.from, ackBytes, () => this.#acknowledge(acked));
+    this.#links.send(this.#ends.to, this.#ends.from, ackBytes, () => this.#acknowledge(acked), this.#ends.fromPort);
     return this.#deliver();
   }
 

@@ -1,7 +1,7 @@
 // One side of a message connection. It multiplexes streams round-robin over a pipe in each
 // direction, and pings to detect a dead peer.
 
-import type { StreamEvents, StreamStatus } from "@varve/runtime";
+import { type StreamEvents, type StreamStatus, splitAddress } from "@varve/runtime";
 import type { Incarnation } from "../incarnation.ts";
 import type { Random } from "../random.ts";
 import { quiet, type ScheduledEvent } from "../scheduler.ts";
@@ -112,6 +112,8 @@ export class Side implements Carrier {
       new Pipe<Frame>(links, {
         from: from.#host.name,
         to: to.#host.name,
+        fromPort: to.#dialledPort,
+        toPort: from.#dialledPort,
         next: () => from.#next(),
         arrived: () => to.#arrived(),
         received: (frames) => to.#received(frames),
@@ -223,6 +225,10 @@ export class Side implements Carrier {
     return this.#links.randomOf(this.#host.name, this.#otherHost?.name ?? "");
   }
 
+  get #dialledPort(): number | undefined {
+    return this.role === "client" ? splitAddress(this.peer).port : undefined;
+  }
+
   get #otherHost(): Host | undefined {
     return this.#other === undefined ? undefined : this.#other.#host;
   }
@@ -320,9 +326,8 @@ export class Side implements Carrier {
   #reset(): void {
     const other = this.#other;
     if (other === undefined) return;
-    this.#links.send(this.#host.name, other.#host.name, resetBytes, () =>
-      other.incarnation.deliver(() => other.#fail("reset by the other side")),
-    );
+    const arrive = () => other.incarnation.deliver(() => other.#fail("reset by the other side"));
+    this.#links.send(this.#host.name, other.#host.name, resetBytes, arrive, this.#dialledPort);
   }
 
   #fail(reason: string): void {

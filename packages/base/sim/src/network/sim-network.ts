@@ -38,6 +38,7 @@ type OnSyn = (target: SimHost, listener: Listener | TcpBinding, clientAddress: s
 class SimHost implements Host {
   readonly name: string;
   isPowered = true;
+  hasDns = true;
   readonly listeners = new Map<number, Listener | TcpBinding>();
   readonly sides = new Set<Side>();
   readonly sockets = new Set<SimSocket>();
@@ -123,6 +124,11 @@ export class SimNetwork {
   /** Heals all partitions and clogs. */
   healAll(): void {
     this.links.healAll();
+  }
+
+  /** Without DNS, the node's look-ups of other hosts get no response. Its open connections keep working. */
+  setDns(node: string, state: "up" | "down"): void {
+    this.#host(node).hasDns = state === "up";
   }
 
   /** Partitions the groups from each other. */
@@ -305,8 +311,10 @@ export class SimNetwork {
     };
     const attempt = (): unknown => {
       if (isSettled || !incarnation.alive) return quiet;
-      if (scheduler.nowMs - startMs >= dialMsMax) return fail("no answer");
-      this.links.send(host.name, target?.name ?? parsed.host, handshakeBytes, receiveSyn);
+      const isResolved = host.hasDns || target === host;
+      if (scheduler.nowMs - startMs >= dialMsMax)
+        return fail(isResolved ? "no answer" : `getaddrinfo EAI_AGAIN ${parsed.host}`);
+      if (isResolved) this.links.send(host.name, target?.name ?? parsed.host, handshakeBytes, receiveSyn, parsed.port);
       scheduler.after(dialRepeatMs, attempt);
       return quiet;
     };

@@ -7,6 +7,7 @@ import {
   isMapped,
   loadMapped,
   plaintextConnection,
+  splitAddress,
   type TcpEvents,
   type TcpSocket,
 } from "@varve/runtime";
@@ -85,6 +86,8 @@ export class SimSocket implements TcpSocket {
     this.#out = new Pipe<Segment>(links, {
       from: local.host.name,
       to: remote.host.name,
+      fromPort: this.peer.#dialledPort,
+      toPort: this.#dialledPort,
       next: () => this.#nextSegment(),
       arrived: () => this.peer.#acceptsPacket(),
       received: (segments) => this.peer.#receive(segments),
@@ -172,6 +175,10 @@ export class SimSocket implements TcpSocket {
   /** Breaks the connection once `bytes` more have arrived at this end. */
   breakAfter(bytes: number): void {
     this.peer.#out.breakAfter(bytes, () => this.break("heard"));
+  }
+
+  get #dialledPort(): number | undefined {
+    return this.isServer ? undefined : splitAddress(this.remoteAddress).port;
   }
 
   get #isClosed(): boolean {
@@ -263,7 +270,8 @@ export class SimSocket implements TcpSocket {
   }
 
   #sendReset(): void {
-    this.#links.send(this.#host.name, this.peer.#host.name, resetBytes, () => this.peer.#close("aborted"));
+    const arrive = () => this.peer.#close("aborted");
+    this.#links.send(this.#host.name, this.peer.#host.name, resetBytes, arrive, this.#dialledPort);
   }
 
   /** After "ended", the pipe still retransmits the segments it holds. */

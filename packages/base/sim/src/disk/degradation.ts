@@ -1,0 +1,28 @@
+// Disk faults that last until a test ends them: slow fsyncs, and fsyncs or reads that hang.
+
+/** "sync" includes the fsync of a directory and the write of a store. "read" excludes cached metadata. */
+export type DeviceOperation = "sync" | "read";
+
+export class DiskDegradation {
+  /** Added to the latency of each fsync. */
+  syncDelayMs = 0;
+  readonly #blocked = new Map<DeviceOperation, (() => void)[]>();
+
+  /** Makes these operations hang until `unblock`, including those in flight. */
+  block(operation: DeviceOperation): void {
+    if (!this.#blocked.has(operation)) this.#blocked.set(operation, []);
+  }
+
+  unblock(operation: DeviceOperation): void {
+    const waiting = this.#blocked.get(operation) ?? [];
+    this.#blocked.delete(operation);
+    for (const resume of waiting) resume();
+  }
+
+  /** @returns whether the operation is blocked. If so, `unblock` calls `resume`. */
+  holds(operation: DeviceOperation, resume: () => void): boolean {
+    const waiting = this.#blocked.get(operation);
+    waiting?.push(resume);
+    return waiting !== undefined;
+  }
+}
