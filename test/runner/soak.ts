@@ -1,11 +1,11 @@
 // `npm run soak`: repeats the randomized checks with fresh seeds until the time budget is spent.
 // Steps take turns, so a short budget still samples each kind. The last step is allowed to finish.
 
-import { spawnSync } from "node:child_process";
 import { patchNames } from "../sim/bugs/run.ts";
 import type { Preset } from "../sim/presets.ts";
 import { countOf, parseFlags } from "../support/flags.ts";
 import { whyNoLibrdkafka } from "../system/cycles/librdkafka.ts";
+import { whyNoNamespaces } from "../system/cycles/network.ts";
 import { finish, type Program, runProgram, vitestProgram } from "./run-program.ts";
 import { nothing, sum } from "./tally.ts";
 
@@ -108,11 +108,6 @@ const steps: Readonly<Record<string, Step>> = {
       .slice(pass * bugsPerPass, (pass + 1) * bugsPerPass)
       .map((name) => command(`test/sim/bugs/run.ts ${name}`)),
 };
-
-function whyNoNamespaces(): string | undefined {
-  const { status } = spawnSync("unshare", ["--net", "sh", "-c", "ip link && iptables --version"]);
-  return status === 0 ? undefined : "needs root, unshare, ip and iptables";
-}
 
 /** Ends when a pass has nothing left that can run here. */
 function* programsOf(names: readonly string[]): Iterable<Program> {

@@ -2,6 +2,7 @@
 
 import { packageDirectories } from "../../scripts/workspace.mjs";
 import { whyNoEngine } from "../system/compose/compose-engine.ts";
+import { grayFailurePrograms } from "../system/gray-failures/programs.ts";
 import { fileSystemPrograms } from "./file-systems.ts";
 import { longScenarios, longTests } from "./long-tests.ts";
 import { type Program, vitestProgram } from "./run-program.ts";
@@ -37,7 +38,15 @@ export interface Part extends Stage {
   /** Prefixes of the paths that belong to the part, besides its tests and the test code that they import. */
   readonly paths: readonly string[];
   /** What `.ci/run` must install or start for this part, beyond what all stages get. */
-  readonly tools?: readonly ("containers" | "kubernetes" | "platforms" | "proxies" | "registries" | "terraform")[];
+  readonly tools?: readonly (
+    | "containers"
+    | "kubernetes"
+    | "namespaces"
+    | "platforms"
+    | "proxies"
+    | "registries"
+    | "terraform"
+  )[];
 }
 
 /** The wall-clock limit of `.ci/run` without arguments. It leaves 2 of CI's 30 minutes free. */
@@ -290,6 +299,20 @@ export const parts: readonly Part[] = [
       "packages/transports/grpc/src/",
       "packages/transports/security/src/",
     ],
+  },
+  {
+    name: "gray-failures",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 2700,
+    programs: grayFailurePrograms,
+    paths: [
+      "packages/broker/src/membership/",
+      "packages/controller/src/",
+      "test/system/cycles/",
+      "test/system/gray-failures/",
+    ],
+    tools: ["namespaces"],
   },
   {
     name: "applications",

@@ -30,7 +30,7 @@ export function countOf(name: string, text: string): number {
   return value;
 }
 
-function usageError(message: string): never {
+export function usageError(message: string): never {
   process.stderr.write(`${message}\n`);
   process.exit(2);
 }

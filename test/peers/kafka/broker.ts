@@ -21,6 +21,8 @@ export interface KafkaBrokerOptions {
   readonly nodeId?: number;
   readonly properties?: Properties;
   readonly jvmOptions?: readonly string[];
+  /** See `startJava`. */
+  readonly launcher?: readonly string[];
 }
 
 /** Resolves once the node accepts connections. @throws with its log if it does not. */
@@ -32,7 +34,7 @@ export async function startKafkaBroker(options: KafkaBrokerOptions): Promise<Sub
   if (!existsSync(join(options.directory, "data/meta.properties")))
     await (await startJava("kafka.tools.StorageTool", format)).output();
 
-  const broker = await startJava("kafka.Kafka", [config], options.jvmOptions);
+  const broker = await startJava("kafka.Kafka", [config], options.jvmOptions, undefined, options.launcher);
   for (const deadline = Date.now() + startTimeoutMs; broker.isRunning && Date.now() < deadline; await sleep(100)) {
     if (await isListening(options.listener)) return broker;
   }

@@ -51,23 +51,32 @@ export async function fetchJars(pom: Uint8Array): Promise<string> {
   return jars;
 }
 
+export function fetchKafkaJars(): Promise<string> {
+  return fetchJars(kafkaPom);
+}
+
 /** Compiles a source file against Kafka's jars, so that its process need not load the compiler. */
 export async function compileJava(source: string, classes: string): Promise<void> {
-  const classPath = join(await fetchJars(kafkaPom), "*");
+  const classPath = join(await fetchKafkaJars(), "*");
   await new Subprocess("javac", ["-proc:none", "-cp", classPath, "-d", classes, source]).output();
 }
 
-/** @param main A class in the jars or in the directory `classes`, or the path of a Java source file. */
+/**
+ * @param main A class in the jars or in the directory `classes`, or the path of a Java source file.
+ * @param launcher A command that runs `java`, such as `env` with variables.
+ */
 export async function startJava(
   main: string,
   args: readonly string[],
   jvmOptions: readonly string[] = quickStart,
   classes?: string,
+  launcher: readonly string[] = [],
 ): Promise<Subprocess> {
-  const jars = await fetchJars(kafkaPom);
+  const jars = await fetchKafkaJars();
   const logging = `-Dlog4j2.configurationFile=${join(import.meta.dirname, "log4j2.xml")}`;
   const classPath = [join(jars, "*"), classes ?? []].flat().join(delimiter);
-  return new Subprocess("java", [...jvmOptions, logging, "-cp", classPath, main, ...args]);
+  const [command, ...launch] = [...launcher, "java"];
+  return new Subprocess(command, [...launch, ...jvmOptions, logging, "-cp", classPath, main, ...args]);
 }
 
 export type Properties = Readonly<Record<string, string | number | boolean>>;

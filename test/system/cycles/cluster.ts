@@ -1,38 +1,61 @@
 // A cluster of real processes, each in its own network namespace.
 
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Supervisor } from "@varve/local-cluster";
 import type { NodeId } from "@varve/model";
 import { bareEnvironment, varve } from "../../support/processes/server-process.ts";
-import { Network } from "./network.ts";
+import { brokers, ports } from "./layout.ts";
+import type { Network } from "./network.ts";
+import { ScratchDirectory } from "./scratch-directory.ts";
 
 const stopMsMax = 60_000;
 const clusterId = "AAAAAAAAAAAAAAAAAAAAAQ";
-const ports = { client: 7070, cluster: 7071, kafka: 9092 };
 const neverAborted = new AbortController().signal;
 
+export interface ClusterOptions {
+  /** By default the brokers are also the controllers. */
+  readonly controllers?: readonly NodeId[];
+  /** The script of the `varve` command; by default this checkout's. */
+  readonly script?: string | undefined;
+  /** A node's environment variables, each as `NAME=value`. */
+  readonly variablesOf?: (nodeId: NodeId) => readonly string[];
+  /** The host name that a node advertises in place of its address. */
+  readonly hostOf?: ((nodeId: NodeId) => string) | undefined;
+  /** More flags for every node. */
+  readonly flags?: readonly string[];
+  /** Gets each line that a node logs. */
+  readonly onLine: (nodeId: NodeId, text: string) => void;
+}
+
 export class NamespacedCluster {
-  readonly brokers: readonly NodeId[] = [1, 2, 3];
+  readonly brokers: readonly NodeId[] = brokers;
   readonly controllers: readonly NodeId[];
   readonly supervisor: Supervisor;
-  /** The nodes' error-level log lines. */
-  readonly errors: string[] = [];
   readonly #network: Network;
-  readonly #directory = mkdtempSync(join(tmpdir(), "varve-cycles-"));
+  readonly #directory = new ScratchDirectory();
+  readonly #hostOf: (nodeId: NodeId) => string;
 
-  constructor(hasSeparateRoles: boolean) {
-    this.controllers = hasSeparateRoles ? [101, 102, 103] : this.brokers;
-    this.#network = new Network(this.nodes);
-    const program = { file: "ip", args: [], environment: { ...bareEnvironment(), VARVE_LOG_LEVEL: "error" } };
+  /** @param network has a machine for each node. The caller closes it. */
+  constructor(network: Network, options: ClusterOptions) {
+    this.controllers = options.controllers ?? brokers;
+    this.#network = network;
+    this.#hostOf = options.hostOf ?? ((nodeId) => network.addressOf(nodeId));
     const nodes = this.nodes.map((nodeId) => ({
       nodeId,
-      args: [...this.#network.programOn(nodeId), process.execPath, varve, ...this.#argumentsOf(nodeId)],
+      args: [
+        ...network.programOn(nodeId),
+        ...["env", ...(options.variablesOf?.(nodeId) ?? []), process.execPath, options.script ?? varve],
+        ...this.#argumentsOf(nodeId),
+        ...(options.flags ?? []),
+      ],
     }));
-    this.supervisor = new Supervisor(program, nodes, (nodeId, event) => {
-      if (event.kind === "line") this.errors.push(`node ${nodeId}: ${event.text}`);
-    });
+    this.supervisor = new Supervisor(
+      { file: "ip", args: [], environment: bareEnvironment() },
+      nodes,
+      (nodeId, event) => {
+        if (event.kind === "line") options.onLine(nodeId, event.text);
+      },
+    );
   }
 
   get nodes(): readonly NodeId[] {
@@ -68,25 +91,26 @@ export class NamespacedCluster {
 
   async stop(): Promise<void> {
     await this.supervisor.stop(this.nodes, stopMsMax);
-    this.#network.close();
-    rmSync(this.#directory, { recursive: true, force: true });
+    this.#directory[Symbol.dispose]();
   }
 
   #argumentsOf(nodeId: NodeId): readonly string[] {
     const isBroker = this.brokers.includes(nodeId);
     const isController = this.controllers.includes(nodeId);
-    const address = this.#network.addressOf(nodeId);
+    // The wildcard covers only the node's own namespace, and still holds after its address changes.
+    const listener = (name: string, port: number) => ({
+      [name]: `0.0.0.0:${port}`,
+      [`advertised-${name}`]: `${this.#hostOf(nodeId)}:${port}`,
+    });
     const settings = {
       "node-id": nodeId,
       "cluster-id": clusterId,
-      "data-dir": join(this.#directory, `node-${nodeId}`),
+      "data-dir": join(this.#directory.path, `node-${nodeId}`),
       roles: [...(isBroker ? ["broker"] : []), ...(isController ? ["controller"] : [])].join(","),
       "http-listener": "",
-      "cluster-listener": `${address}:${ports.cluster}`,
-      "controller-quorum-voters": this.controllers
-        .map((id) => `${id}@${this.#network.addressOf(id)}:${ports.cluster}`)
-        .join(","),
-      ...(isBroker ? { listener: `${address}:${ports.client}`, "kafka-listener": `${address}:${ports.kafka}` } : {}),
+      ...listener("cluster-listener", ports.cluster),
+      "controller-quorum-voters": this.controllers.map((id) => `${id}@${this.#hostOf(id)}:${ports.cluster}`).join(","),
+      ...(isBroker ? { ...listener("listener", ports.client), ...listener("kafka-listener", ports.kafka) } : {}),
     };
     return [
       "server",

@@ -7,8 +7,9 @@ import type { NodeId } from "@varve/model";
 import { countOf, parseFlags } from "../../support/flags.ts";
 import { Load } from "../load.ts";
 import { NamespacedCluster } from "./cluster.ts";
+import { brokers } from "./layout.ts";
 import { librdkafkaClients, whyNoLibrdkafka } from "./librdkafka.ts";
-import { inOwnNetwork } from "./network.ts";
+import { inOwnNetwork, Network } from "./network.ts";
 import { TopicChanges } from "./topic-changes.ts";
 
 /** Bounded because the checker holds a whole history in memory. */
@@ -128,7 +129,14 @@ async function cycle(number: number, cluster: NamespacedCluster, load: Load): Pr
  * @returns the violations.
  */
 async function runCycles(first: number, count: number, hasSeparateRoles: boolean): Promise<readonly string[]> {
-  const cluster = new NamespacedCluster(hasSeparateRoles);
+  const controllers = hasSeparateRoles ? [101, 102, 103] : brokers;
+  const network = new Network([...new Set([...brokers, ...controllers])]);
+  const errors: string[] = [];
+  const cluster = new NamespacedCluster(network, {
+    controllers,
+    flags: ["--log-level=error"],
+    onLine: (nodeId, text) => errors.push(`node ${nodeId}: ${text}`),
+  });
   try {
     await cluster.start();
     const clients = flags.kafka ? librdkafkaClients(cluster.kafkaBootstrap) : undefined;
@@ -138,7 +146,7 @@ async function runCycles(first: number, count: number, hasSeparateRoles: boolean
     const violations: string[] = [];
     for (let number = first; number < first + count; number += 1)
       violations.push(...(await cycle(number, cluster, load)));
-    violations.push(...(await changes.end()), ...(await load.end()), ...cluster.errors);
+    violations.push(...(await changes.end()), ...(await load.end()), ...errors);
     acked += load.acked;
     print(
       `    ${load.acked} records acknowledged, ${changes.completed} topic changes completed, ${violations.length} violations`,
@@ -146,6 +154,7 @@ async function runCycles(first: number, count: number, hasSeparateRoles: boolean
     return violations;
   } finally {
     await cluster.stop();
+    network.close();
   }
 }
 

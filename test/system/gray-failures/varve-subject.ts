@@ -1,0 +1,92 @@
+// Three Varve nodes on the machines, under the steady load of the SDK and librdkafka.
+
+import { connect, type Varve } from "@varve/client";
+import type { NodeId } from "@varve/model";
+import { type ClusterOptions, NamespacedCluster } from "../cycles/cluster.ts";
+import { brokers } from "../cycles/layout.ts";
+import type { Fault } from "./faults.ts";
+import { startSdkLoad, writeBacklog } from "./load/sdk-load.ts";
+import { partitionCount, SteadyLoad, topic } from "./load/steady-load.ts";
+import type { Machines } from "./machines/machines.ts";
+import { hostOf } from "./machines/name-server.ts";
+import { type Subject, until } from "./trial.ts";
+
+export interface VarveOptions extends Pick<ClusterOptions, "script"> {
+  /** The SDK of the release that `script` belongs to. */
+  readonly connect?: typeof connect | undefined;
+  /** Gets the nodes' log lines and the SDK's warnings. */
+  readonly log: (source: string, text: string) => void;
+}
+
+export interface VarveSubject extends Subject {
+  /** A client of its own, so that observing the cluster does not refresh the load's metadata. */
+  readonly observer: Varve;
+  /** Lists what has happened to the stopped groups and waiting jobs. */
+  checkPlantedState(): Promise<readonly string[]>;
+  /** Makes the node the last replica of every partition of the load. */
+  makeFollower(nodeId: NodeId): Promise<void>;
+}
+
+export async function startVarve(
+  machines: Machines,
+  needs: Partial<Fault>,
+  options: VarveOptions,
+): Promise<VarveSubject> {
+  await using starting = new AsyncDisposableStack();
+  const cluster = new NamespacedCluster(machines.network, {
+    script: options.script,
+    variablesOf: (nodeId) => machines.variablesOf(nodeId),
+    hostOf: needs.usesHostNames ? hostOf : undefined,
+    flags: Object.entries(needs.settings ?? {}).map(([key, value]) => `--${key.replaceAll(".", "-")}=${value}`),
+    onLine: (nodeId, text) => options.log(`node ${nodeId}`, text),
+  });
+  starting.defer(async () => {
+    await Promise.all(brokers.map((nodeId) => cluster.supervisor.kill(nodeId)));
+    await cluster.stop();
+  });
+  const open = async (name: string) =>
+    starting.use(
+      await (options.connect ?? connect)(cluster.bootstrap, { onWarning: (text) => options.log(name, text) }),
+    );
+  const [early] = await Promise.all([needs.connectsEarly ? open("SDK") : undefined, cluster.start()]);
+  const varve = early ?? (await open("SDK"));
+  const observer = await open("observer");
+  const { admin } = observer;
+  await admin.createTopic({ name: topic, partitions: partitionCount, replicationFactor: brokers.length });
+  if (needs.readsBacklog) await writeBacklog(observer);
+  const load = starting.use(new SteadyLoad(cluster.kafkaBootstrap, needs.recordBytes));
+  const checkPlantedState = await startSdkLoad(varve, load, needs.queueCount);
+  await load.startKafkaClients();
+
+  const isRestored = async () =>
+    (await admin.describeTopic(topic)).partitions.every(
+      ({ leader, replicas, inSyncReplicas }) => leader === replicas[0] && inSyncReplicas.length === replicas.length,
+    );
+  const owned = starting.move();
+  return {
+    machines,
+    processes: cluster.supervisor,
+    load,
+    observer,
+    checkPlantedState,
+    isRestored,
+    activeController: async () => (await admin.describeCluster()).controllerId,
+    async makeFollower(nodeId) {
+      const others = brokers.filter((other) => other !== nodeId);
+      const names = (await admin.listTopics())
+        .map(({ name }) => name)
+        .filter((name) => name === topic || name.startsWith("jobs-"));
+      for (const name of names) {
+        const moves = (await admin.describeTopic(name)).partitions.map((_, partition) => ({
+          topic: name,
+          partition,
+          replicas: [...(partition % 2 === 0 ? others : others.toReversed()), nodeId],
+        }));
+        await admin.reassignPartitions(moves);
+      }
+      await admin.electLeaders([], "preferred");
+      if (!(await until(isRestored, 60_000))) throw new Error(`node ${nodeId} still leads`);
+    },
+    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+  };
+}
