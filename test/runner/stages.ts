@@ -326,7 +326,7 @@ export const parts: readonly Part[] = [
     name: "releases",
     tier: "system",
     load: "processes",
-    budgetSeconds: 960,
+    budgetSeconds: 1_260,
     files: /^test\/system\/upgrade\/(?!(last-release|released-names)\.test)/,
     paths: ["docs/production.md", "proto/", "test/system/upgrade/"],
   },

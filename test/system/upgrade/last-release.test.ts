@@ -1,6 +1,6 @@
 // The rolling upgrade from the latest release, which every CI run makes.
 
-import { level6ReleaseCommit } from "./release.ts";
+import { level7ReleaseCommit } from "./release.ts";
 import { testSecuredUpgrade } from "./rolling-secured.ts";
 
-testSecuredUpgrade(6, level6ReleaseCommit);
+testSecuredUpgrade(7, level7ReleaseCommit);

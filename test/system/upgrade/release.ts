@@ -12,8 +12,10 @@ export const releaseCommit = "c6a998ebc99a3aedb5c9489dee567d2399af0078";
 export const level4ReleaseCommit = "d695f719d9a8e9daef225e6a0dc58d97d7eec037";
 /** The release at feature level 5, with job options, the gateways and tiered storage. */
 export const level5ReleaseCommit = "75eb1105a6ae9a86e1f76a47c8aa199a9ba17504";
-/** The latest release, which follows 0.3.0 and has no number: feature level 6, queue objects, backups and mirrors. */
+/** The release that follows 0.3.0 and has no number: feature level 6, queue objects, backups and mirrors. */
 export const level6ReleaseCommit = "f232daffeaf66c3a7d88d82e6f5e4d10246d6b2b";
+/** The latest release, 0.4.0, at feature level 7. */
+export const level7ReleaseCommit = "59606bf4ab9d4d115a7162f69ed47dbf499f33b9";
 export const root = join(import.meta.dirname, "../../..");
 
 export interface Release {

@@ -20,6 +20,7 @@ import {
   level4ReleaseCommit,
   level5ReleaseCommit,
   level6ReleaseCommit,
+  level7ReleaseCommit,
   releaseCommit,
 } from "./release.ts";
 
@@ -70,6 +71,7 @@ test.for([
   [4, level4ReleaseCommit],
   [5, level5ReleaseCommit],
   [6, level6ReleaseCommit],
+  [7, level7ReleaseCommit],
 ] as const)(
   "the workloads keep their guarantees through an upgrade from level %i",
   { timeout: 600_000 },
