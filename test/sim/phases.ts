@@ -7,6 +7,7 @@ import { ledgerTopic, topicSpecs } from "./delivery/topics.ts";
 import { scheduleFaults } from "./faults/schedule.ts";
 import { groupTopics } from "./groups/plan.ts";
 import { differenceBetweenReplicas } from "./health.ts";
+import { degradeOneNode } from "./liveness/deep-phase.ts";
 import type { Simulation } from "./simulation.ts";
 import { stallOneDirectory } from "./stalled-directory.ts";
 
@@ -35,6 +36,7 @@ export async function runPhases(sim: Simulation): Promise<void> {
   await sim.awaitHealthy(recoveryMsMax);
   await sim.groups?.converge();
   await sim.kafka?.converge();
+  if (configuration.hasGrayFailure) await degradeOneNode(sim);
   await stallOneDirectory(sim);
   await sim.awaitStable(recoveryMsMax);
   if (configuration.corruptsAllReplicas) sim.corruptAllReplicas();

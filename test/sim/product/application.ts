@@ -40,6 +40,7 @@ export class Application implements ClientNode {
   #process: Process | undefined;
   #processCount = 0;
   #runCount = 0;
+  #deliveryCount = 0;
 
   constructor(product: ApplicationHost, workload: Workload) {
     this.#product = product;
@@ -51,6 +52,16 @@ export class Application implements ClientNode {
 
   get isWriting(): boolean {
     return this.#process?.isWriting === true;
+  }
+
+  /** @returns a function that says what has not happened since this call: a write, or a further delivery. */
+  watch(): () => string | undefined {
+    const { name } = this.workload;
+    const [writes, deliveries] = [this.writeCount, this.#deliveryCount];
+    return () => {
+      if (this.writeCount === writes) return `${name} completes no write; the last error is ${this.lastError}`;
+      return deliveries > 0 && this.#deliveryCount === deliveries ? `${name} receives no message` : undefined;
+    };
   }
 
   /** Starts a process against the cluster that is in service. */
@@ -95,7 +106,8 @@ export class Application implements ClientNode {
     const { costs, world, nowMs } = this.#product;
     const { name } = this.workload;
     const tag = `run${++this.#runCount}`;
-    return this.workload.start({ name, tag, costs, nowMs, random: world.random.stream(`workload/${name}/${tag}`) });
+    const random = world.random.stream(`workload/${name}/${tag}`);
+    return this.workload.start({ name, tag, costs, nowMs, random, onDelivery: () => void this.#deliveryCount++ });
   }
 
   async #live(process: Process): Promise<void> {

@@ -15,5 +15,7 @@ export interface EventRun {
 export interface ProductEvent extends EventNeeds {
   /** What it declares in `Costs`, in words. */
   readonly cost: string;
+  /** Whether it gives the cluster a reason to demote a node. */
+  readonly harmsNodes?: true;
   start(product: Product, random: Random): EventRun;
 }

@@ -53,6 +53,7 @@ export class Ledger {
     const entry = this.#entries.get(value);
     if (entry === undefined) return void this.#unknown.add(value);
     entry.isDelivered = true;
+    this.#context.onDelivery?.();
     // Within one cluster, a delivery to a stalled consumer can arrive after another has finished the message.
     const { finishedMs } = entry;
     if (finishedMs !== undefined && costs.hasSwitchedSince(finishedMs) && !costs.mayLose(finishedMs))

@@ -24,6 +24,8 @@ export interface EventNeeds {
   readonly featureLevel?: number;
   /** Settings for every node of every cluster. */
   readonly config?: Partial<ServerConfig>;
+  /** The sizes that a cluster may have, if it must not be small. */
+  readonly nodeCounts?: readonly number[];
 }
 
 interface Features {
@@ -101,7 +103,8 @@ export class Product implements ApplicationHost {
       const routes = parts.flatMap((part) => part?.["gateway.routes"] ?? []);
       return Object.assign({}, ...parts, { "gateway.routes": routes, "feature.level.max": featureLevelMax });
     };
-    const site = new Site({ world, name, random, configOf, report: (what) => this.report(what) });
+    const nodeCounts = plan.events.find((event) => event.nodeCounts !== undefined)?.nodeCounts;
+    const site = new Site({ world, name, random, nodeCounts, configOf, report: (what) => this.report(what) });
     if (this.allSites.length > 0) site.expectCopies();
     this.allSites.push(site);
     this.isAddingSite = true;
@@ -180,6 +183,12 @@ export class Product implements ApplicationHost {
     const owners = this.plan.workloads.filter((workload) => !isExcluded(workload, event));
     const isOwned = (topic: string) => owners.some(({ name }) => topic === name || topic.startsWith(`${name}.`));
     return [...this.site.image.topicIds.keys()].filter(isOwned);
+  }
+
+  /** @returns a function that names a workload which has not advanced since this call. */
+  watchWorkloads(): () => string | undefined {
+    const watches = this.applications.map((application) => application.watch());
+    return () => watches.map((whyStalled) => whyStalled()).find((why) => why !== undefined);
   }
 
   /** A fault explains any one failure. @throws the last one if `work` does not succeed within `stepMsMax`. */

@@ -1,6 +1,8 @@
 // The phases of a product seed: the workloads start, the events run beside them, and all check the last cluster.
 
+import { healthProblems } from "@varve/client/tooling";
 import { noFaults } from "@varve/sim";
+import { whyMisdiagnosed } from "../liveness/diagnosis.ts";
 import { describeError } from "../outcome.ts";
 import type { SeedPlan } from "../seed-plan.ts";
 import type { Application } from "./application.ts";
@@ -80,8 +82,17 @@ async function runPhases(product: Product, plan: Plan): Promise<void> {
   await Promise.all(applications.map((application) => checkWorkload(product, application, auditor)));
   for (const { event, running } of events)
     for (const problem of (await running.check?.()) ?? []) product.report(`${event.name}: ${problem}`);
+  if (!plan.events.some(({ harmsNodes }) => harmsNodes)) await checkNoAlarm(product);
   await Promise.all(applications.map((application) => application.stop()));
   await product.until("the replicas are equal", () => product.site.whyReplicasDiffer() ?? true);
+}
+
+/** For a seed without faults. */
+async function checkNoAlarm(product: Product): Promise<void> {
+  await product.awaitHealthy(product.site);
+  const health = await product.administer("reading the health", (admin) => admin.describeHealth());
+  const alarm = whyMisdiagnosed(health) ?? healthProblems(health)[0]?.what;
+  if (alarm !== undefined) product.report(`a false alarm: ${alarm}`);
 }
 
 async function awaitWrites(product: Product, count: number): Promise<void> {

@@ -18,12 +18,14 @@ export interface SiteOptions {
   readonly world: World;
   readonly name: string;
   readonly random: Random;
+  /** The sizes to draw from. */
+  readonly nodeCounts?: readonly number[] | undefined;
   /** The settings that the seed's workloads and events need on this host. */
   configOf(host: string): Partial<ServerConfig>;
   report(what: string): void;
 }
 
-const nodeCounts = [1, 1, 1, 1, 2, 3, 3, 3, 4];
+const usualNodeCounts = [1, 1, 1, 1, 2, 3, 3, 3, 4];
 const siteSettings: Partial<ServerConfig> = {
   "disk.free.bytes": 0,
   "scrub.bytes.per.second": 0,
@@ -56,7 +58,7 @@ export class Site {
   #invariants: Invariants | undefined;
 
   constructor(options: SiteOptions) {
-    const { world, name, random, configOf } = options;
+    const { world, name, random, configOf, nodeCounts = usualNodeCounts } = options;
     this.name = name;
     this.#options = options;
     this.history = new History(() => world.nowMs);

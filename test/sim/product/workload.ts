@@ -29,6 +29,8 @@ export interface RunContext {
   readonly random: Random;
   /** The true time, in milliseconds since the Unix epoch. */
   nowMs(): number;
+  /** Called for each message that a consumer of the workload receives. */
+  onDelivery?(): void;
 }
 
 /** One history of a workload. It outlasts its clients, and the cluster on which it began. */

@@ -33,6 +33,7 @@ const pauseMsMean = 2_500;
 export const faults: ProductEvent = {
   name: "faults",
   cost: "nothing",
+  harmsNodes: true,
   start(product, random) {
     const { world } = product;
     let isSuspended = false;

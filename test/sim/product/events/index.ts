@@ -3,6 +3,7 @@
 import type { ProductEvent } from "../event.ts";
 import { accessControl } from "./access-control.ts";
 import { faults } from "./faults.ts";
+import { grayFailure } from "./gray-failure.ts";
 import { heavyLoad } from "./heavy-load.ts";
 import { moves, secondBrokers } from "./placement.ts";
 import { recreation } from "./recreation.ts";
@@ -26,4 +27,5 @@ export const allEvents: readonly ProductEvent[] = [
   cleanPromotion,
   forcedPromotion,
   returning,
+  grayFailure,
 ];

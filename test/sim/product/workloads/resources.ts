@@ -15,7 +15,7 @@ export async function createTopics({ varve }: Client, names: readonly string[], 
 }
 
 /** Deletes the groups, queues and topics that have the workload's name, or start with it and a dot. */
-export async function removeAll({ varve: { admin } }: Client, workload: string): Promise<void> {
+export async function removeAll({ varve: { admin } }: Pick<Client, "varve">, workload: string): Promise<void> {
   const isOwn = (name: string) => [workload, `dlq.${workload}`].some((own) => `${name}.`.startsWith(`${own}.`));
   const { featureLevel = featureLevels.base } = await admin.describeHealth();
   const queues = featureLevel < featureLevels.queues ? [] : await admin.queues.list();

@@ -1,0 +1,46 @@
+// One node half works for half a minute, during which the workloads must advance and health must name it.
+
+import { defaults, serverConfigTable } from "@varve/model";
+import { holdGrayFailure } from "../../liveness/episode.ts";
+import type { ProductEvent } from "../event.ts";
+
+const standard = defaults(serverConfigTable);
+
+export const grayFailure: ProductEvent = {
+  name: "gray-failure",
+  cost: "nothing",
+  harmsNodes: true,
+  nodeCounts: [3, 3, 3, 4, 5],
+  config: {
+    // The targets hold for the default timeouts, which the other seeds shorten.
+    "broker.session.timeout.ms": standard["broker.session.timeout.ms"],
+    "broker.heartbeat.interval.ms": standard["broker.heartbeat.interval.ms"],
+    "controller.quorum.election.timeout.ms": standard["controller.quorum.election.timeout.ms"],
+    "replica.lag.time.max.ms": standard["replica.lag.time.max.ms"],
+    // Retention runs while a clock is wrong, and often before the peers can notice.
+    "log.retention.check.interval.ms": 1_000,
+    "offsets.retention.check.interval.ms": 1_000,
+  },
+  start: (product, random) => ({
+    run: () =>
+      product.operate(async () => {
+        const { world, site } = product;
+        const resumeFaults = product.suspendFaults();
+        const whyStalled = product.watchWorkloads();
+        await product.until("the workloads advance", () => whyStalled() ?? true);
+        await product.awaitHealthy(site);
+        await holdGrayFailure(
+          {
+            world,
+            observer: site.observer,
+            slackMs: 0,
+            connect: (ports) => product.connectAs(product.superUser, site, ports),
+            watchWorkloads: () => product.watchWorkloads(),
+            report: (what) => product.report(what),
+          },
+          random,
+        );
+        resumeFaults();
+      }),
+  }),
+};
