@@ -15,6 +15,7 @@ auto.balance.join.delay.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][0-9]
 auto.balance.lost.delay.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][0-9]+)? *[smhdw]) *)+))$","form":"a whole number of milliseconds or a duration such as 30s, 1h30m or 7d","min":"1000","max":"2592000000"}
 auto.balance.throttle.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"0","max":"9223372036854775807"}
 auto.create.topics.enable: {"pattern":"^(true|false|1|0)$","form":"true or false"}
+auto.demotion.enable: {"pattern":"^(true|false|1|0)$","form":"true or false"}
 auto.leader.rebalance.enable: {"pattern":"^(true|false|1|0)$","form":"true or false"}
 backup.max.age.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][0-9]+)? *[smhdw]) *)+))$","form":"a whole number of milliseconds or a duration such as 30s, 1h30m or 7d","min":"0","max":"31536000000"}
 broker.heartbeat.interval.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][0-9]+)? *[smhdw]) *)+))$","form":"a whole number of milliseconds or a duration such as 30s, 1h30m or 7d","min":"10","max":"60000"}

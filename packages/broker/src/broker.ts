@@ -34,15 +34,18 @@ import { corruptionFindings, corruptLogs } from "./health/corruption-findings.ts
 import { diskFindings } from "./health/disk-findings.ts";
 import { DuplicateFindings } from "./health/duplicate-findings.ts";
 import { HealthSources } from "./health/health-sources.ts";
+import { stallFindings } from "./health/node-findings.ts";
 import { leftoverThrottleFindings } from "./health/throttle-findings.ts";
 import { type DrainingOptions, drain, waitForRelease } from "./membership/draining.ts";
 import { Membership } from "./membership/membership.ts";
-import { PeerMonitor } from "./membership/peer-monitor.ts";
-import { StallMonitor } from "./membership/stall-monitor.ts";
 import { AppliedMetadata } from "./metadata/applied-metadata.ts";
 import { followMetadata } from "./metadata/metadata-follower.ts";
 import { QuorumWatch } from "./metadata/quorum-watch.ts";
 import { type BrokerMirrors, hostMirrors } from "./mirror/mirror-host.ts";
+import { observeNode } from "./observations/observe-node.ts";
+import { PeerMonitor } from "./observations/peer-monitor.ts";
+import { ResourceMonitor } from "./observations/resource-monitor.ts";
+import { StallMonitor } from "./observations/stall-monitor.ts";
 import { observed } from "./observed-stream.ts";
 import { onceAppender } from "./once-appender.ts";
 import { Partitions } from "./partitions.ts";
@@ -101,10 +104,13 @@ export function createBroker(
     timeoutMs: silenceTimeoutMs,
     sessionTimeoutMs: options.settings["broker.session.timeout.ms"],
     image: () => metadata.image,
-    awaited: () => replication.awaitedFollowers(),
+    waits: () => replication.followerWaits(),
     onSilentFollowers: (followers) => replication.setSilent(followers),
-    onReport: () => membership.reportSilence(),
+    onReport: () => membership.reportNow(),
   });
+  const resourceMonitor = new ResourceMonitor({ clock, commits: () => logs.commitTotals, usage: options.processUsage });
+  const monitors = [stallMonitor, peerMonitor, resourceMonitor];
+  const observers = { logs, stallMonitor, resourceMonitor, peerMonitor, clockErrorMs: options.clockErrorMs };
   const { hasQuorumLeader: isLed } = cluster;
   const membership = new Membership({
     clock,
@@ -114,7 +120,11 @@ export function createBroker(
     hasQuorumLeader: isLed,
     logs,
     stallMonitor,
-    silenceReport: () => peerMonitor.report,
+    report: () => ({
+      ...peerMonitor.report,
+      observations: observeNode(observers),
+      ...(options.isStopping?.() && { isStopping: true }),
+    }),
     heartbeatIntervalMs,
     closeSignal: lifetime.signal,
   });
@@ -206,6 +216,7 @@ export function createBroker(
   const duplicates = new DuplicateFindings(nodeId, clock);
   context.health.add(() => duplicates.findings());
   context.health.add(() => diskFindings(context));
+  context.health.add(() => stallFindings(nodeId, observeNode(observers).stall));
   context.health.add(() => corruptionFindings(context));
   context.health.add(() => replication.findings());
   context.health.add(() => leftoverThrottleFindings(metadata.image, options.settings, nodeId));
@@ -342,8 +353,7 @@ export function createBroker(
       logs.markLossReported();
       await metadata.waitImage(1, signal);
       // A single node has no broker to hand leadership to.
-      if (cluster.connect !== undefined) stallMonitor.start();
-      if (!lifetime.signal.aborted) peerMonitor.start();
+      if (cluster.connect !== undefined && !lifetime.signal.aborted) for (const monitor of monitors) monitor.start();
       await firstLogs(signal);
       await publisher.whenOffered(signal);
       repairs?.start();
@@ -381,8 +391,7 @@ export function createBroker(
       lifetime.abort(new ClusterError("BROKER_NOT_AVAILABLE", "the broker shuts down"));
       for (const coordinator of coordinators) coordinator.close();
       membership.close();
-      stallMonitor.close();
-      peerMonitor.close();
+      for (const monitor of monitors) monitor.close();
       topics.close();
       tiering.close();
       replication.close();

@@ -100,6 +100,7 @@ export function clientApi(context: BrokerContext, gate: WriteGate, listener: Lis
     describeBalance: (signal) => link.describeBalance(signal),
     alterBalance: (change, signal) => link.alterBalance(change, signal),
     setDraining: (brokerId, isDraining) => setDraining(context, listener, brokerId, isDraining),
+    setDemoted: (nodeId, isDemoted, signal) => context.link.setDemoted(nodeId, isDemoted, signal),
     removeBroker: (brokerId, signal) => removeBroker(context, brokerId, signal),
     addController: (nodeId, address, signal) => link.addController(nodeId, address, signal),
     checksumRecords: (brokerId, range, signal) => checksumRecords(context, brokerId, range, signal),

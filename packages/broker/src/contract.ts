@@ -39,6 +39,7 @@ import type { Partition } from "@varve/partition";
 import type { GroupOptions } from "./groups/group-coordinator.ts";
 import type { HealthSource } from "./health/health-sources.ts";
 import type { StartMirrors } from "./mirror/mirror-host.ts";
+import type { ProcessUsage } from "./observations/resource-monitor.ts";
 import type { ScheduleOptions } from "./schedules/context.ts";
 
 export interface BrokerOptions {
@@ -60,6 +61,10 @@ export interface BrokerOptions {
   readonly checkpoint?: Pick<HighWatermarkCheckpoint, "restore"> | undefined;
   /** This node's wall clock minus the majority's. Undefined while it is within tolerance, or unknown. */
   readonly clockErrorMs?: (() => number | undefined) | undefined;
+  /** Absent where the process is not the broker's own. */
+  readonly processUsage?: (() => ProcessUsage) | undefined;
+  /** Whether the node has been told to stop. */
+  readonly isStopping?: (() => boolean) | undefined;
   /** Called with each committed image, in order, before it is applied. */
   readonly onImage?: (image: MetadataImage) => void;
 }

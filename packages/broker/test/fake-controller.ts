@@ -60,6 +60,8 @@ export class FakeController {
     describeBalance: unplayed,
     alterBalance: unplayed,
     removeBroker: unplayed,
+    setDemoted: unplayed,
+    describeVerdict: async () => ({ suspects: [], recovering: [] }),
     addController: unplayed,
     removeController: unplayed,
     createTopics: unplayed,

@@ -52,6 +52,7 @@ test("a broker heartbeats every second", () =>
     await sleep(5_500);
     expect(controller.heartbeats).toHaveLength(5);
     expect(controller.heartbeats[0]).toEqual({
+      observations: expect.objectContaining({ stall: undefined, failingLinks: [] }),
       brokerId: 1,
       brokerEpoch: 1,
       listeners: [],

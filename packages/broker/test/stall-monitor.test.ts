@@ -6,8 +6,8 @@ import { type PartitionId, toOffset } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { blockedChecksMax, unblockedChecksMax } from "../src/membership/stall-detector.ts";
-import { checkIntervalMs, healthyChecksMin, StallMonitor } from "../src/membership/stall-monitor.ts";
+import { blockedChecksMax, unblockedChecksMax } from "../src/observations/stall-detector.ts";
+import { checkIntervalMs, healthyChecksMin, StallMonitor } from "../src/observations/stall-monitor.ts";
 import { Partitions } from "../src/partitions.ts";
 import { brokerId, machine, ordersPartition, partitionRecord } from "./broker-rig.ts";
 

@@ -231,6 +231,7 @@ export class FakeCluster implements BrokerHost {
       describeBalance: notPlayed,
       alterBalance: notPlayed,
       removeBroker: notPlayed,
+      setDemoted: notPlayed,
       addController: notPlayed,
       checksumRecords: notPlayed,
       initProducerId: async () => {

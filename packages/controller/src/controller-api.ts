@@ -17,6 +17,7 @@ import { confirmRemoval } from "./decide/confirm-removal.ts";
 import { createPartitions } from "./decide/create-partitions.ts";
 import { createTopics, type TopicDefaults } from "./decide/create-topics.ts";
 import { deleteTopics } from "./decide/delete-topics.ts";
+import { setDemoted } from "./decide/demote-broker.ts";
 import { electLeaders } from "./decide/elect-leaders.ts";
 import { publishSettings } from "./decide/file-settings.ts";
 import { heartbeat } from "./decide/heartbeat.ts";
@@ -29,6 +30,7 @@ import { restoreMetadata } from "./decide/restore-metadata.ts";
 import { setControllers } from "./decide/set-controllers.ts";
 import { contestsOf, fingerprint } from "./decide/unclean-recovery.ts";
 import type { DecisionLoop } from "./decision-loop.ts";
+import type { NodeJudge } from "./degraded/node-judge.ts";
 import type { FeatureUpgrade } from "./feature-upgrade.ts";
 import { freshTopicIds, freshUuid } from "./fresh-ids.ts";
 import { requestSecurityChangesMax, requestTopicsMax } from "./limits.ts";
@@ -44,6 +46,7 @@ export function controllerApi(
   defaults: TopicDefaults,
   quorum: Pick<Quorum, "addMember" | "committedIndex" | "describe" | "removeMember" | "voters">,
   surveys: LogSurveys,
+  judge: NodeJudge,
 ): Omit<ControllerApi, keyof BalancingApi> {
   return {
     async registerBroker(registration, signal) {
@@ -71,9 +74,15 @@ export function controllerApi(
     heartbeat(request, signal) {
       const { brokerId, brokerEpoch } = request;
       sessions.recordHeartbeat(brokerId, brokerEpoch);
+      judge.observe(request);
       return loop.readOrSubmit((image) => heartbeat(image, request, sessions.isReachable(brokerId)), signal);
     },
     removeBroker: (brokerId, signal) => loop.submit((image) => removeBroker(image, brokerId), signal),
+    setDemoted: (nodeId, isDemoted, signal) => loop.submit((image) => setDemoted(image, nodeId, isDemoted), signal),
+    async describeVerdict() {
+      loop.requireActive();
+      return judge.describe();
+    },
     async addController(nodeId, address, signal) {
       loop.requireActive();
       await upgrade.admit({ nodeId, address }, signal);

@@ -4,6 +4,7 @@ import { effectiveMinInSync, type MetadataImage } from "@varve/metadata";
 import type { Metrics } from "@varve/runtime";
 import { leaderCount } from "./decide/leader-count.ts";
 import type { DecisionLoop } from "./decision-loop.ts";
+import type { NodeJudge } from "./degraded/node-judge.ts";
 import type { StateMachine } from "./state-machine.ts";
 
 export interface ControllerMetrics {
@@ -11,7 +12,12 @@ export interface ControllerMetrics {
 }
 
 /** Registers the metrics. Cluster gauges reflect committed state. */
-export function controllerMetrics(metrics: Metrics, loop: DecisionLoop, state: StateMachine): ControllerMetrics {
+export function controllerMetrics(
+  metrics: Metrics,
+  loop: DecisionLoop,
+  state: StateMachine,
+  judge: NodeJudge,
+): ControllerMetrics {
   const commitSeconds = metrics.histogram({
     name: "varve_controller_commit_seconds",
     help: "Time from appending a metadata batch to its commit.",
@@ -26,6 +32,24 @@ export function controllerMetrics(metrics: Metrics, loop: DecisionLoop, state: S
     for (const { isFenced } of state.committed.brokers.values()) if (isFenced) count += 1;
     return count;
   });
+  const labels = ["broker", "cause"] as const;
+  const seriesOf = (id: number, cause: string) => ({ labels: { broker: String(id), cause }, value: 1 });
+  metrics.gauge(
+    { name: "varve_cluster_broker_degraded", help: "1 for each degraded broker, on the active controller.", labels },
+    () =>
+      judge
+        .describe()
+        .suspects.flatMap(({ brokerId, cause, obstacle }) =>
+          obstacle === "inconclusive" ? [] : seriesOf(brokerId, cause),
+        ),
+  );
+  metrics.gauge(
+    { name: "varve_cluster_broker_demoted", help: "1 for each demoted broker, on the active controller.", labels },
+    () =>
+      [...state.committed.brokers.values()].flatMap(({ id, demotion }) =>
+        demotion !== undefined && loop.leader.kind === "leader" ? seriesOf(id, demotion.cause) : [],
+      ),
+  );
   metrics.gauge({ name: "varve_cluster_topics", help: "Topics in the cluster." }, () => state.committed.topics.size);
   metrics.gauge(
     { name: "varve_cluster_partitions", help: "Partitions in the cluster." },

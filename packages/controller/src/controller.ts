@@ -27,6 +27,7 @@ import type { TopicDefaults } from "./decide/create-topics.ts";
 import { initCluster } from "./decide/init-cluster.ts";
 import { isPublished, setControllers } from "./decide/set-controllers.ts";
 import { DecisionLoop } from "./decision-loop.ts";
+import { NodeJudge } from "./degraded/node-judge.ts";
 import { FeatureUpgrade } from "./feature-upgrade.ts";
 import { freshUuid } from "./fresh-ids.ts";
 import { LogSurveys } from "./log-survey.ts";
@@ -34,7 +35,6 @@ import { MetadataFollowers } from "./metadata-followers.ts";
 import type { Leadership, MetadataLog } from "./metadata-log.ts";
 import type { Quorum } from "./quorum/quorum.ts";
 import { ShrinkVerifier, type VerifyOldBroker } from "./shrink-verifier.ts";
-import { SilentLeaders } from "./silent-leaders.ts";
 import { Snapshots } from "./snapshots.ts";
 import { StateMachine } from "./state-machine.ts";
 
@@ -47,8 +47,10 @@ export interface ControllerOptions {
   readonly verifyOldBroker?: VerifyOldBroker;
   /** A broker is fenced after this long without a heartbeat. */
   readonly sessionTimeoutMs: number;
-  /** See silent-leaders.ts. */
+  /** `broker.silence.timeout.ms`. Default: 0. */
   readonly silenceTimeoutMs?: number;
+  /** `auto.demotion.enable`. Default: true. */
+  readonly autoDemotion?: boolean;
   /** `auto.leader.rebalance.enable`. Default: true. */
   readonly autoLeaderRebalance?: boolean;
   /**
@@ -133,6 +135,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
       balancer.follow();
       shrinks.follow();
       tasks.follow(committed);
+      judge.follow(committed);
       publishVoters();
       if (hasStarted) snapshots.maybeSnapshot();
     },
@@ -145,8 +148,8 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
       } else {
         tasks.stop();
         upgrade.stop();
-        silentLeaders.stop();
       }
+      judge.setActive(leadership.kind === "leader" && closing === undefined);
       balancer.setActive(leadership.kind === "leader" && closing === undefined);
       shrinks.setActive(leadership.kind === "leader" && closing === undefined);
       if (leadership.kind === "stopped") {
@@ -156,10 +159,13 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
     },
     batchCommitted: (durationMs) => metrics.batchCommitted(durationMs),
   });
-  const resign = () => log.resign(new AbortController().signal);
-  const metrics = controllerMetrics(ports.metrics, loop, state);
-  const silentLeaders = new SilentLeaders(loop, () => state.committed, { ...ports, logger }, options);
-  const isOverdue = (brokerId: NodeId) => silentLeaders.isOverdue(brokerId);
+  const resign = (excluded?: readonly NodeId[]) => log.resign(new AbortController().signal, excluded);
+  const judge: NodeJudge = new NodeJudge(
+    { ...ports, logger },
+    { ...options, loop, image: () => state.committed, handOver: resign },
+  );
+  const metrics = controllerMetrics(ports.metrics, loop, state, judge);
+  const isOverdue = (brokerId: NodeId) => judge.isOverdue(brokerId);
   const tasks = new BackgroundTasks(loop, clock, logger, { ...options, isOverdue }, resign);
   const { nodeId, connect, featureLevelMax: levelMax = supportedFeatureLevels.max } = options;
   const upgrade = new FeatureUpgrade({
@@ -233,17 +239,17 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
     upgrade.stop();
     balancer.setActive(false);
     shrinks.setActive(false);
-    silentLeaders.stop();
+    judge.setActive(false);
     followers.close();
     await loop.close();
     await snapshots.close();
     await log.close();
     identified.reject(new ClusterError("NOT_CONTROLLER", "this controller was closed before it became ready"));
   };
-  const api = controllerApi(loop, tasks.sessions, upgrade, { clock, entropy }, options.defaults, log, surveys);
+  const api = controllerApi(loop, tasks.sessions, upgrade, { clock, entropy }, options.defaults, log, surveys, judge);
 
   return {
-    api: { ...shrinks.observing(silentLeaders.observing(api)), ...balancer.api },
+    api: { ...shrinks.observing(api), ...balancer.api },
     get image() {
       return state.committed;
     },

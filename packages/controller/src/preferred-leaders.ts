@@ -122,8 +122,9 @@ export class PreferredLeaders {
     const broker = this.#broker(change.key);
     const wasDraining = change.kind === "changed" && change.before.isDraining;
     const hasRestarted = change.kind === "changed" && change.before.epoch !== change.after.epoch;
-    // A controlled shutdown is no relapse.
-    if (wasDraining && hasRestarted) broker.relapses = 0;
+    // A controlled shutdown is no relapse, and a demoted broker has served its quiet period instead.
+    const isReadmitted = change.kind === "changed" && change.before.demotion !== undefined && !hasRestarted;
+    if ((wasDraining && hasRestarted) || isReadmitted) broker.relapses = 0;
     const holdMs = Math.max(holdMsOf(broker), wasDraining && !hasRestarted ? drainHoldMsMin : 0);
     broker.heldUntilMs = this.#options.clock.monotonicMs() + holdMs;
   }
@@ -172,12 +173,12 @@ export class PreferredLeaders {
     return broker;
   }
 
-  /** The brokers that are owed leaderships and may lead. A drained one waits for a metadata change. */
+  /** The brokers that are owed leaderships and may lead. A drained or demoted one waits for a metadata change. */
   #owed(): readonly (readonly [BrokerImage, PreferredBroker])[] {
     const owed: [BrokerImage, PreferredBroker][] = [];
     for (const [nodeId, broker] of this.#brokers) {
       const registered = broker.displaced.size === 0 ? undefined : this.#image.brokers.get(nodeId);
-      if (registered?.isDraining === false) owed.push([registered, broker]);
+      if (registered?.isDraining === false && !registered.demotion) owed.push([registered, broker]);
     }
     return owed;
   }

@@ -2,7 +2,7 @@
 // Node's (node.ts) or the simulator's.
 
 import type { NodeDescription, PeerApi, PeerIdentity } from "@varve/api";
-import { type Broker, createBroker } from "@varve/broker";
+import { type Broker, type BrokerOptions, createBroker } from "@varve/broker";
 import { type Controller, openQuorum, startController } from "@varve/controller";
 import { DataDirectoryError, HighWatermarkCheckpoint, type LogStoreOptions, openLogStore } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
@@ -52,6 +52,7 @@ export interface ServerHooks extends ProbeHooks {
   readonly setLogLevel?: (level: ServerConfig["log.level"]) => void;
   /** The longest recent event loop stall. */
   readonly loopDelayMs?: () => number;
+  readonly processUsage?: BrokerOptions["processUsage"];
   /** Lets the simulator reach the journal's bulk paths with small batches. */
   readonly journalTuning?: LogStoreOptions["tuning"];
   /** Lets the simulator reach the paths for many logs with a few. */
@@ -225,6 +226,8 @@ async function start(
         createBroker({ ...ports, metrics: tap }, logs, cluster, {
           ...brokerOptions(config, identity),
           checkpoint,
+          processUsage: hooks.processUsage,
+          isStopping: () => status.phase === "waiting" || status.phase === "leaving",
           onImage,
           startMirrors: (host) => startMirrors(host, ports, () => gateways!.protocolContext()),
           schedules: {

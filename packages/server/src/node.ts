@@ -134,6 +134,11 @@ export async function startNodeServer(
     serveHttp: serveProbes,
     serveGateway,
     exposeMetrics: () => metrics.expose(),
+    processUsage() {
+      const { userCPUTime, systemCPUTime, fsRead, fsWrite } = process.resourceUsage();
+      // Linux counts blocks of 512 bytes. Other systems count operations, which understates the work.
+      return { cpuMs: (userCPUTime + systemCPUTime) / 1000, diskBytes: 512 * (fsRead + fsWrite) };
+    },
     loopDelayMs,
     setLogLevel,
   };

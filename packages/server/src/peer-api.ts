@@ -25,6 +25,7 @@ export function peerApi(
     node: {
       ...figures,
       describeNode: async () => describe(),
+      probeLink: async (padding) => padding,
       healthFindings: async (signal) => requireRole(broker, "broker").healthFindings(signal),
       logBounds: async (ids) => requireRole(broker, "broker").logBounds(ids),
       logSizes: async (ids) => requireRole(broker, "broker").logSizes(ids),
@@ -73,6 +74,8 @@ const noController: ControllerApi = {
   registerBroker: reject,
   heartbeat: reject,
   removeBroker: reject,
+  setDemoted: reject,
+  describeVerdict: reject,
   addController: reject,
   removeController: reject,
   createTopics: reject,

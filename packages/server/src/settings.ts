@@ -55,6 +55,7 @@ export function controllerOptions(
     connect,
     sessionTimeoutMs: config["broker.session.timeout.ms"],
     silenceTimeoutMs: config["broker.silence.timeout.ms"],
+    autoDemotion: config["auto.demotion.enable"],
     autoLeaderRebalance: config["auto.leader.rebalance.enable"],
     snapshotRecordsMin: 1000,
     balancing: config,

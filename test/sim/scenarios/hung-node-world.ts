@@ -12,6 +12,7 @@ const sendIntervalMs = 100;
 
 export interface HangPlan {
   readonly seed?: number;
+  readonly recordBytes?: number;
   readonly shape?: readonly Roles[];
   readonly config?: Partial<ServerConfig>;
   readonly topicConfig?: Readonly<Record<string, string | number>>;
@@ -29,7 +30,7 @@ export interface HangCluster extends SmallCluster {
 }
 
 export function inHangCluster(plan: HangPlan, scenario: (cluster: HangCluster) => Promise<void>): Promise<void> {
-  const { seed = 1, shape = threeNodes, config, topicConfig = {} } = plan;
+  const { seed = 1, shape = threeNodes, config, topicConfig = {}, recordBytes = 0 } = plan;
   const plans = planServers(shape, "dmFydmUtc21hbGwtd29ybA", () => ({ ...settings, ...config }));
   return inPlannedCluster(seed, plans, noFaults, async (small) => {
     const { world, varve, observer, servers } = small;
@@ -37,6 +38,7 @@ export function inHangCluster(plan: HangPlan, scenario: (cluster: HangCluster) =
     await world.run(
       varve.admin.createTopic({ name: "t", partitions: count, replicationFactor: 3, config: topicConfig }),
     );
+    const value = "record".padEnd(recordBytes);
     const producer = varve.producer();
     const partitions = () => [...observer.topic("t")!.partitions.values()];
     async function writeFor(durationMs: number): Promise<readonly number[]> {
@@ -47,7 +49,7 @@ export function inHangCluster(plan: HangPlan, scenario: (cluster: HangCluster) =
         const sentMs = world.nowMs;
         for (const partition of waitsMs.keys()) {
           const acked = () => void waitsMs.splice(partition, 1, Math.max(waitsMs[partition]!, world.nowMs - sentMs));
-          sends.push(producer.send("t", { value: "record", partition }).then(acked));
+          sends.push(producer.send("t", { value, partition }).then(acked));
         }
         await world.runFor(sendIntervalMs);
       }

@@ -155,7 +155,7 @@ test.each([
     const epochs = () => [...observer.topic("t")!.partitions.values()].map(({ leaderEpoch }) => leaderEpoch);
     servers[0]!.node.pause(1_800);
     // Long enough for its leaderships to return.
-    await writeFor(12_000);
+    await writeFor(20_000);
     const before = epochs();
     for (const [at, { node }] of [...servers, ...servers].reverse().entries()) {
       const pauseMs = 1_200 + 400 * (at % 3);
@@ -183,12 +183,12 @@ test("leadership does not return to a node that hangs again after its rejoin", (
   inHangCluster({}, async ({ world, bystander, partitions, logged }) => {
     bystander.node.pause(3_500);
     await world.runFor(3_500);
-    await world.runUntil(() => partitions().every(({ inSyncReplicas }) => inSyncReplicas.length === 3), 1_000);
+    await world.runUntil(() => partitions().every(({ inSyncReplicas }) => inSyncReplicas.length === 3), 12_000);
     await world.runFor(1_500);
     bystander.node.pause(4_000);
     await world.runFor(3_900);
     expect(logged("preferred leaders elected")).toBe(0);
-    await world.runUntil(() => partitions().some(({ leader }) => leader === bystander.nodeId), 5_000);
+    await world.runUntil(() => partitions().some(({ leader }) => leader === bystander.nodeId), 26_000);
   }));
 
 test("a group that must create its dead-letter topic while every node hangs starts afterwards", () =>

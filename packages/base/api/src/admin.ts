@@ -1,6 +1,6 @@
 // Request and response types for administration: topics, configs, offsets and cluster health.
 
-import type { AclResource, NodeId, Offset, PartitionId, PipelineTopic, TopicId } from "@varve/model";
+import type { AclResource, DemotionCause, NodeId, Offset, PartitionId, PipelineTopic, TopicId } from "@varve/model";
 import type { Isolation } from "./data.ts";
 import type { SettingSource } from "./settings.ts";
 
@@ -31,6 +31,11 @@ export interface BrokerHealth extends BrokerDescription {
   readonly isFenced: boolean;
   /** The broker gives up its leaderships so that it can stop. */
   readonly isDraining: boolean;
+  /**
+   * Why the broker leads no partition and holds no ISR seat that another broker could take. Absent
+   * unless it is demoted.
+   */
+  readonly demotedFor?: DemotionCause | undefined;
 }
 
 /** Partitions that fail one health check. */

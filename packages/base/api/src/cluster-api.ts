@@ -102,6 +102,8 @@ export interface ClusterApi extends BackupApi, BalancingApi, MirrorApi, RestoreA
    * the node is up or has replicas.
    */
   removeBroker(brokerId: NodeId, signal: AbortSignal): Promise<void>;
+  /** Any broker forwards this to `ControllerApi.setDemoted`. */
+  setDemoted(nodeId: NodeId, isDemoted: boolean, signal: AbortSignal): Promise<void>;
   /** Any broker forwards this to `ControllerApi.addController`. */
   addController(nodeId: NodeId, address: string, signal: AbortSignal): Promise<void>;
   /**

@@ -13,6 +13,7 @@ import type {
 import type { BackupReports, MetadataRestores } from "./backup.ts";
 import type { BalancingApi } from "./balancing.ts";
 import type { MirrorChanges } from "./mirrors.ts";
+import type { NodeObservations, VerdictDescription } from "./observations.ts";
 import type { Outcome } from "./outcome.ts";
 import type { SecurityChanges } from "./security.ts";
 import type { SettingsChanges } from "./settings.ts";
@@ -64,6 +65,10 @@ export interface BrokerHeartbeat {
   readonly overdueBrokers?: readonly NodeId[];
   /** Brokers that have not responded to this one for `broker.silence.timeout.ms`. */
   readonly silentBrokers?: readonly NodeId[];
+  /** Older releases omit the observations. */
+  readonly observations?: NodeObservations;
+  /** The broker is about to stop, so min ISR may soon need the demoted brokers. */
+  readonly isStopping?: boolean;
 }
 
 export interface BrokerHeartbeatResult {
@@ -141,6 +146,14 @@ export interface ControllerApi
    * @throws {ClusterError} INVALID_REQUEST while it is alive or has replicas.
    */
   removeBroker(brokerId: NodeId, signal: AbortSignal): Promise<void>;
+  /**
+   * Demotes a node's brokers until this is reversed, or ends any demotion of them.
+   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST if no other broker could take
+   * over; UNSUPPORTED_VERSION below `featureLevels.demotions`.
+   */
+  setDemoted(nodeId: NodeId, isDemoted: boolean, signal: AbortSignal): Promise<void>;
+  /** @throws {ClusterError} UNSUPPORTED_VERSION from an older release. */
+  describeVerdict(signal: AbortSignal): Promise<VerdictDescription>;
 
   /**
    * Adds a running controller node to the quorum. It becomes a voter once it has caught up. A no-op

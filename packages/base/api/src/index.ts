@@ -23,6 +23,7 @@ export * from "./jobs.ts";
 export * from "./link-peers.ts";
 export * from "./mirror-source.ts";
 export * from "./mirrors.ts";
+export * from "./observations.ts";
 export * from "./outcome.ts";
 export * from "./peers.ts";
 export type * from "./pipelines.ts";

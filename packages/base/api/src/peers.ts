@@ -182,6 +182,8 @@ export interface BrokerSample {
 /** Calls that any node serves. A node that predates feature levels rejects them with UNSUPPORTED_VERSION. */
 export interface NodeApi extends MirrorPeerApi {
   describeNode(signal: AbortSignal): Promise<NodeDescription>;
+  /** Returns `padding`, on a connection that carries nothing else. An older release rejects the call. */
+  probeLink(padding: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
   /** Omits partitions that the node does not lead. For monitoring only: a deposed leader may respond. */
   logBounds(partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly LogBounds[]>;
   /**

@@ -153,9 +153,15 @@ export const featureLevels = {
   snsOutbox: 7,
   /** The data directory has the marker that lets crash recovery skip the fsyncs of idle logs. */
   settledMarker: 7,
-  /** Demotions in broker records, the probes between brokers, and the cluster's setting `auto.demotion.enable`. */
+  /** Demotions in broker records, and the cluster's setting `auto.demotion.enable`. */
   demotions: 8,
 } as const;
+
+/** The run-time settings that a node does not know below a level. */
+export const settingLevels: ReadonlyMap<string, number> = new Map<string, number>([
+  ["backup.max.age.ms", featureLevels.backupTimes],
+  ["auto.demotion.enable", featureLevels.demotions],
+]);
 
 /** Both bounds are inclusive. */
 export interface FeatureLevelRange {

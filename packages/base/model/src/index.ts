@@ -29,6 +29,7 @@ export * from "./config/topic-defaults.ts";
 export * from "./config/units.ts";
 export { zeromqRepliesTopic } from "./config/zeromq-config.ts";
 export * from "./crc32c.ts";
+export * from "./demotions.ts";
 export * from "./error-table.ts";
 export * from "./errors.ts";
 export * from "./extra-brokers.ts";

@@ -413,6 +413,11 @@ export interface BrokerHealthInput {
   host?: string | undefined;
   isFenced?: boolean | undefined;
   isDraining?: boolean | undefined;
+  /**
+   * The cause of its demotion: "silent", "stall", "link", "disk", "cpu", "clock" or "operator".
+   */
+  demotedFor?: string | undefined;
+  _demotedFor?: "demotedFor" | undefined;
 }
 
 export interface BrokerHealth {
@@ -426,6 +431,11 @@ export interface BrokerHealth {
   host: string;
   isFenced: boolean;
   isDraining: boolean;
+  /**
+   * The cause of its demotion: "silent", "stall", "link", "disk", "cpu", "clock" or "operator".
+   */
+  demotedFor?: string | undefined;
+  _demotedFor?: "demotedFor" | undefined;
 }
 
 export interface BrokerLoadInput {
@@ -2320,6 +2330,28 @@ export interface SaveMirrorResponse {
   warnings: readonly string[];
 }
 
+/**
+ * Demotes a node's brokers until this is reversed, or ends any demotion of them. Needs feature level 8.
+ */
+export interface SetDemotedRequestInput {
+  nodeId?: number | undefined;
+  isDemoted?: boolean | undefined;
+}
+
+/**
+ * Demotes a node's brokers until this is reversed, or ends any demotion of them. Needs feature level 8.
+ */
+export interface SetDemotedRequest {
+  nodeId: number;
+  isDemoted: boolean;
+}
+
+export interface SetDemotedResponseInput {
+}
+
+export interface SetDemotedResponse {
+}
+
 export interface SetDrainingRequestInput {
   /**
    * Must be the broker that receives the request.
@@ -3162,6 +3194,40 @@ export interface DescribeQuorumResponse {
   replicas: readonly QuorumReplica[];
 }
 
+export interface DescribeVerdictRequestInput {
+}
+
+export interface DescribeVerdictRequest {
+}
+
+export interface DescribeVerdictResponseInput {
+  suspects?: readonly SuspectInput[] | undefined;
+  recovering?: readonly RecoveringBrokerInput[] | undefined;
+}
+
+export interface DescribeVerdictResponse {
+  suspects: readonly Suspect[];
+  recovering: readonly RecoveringBroker[];
+}
+
+/**
+ * A peer that leaves probes unanswered. The link is blocked once failing_ms reaches timeout_ms.
+ */
+export interface FailingLinkInput {
+  brokerId?: number | undefined;
+  failingMs?: number | undefined;
+  timeoutMs?: number | undefined;
+}
+
+/**
+ * A peer that leaves probes unanswered. The link is blocked once failing_ms reaches timeout_ms.
+ */
+export interface FailingLink {
+  brokerId: number;
+  failingMs: number;
+  timeoutMs: number;
+}
+
 /**
  * Both bounds are inclusive.
  */
@@ -3198,6 +3264,24 @@ export interface FollowerEntry {
   progress?: ReplicaProgress | null | undefined;
   leave?: ReplicaLeave | null | undefined;
   kind?: "position"|"progress"|"leave" | undefined;
+}
+
+/**
+ * How long a follower takes to confirm records, as in RecentLatency.
+ */
+export interface FollowerLatencyInput {
+  brokerId?: number | undefined;
+  sustainedMs?: number | undefined;
+  peakMs?: number | undefined;
+}
+
+/**
+ * How long a follower takes to confirm records, as in RecentLatency.
+ */
+export interface FollowerLatency {
+  brokerId: number;
+  sustainedMs: number;
+  peakMs: number;
 }
 
 /**
@@ -3270,6 +3354,14 @@ export interface HeartbeatRequestInput {
    * Brokers that have not responded to this one for broker.silence.timeout.ms.
    */
   silentBrokers?: readonly number[] | undefined;
+  /**
+   * Older releases omit the observations.
+   */
+  observations?: NodeObservationsInput | null | undefined;
+  /**
+   * The broker is about to stop, so min ISR may soon need the demoted brokers.
+   */
+  isStopping?: boolean | undefined;
   _problem?: "problem" | undefined;
 }
 
@@ -3297,6 +3389,14 @@ export interface HeartbeatRequest {
    * Brokers that have not responded to this one for broker.silence.timeout.ms.
    */
   silentBrokers: readonly number[];
+  /**
+   * Older releases omit the observations.
+   */
+  observations: NodeObservations | null;
+  /**
+   * The broker is about to stop, so min ISR may soon need the demoted brokers.
+   */
+  isStopping: boolean;
   _problem?: "problem" | undefined;
 }
 
@@ -3818,6 +3918,82 @@ export interface NodeDetailsResponse {
   protocolListeners: readonly ProtocolListener[];
 }
 
+/**
+ * What a broker's work shows of its own disk, CPU and clock, and of its peers.
+ */
+export interface NodeObservationsInput {
+  /**
+   * The duration of a group commit. Absent if there were too few.
+   */
+  commit?: RecentLatencyInput | null | undefined;
+  /**
+   * The age of the oldest group commit in progress.
+   */
+  pendingCommitMs?: number | undefined;
+  /**
+   * Describes the disk operation that makes no progress right now.
+   */
+  stall?: string | undefined;
+  /**
+   * How late timers fire.
+   */
+  loopDelay?: RecentLatencyInput | null | undefined;
+  /**
+   * In percent of one core.
+   */
+  cpuPercent?: number | undefined;
+  diskBytesPerSecond?: number | undefined;
+  failingLinks?: readonly FailingLinkInput[] | undefined;
+  /**
+   * Empty while every follower is quick.
+   */
+  followers?: readonly FollowerLatencyInput[] | undefined;
+  /**
+   * The node's wall clock minus the majority's. Absent while it is within tolerance, or unknown.
+   */
+  clockErrorMs?: number | undefined;
+  _stall?: "stall" | undefined;
+  _clockErrorMs?: "clockErrorMs" | undefined;
+}
+
+/**
+ * What a broker's work shows of its own disk, CPU and clock, and of its peers.
+ */
+export interface NodeObservations {
+  /**
+   * The duration of a group commit. Absent if there were too few.
+   */
+  commit: RecentLatency | null;
+  /**
+   * The age of the oldest group commit in progress.
+   */
+  pendingCommitMs: number;
+  /**
+   * Describes the disk operation that makes no progress right now.
+   */
+  stall?: string | undefined;
+  /**
+   * How late timers fire.
+   */
+  loopDelay: RecentLatency | null;
+  /**
+   * In percent of one core.
+   */
+  cpuPercent: number;
+  diskBytesPerSecond: number;
+  failingLinks: readonly FailingLink[];
+  /**
+   * Empty while every follower is quick.
+   */
+  followers: readonly FollowerLatency[];
+  /**
+   * The node's wall clock minus the majority's. Absent while it is within tolerance, or unknown.
+   */
+  clockErrorMs?: number | undefined;
+  _stall?: "stall" | undefined;
+  _clockErrorMs?: "clockErrorMs" | undefined;
+}
+
 export const NodePhase = {
   /**
    * An older release.
@@ -3877,6 +4053,28 @@ export interface PollMirrorResponseInput {
 
 export interface PollMirrorResponse {
   reports: readonly CopyReport[];
+}
+
+/**
+ * The response repeats the padding, so that a probe tests large packets in both directions.
+ */
+export interface ProbeLinkRequestInput {
+  padding?: Uint8Array | undefined;
+}
+
+/**
+ * The response repeats the padding, so that a probe tests large packets in both directions.
+ */
+export interface ProbeLinkRequest {
+  padding: Uint8Array;
+}
+
+export interface ProbeLinkResponseInput {
+  padding?: Uint8Array | undefined;
+}
+
+export interface ProbeLinkResponse {
+  padding: Uint8Array;
 }
 
 /**
@@ -4057,6 +4255,44 @@ export interface ReadIntactBatchesResponse {
    */
   cleanedOffset: number;
   targetOffset: number;
+}
+
+/**
+ * Of the last ten seconds with samples, seven reached sustained_ms and three reached peak_ms.
+ */
+export interface RecentLatencyInput {
+  sustainedMs?: number | undefined;
+  peakMs?: number | undefined;
+}
+
+/**
+ * Of the last ten seconds with samples, seven reached sustained_ms and three reached peak_ms.
+ */
+export interface RecentLatency {
+  sustainedMs: number;
+  peakMs: number;
+}
+
+/**
+ * A demoted broker that is healthy again.
+ */
+export interface RecoveringBrokerInput {
+  brokerId?: number | undefined;
+  /**
+   * What is left of its quiet period.
+   */
+  remainingMs?: number | undefined;
+}
+
+/**
+ * A demoted broker that is healthy again.
+ */
+export interface RecoveringBroker {
+  brokerId: number;
+  /**
+   * What is left of its quiet period.
+   */
+  remainingMs: number;
 }
 
 export interface RedriveProgressInput {
@@ -4507,6 +4743,40 @@ export interface StoreMirroredOffsetsResponseInput {
 
 export interface StoreMirroredOffsetsResponse {
   activeGroups: readonly string[];
+}
+
+/**
+ * A broker that the latest observations show to be degraded.
+ */
+export interface SuspectInput {
+  brokerId?: number | undefined;
+  /**
+   * As in Demotion.
+   */
+  cause?: string | undefined;
+  evidence?: string | undefined;
+  /**
+   * Why the broker is not demoted: "disabled", "feature-level", "no-minority" or "inconclusive".
+   */
+  obstacle?: string | undefined;
+  _obstacle?: "obstacle" | undefined;
+}
+
+/**
+ * A broker that the latest observations show to be degraded.
+ */
+export interface Suspect {
+  brokerId: number;
+  /**
+   * As in Demotion.
+   */
+  cause: string;
+  evidence: string;
+  /**
+   * Why the broker is not demoted: "disabled", "feature-level", "no-minority" or "inconclusive".
+   */
+  obstacle?: string | undefined;
+  _obstacle?: "obstacle" | undefined;
 }
 
 /**
@@ -8004,6 +8274,10 @@ export interface BrokerRecordInput {
    * How often this registration was fenced while the catalog existed, which needs feature level 5.
    */
   fencings?: number | undefined;
+  /**
+   * Absent unless the broker is demoted, which needs feature level 8.
+   */
+  demotion?: DemotionInput | null | undefined;
 }
 
 /**
@@ -8056,6 +8330,10 @@ export interface BrokerRecord {
    * How often this registration was fenced while the catalog existed, which needs feature level 5.
    */
   fencings: number;
+  /**
+   * Absent unless the broker is demoted, which needs feature level 8.
+   */
+  demotion: Demotion | null;
 }
 
 /**
@@ -8102,6 +8380,50 @@ export interface ControllersRecordInput {
  */
 export interface ControllersRecord {
   controllers: readonly ControllerPlace[];
+}
+
+/**
+ * A demoted broker leads a partition, or is in its ISR, only where no other replica can take its place.
+ */
+export interface DemotionInput {
+  /**
+   * "silent", "stall", "link", "disk", "cpu", "clock" or "operator".
+   */
+  cause?: string | undefined;
+  /**
+   * What was observed, as text for an operator.
+   */
+  evidence?: string | undefined;
+  /**
+   * How long the broker must be healthy before it is readmitted; 0 for "operator".
+   */
+  quietMs?: number | undefined;
+  /**
+   * The broker holds its ISR seats for now, because another broker is about to stop.
+   */
+  isRecalled?: boolean | undefined;
+}
+
+/**
+ * A demoted broker leads a partition, or is in its ISR, only where no other replica can take its place.
+ */
+export interface Demotion {
+  /**
+   * "silent", "stall", "link", "disk", "cpu", "clock" or "operator".
+   */
+  cause: string;
+  /**
+   * What was observed, as text for an operator.
+   */
+  evidence: string;
+  /**
+   * How long the broker must be healthy before it is readmitted; 0 for "operator".
+   */
+  quietMs: number;
+  /**
+   * The broker holds its ISR seats for now, because another broker is about to stop.
+   */
+  isRecalled: boolean;
 }
 
 /**

@@ -4334,6 +4334,13 @@ BrokerHealth.prototype.rack = "";
 BrokerHealth.prototype.host = "";
 BrokerHealth.prototype.isFenced = false;
 BrokerHealth.prototype.isDraining = false;
+BrokerHealth.prototype.demotedFor = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(BrokerHealth.prototype, "_demotedFor", {
+get: $util.oneOfGetter($oneOfFields = ["demotedFor"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 BrokerHealth.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -4355,6 +4362,8 @@ if (m.isFenced != null && Object.hasOwnProperty.call(m, "isFenced"))
 w.uint32(48).bool(m.isFenced);
 if (m.isDraining != null && Object.hasOwnProperty.call(m, "isDraining"))
 w.uint32(56).bool(m.isDraining);
+if (m.demotedFor != null && Object.hasOwnProperty.call(m, "demotedFor"))
+w.uint32(66).string(m.demotedFor);
 return w;
 };
 BrokerHealth.decode = function decode(r, l, e, n) {
@@ -4396,6 +4405,10 @@ break;
 }
 case 7: {
 m.isDraining = r.bool();
+break;
+}
+case 8: {
+m.demotedFor = r.string();
 break;
 }
 default:
@@ -4451,6 +4464,11 @@ d.isFenced = m.isFenced;
 }
 if (m.isDraining != null && Object.hasOwnProperty.call(m, "isDraining")) {
 d.isDraining = m.isDraining;
+}
+if (m.demotedFor != null && Object.hasOwnProperty.call(m, "demotedFor")) {
+d.demotedFor = m.demotedFor;
+if (o.oneofs)
+d._demotedFor = "demotedFor";
 }
 return d;
 };
@@ -6803,6 +6821,119 @@ RemoveBrokerResponse.toObject = function toObject() {
 return {};
 };
 return RemoveBrokerResponse;
+})();
+v1.SetDemotedRequest = (function() {
+function SetDemotedRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+SetDemotedRequest.prototype.nodeId = 0;
+SetDemotedRequest.prototype.isDemoted = false;
+SetDemotedRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId"))
+w.uint32(8).int32(m.nodeId);
+if (m.isDemoted != null && Object.hasOwnProperty.call(m, "isDemoted"))
+w.uint32(16).bool(m.isDemoted);
+return w;
+};
+SetDemotedRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SetDemotedRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.nodeId = r.int32();
+break;
+}
+case 2: {
+m.isDemoted = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+SetDemotedRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.nodeId = 0;
+d.isDemoted = false;
+}
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId")) {
+d.nodeId = m.nodeId;
+}
+if (m.isDemoted != null && Object.hasOwnProperty.call(m, "isDemoted")) {
+d.isDemoted = m.isDemoted;
+}
+return d;
+};
+return SetDemotedRequest;
+})();
+v1.SetDemotedResponse = (function() {
+function SetDemotedResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+SetDemotedResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+SetDemotedResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SetDemotedResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+SetDemotedResponse.toObject = function toObject() {
+return {};
+};
+return SetDemotedResponse;
 })();
 v1.AddControllerRequest = (function() {
 function AddControllerRequest(p) {
@@ -14470,6 +14601,8 @@ HeartbeatRequest.prototype.listeners = $util.emptyArray;
 HeartbeatRequest.prototype.generation = null;
 HeartbeatRequest.prototype.overdueBrokers = $util.emptyArray;
 HeartbeatRequest.prototype.silentBrokers = $util.emptyArray;
+HeartbeatRequest.prototype.observations = null;
+HeartbeatRequest.prototype.isStopping = false;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(HeartbeatRequest.prototype, "_problem", {
@@ -14509,6 +14642,10 @@ for (var i = 0; i < m.silentBrokers.length; ++i)
 w.int32(m.silentBrokers[i]);
 w.ldelim();
 }
+if (m.observations != null && Object.hasOwnProperty.call(m, "observations"))
+$root.varve.v1.NodeObservations.encode(m.observations, w.uint32(74).fork(), q + 1).ldelim();
+if (m.isStopping != null && Object.hasOwnProperty.call(m, "isStopping"))
+w.uint32(80).bool(m.isStopping);
 return w;
 };
 HeartbeatRequest.decode = function decode(r, l, e, n) {
@@ -14572,6 +14709,14 @@ m.silentBrokers.push(r.int32());
 m.silentBrokers.push(r.int32());
 break;
 }
+case 9: {
+m.observations = $root.varve.v1.NodeObservations.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 10: {
+m.isStopping = r.bool();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -14601,6 +14746,8 @@ d.brokerEpoch = o.longs === String ? n.toString() : o.longs === Number ? n.toNum
 d.brokerEpoch = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
 d.draining = false;
 d.generation = null;
+d.observations = null;
+d.isStopping = false;
 }
 if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
 d.brokerId = m.brokerId;
@@ -14641,6 +14788,12 @@ d.silentBrokers = [];
 for (var j = 0; j < m.silentBrokers.length; ++j) {
 d.silentBrokers[j] = m.silentBrokers[j];
 }
+}
+if (m.observations != null && Object.hasOwnProperty.call(m, "observations")) {
+d.observations = $root.varve.v1.NodeObservations.toObject(m.observations, o, q + 1);
+}
+if (m.isStopping != null && Object.hasOwnProperty.call(m, "isStopping")) {
+d.isStopping = m.isStopping;
 }
 return d;
 };
@@ -14717,6 +14870,803 @@ d.leaderCount = m.leaderCount;
 return d;
 };
 return HeartbeatResponse;
+})();
+v1.NodeObservations = (function() {
+function NodeObservations(p) {
+this.failingLinks = [];
+this.followers = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+NodeObservations.prototype.commit = null;
+NodeObservations.prototype.pendingCommitMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+NodeObservations.prototype.stall = null;
+NodeObservations.prototype.loopDelay = null;
+NodeObservations.prototype.cpuPercent = 0;
+NodeObservations.prototype.diskBytesPerSecond = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+NodeObservations.prototype.failingLinks = $util.emptyArray;
+NodeObservations.prototype.followers = $util.emptyArray;
+NodeObservations.prototype.clockErrorMs = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(NodeObservations.prototype, "_stall", {
+get: $util.oneOfGetter($oneOfFields = ["stall"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(NodeObservations.prototype, "_clockErrorMs", {
+get: $util.oneOfGetter($oneOfFields = ["clockErrorMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+NodeObservations.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.commit != null && Object.hasOwnProperty.call(m, "commit"))
+$root.varve.v1.RecentLatency.encode(m.commit, w.uint32(10).fork(), q + 1).ldelim();
+if (m.pendingCommitMs != null && Object.hasOwnProperty.call(m, "pendingCommitMs"))
+w.uint32(16).int64(m.pendingCommitMs);
+if (m.stall != null && Object.hasOwnProperty.call(m, "stall"))
+w.uint32(26).string(m.stall);
+if (m.loopDelay != null && Object.hasOwnProperty.call(m, "loopDelay"))
+$root.varve.v1.RecentLatency.encode(m.loopDelay, w.uint32(34).fork(), q + 1).ldelim();
+if (m.cpuPercent != null && Object.hasOwnProperty.call(m, "cpuPercent"))
+w.uint32(40).uint32(m.cpuPercent);
+if (m.diskBytesPerSecond != null && Object.hasOwnProperty.call(m, "diskBytesPerSecond"))
+w.uint32(48).int64(m.diskBytesPerSecond);
+if (m.failingLinks != null && m.failingLinks.length) {
+for (var i = 0; i < m.failingLinks.length; ++i)
+$root.varve.v1.FailingLink.encode(m.failingLinks[i], w.uint32(58).fork(), q + 1).ldelim();
+}
+if (m.followers != null && m.followers.length) {
+for (var i = 0; i < m.followers.length; ++i)
+$root.varve.v1.FollowerLatency.encode(m.followers[i], w.uint32(66).fork(), q + 1).ldelim();
+}
+if (m.clockErrorMs != null && Object.hasOwnProperty.call(m, "clockErrorMs"))
+w.uint32(72).int64(m.clockErrorMs);
+return w;
+};
+NodeObservations.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.NodeObservations();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.commit = $root.varve.v1.RecentLatency.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 2: {
+m.pendingCommitMs = r.int64();
+break;
+}
+case 3: {
+m.stall = r.string();
+break;
+}
+case 4: {
+m.loopDelay = $root.varve.v1.RecentLatency.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 5: {
+m.cpuPercent = r.uint32();
+break;
+}
+case 6: {
+m.diskBytesPerSecond = r.int64();
+break;
+}
+case 7: {
+if (!(m.failingLinks && m.failingLinks.length))
+m.failingLinks = [];
+m.failingLinks.push($root.varve.v1.FailingLink.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 8: {
+if (!(m.followers && m.followers.length))
+m.followers = [];
+m.followers.push($root.varve.v1.FollowerLatency.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 9: {
+m.clockErrorMs = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+NodeObservations.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.failingLinks = [];
+d.followers = [];
+}
+if (o.defaults) {
+d.commit = null;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.pendingCommitMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.pendingCommitMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.loopDelay = null;
+d.cpuPercent = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.diskBytesPerSecond = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.diskBytesPerSecond = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.commit != null && Object.hasOwnProperty.call(m, "commit")) {
+d.commit = $root.varve.v1.RecentLatency.toObject(m.commit, o, q + 1);
+}
+if (m.pendingCommitMs != null && Object.hasOwnProperty.call(m, "pendingCommitMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.pendingCommitMs = typeof m.pendingCommitMs === "number" ? BigInt(m.pendingCommitMs) : $util.Long.fromBits(m.pendingCommitMs.low >>> 0, m.pendingCommitMs.high >>> 0, false).toBigInt();
+else if (typeof m.pendingCommitMs === "number")
+d.pendingCommitMs = o.longs === String ? String(m.pendingCommitMs) : m.pendingCommitMs;
+else
+d.pendingCommitMs = o.longs === String ? $util.Long.prototype.toString.call(m.pendingCommitMs) : o.longs === Number ? new $util.LongBits(m.pendingCommitMs.low >>> 0, m.pendingCommitMs.high >>> 0).toNumber() : m.pendingCommitMs;
+}
+if (m.stall != null && Object.hasOwnProperty.call(m, "stall")) {
+d.stall = m.stall;
+if (o.oneofs)
+d._stall = "stall";
+}
+if (m.loopDelay != null && Object.hasOwnProperty.call(m, "loopDelay")) {
+d.loopDelay = $root.varve.v1.RecentLatency.toObject(m.loopDelay, o, q + 1);
+}
+if (m.cpuPercent != null && Object.hasOwnProperty.call(m, "cpuPercent")) {
+d.cpuPercent = m.cpuPercent;
+}
+if (m.diskBytesPerSecond != null && Object.hasOwnProperty.call(m, "diskBytesPerSecond")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.diskBytesPerSecond = typeof m.diskBytesPerSecond === "number" ? BigInt(m.diskBytesPerSecond) : $util.Long.fromBits(m.diskBytesPerSecond.low >>> 0, m.diskBytesPerSecond.high >>> 0, false).toBigInt();
+else if (typeof m.diskBytesPerSecond === "number")
+d.diskBytesPerSecond = o.longs === String ? String(m.diskBytesPerSecond) : m.diskBytesPerSecond;
+else
+d.diskBytesPerSecond = o.longs === String ? $util.Long.prototype.toString.call(m.diskBytesPerSecond) : o.longs === Number ? new $util.LongBits(m.diskBytesPerSecond.low >>> 0, m.diskBytesPerSecond.high >>> 0).toNumber() : m.diskBytesPerSecond;
+}
+if (m.failingLinks && m.failingLinks.length) {
+d.failingLinks = [];
+for (var j = 0; j < m.failingLinks.length; ++j) {
+d.failingLinks[j] = $root.varve.v1.FailingLink.toObject(m.failingLinks[j], o, q + 1);
+}
+}
+if (m.followers && m.followers.length) {
+d.followers = [];
+for (var j = 0; j < m.followers.length; ++j) {
+d.followers[j] = $root.varve.v1.FollowerLatency.toObject(m.followers[j], o, q + 1);
+}
+}
+if (m.clockErrorMs != null && Object.hasOwnProperty.call(m, "clockErrorMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.clockErrorMs = typeof m.clockErrorMs === "number" ? BigInt(m.clockErrorMs) : $util.Long.fromBits(m.clockErrorMs.low >>> 0, m.clockErrorMs.high >>> 0, false).toBigInt();
+else if (typeof m.clockErrorMs === "number")
+d.clockErrorMs = o.longs === String ? String(m.clockErrorMs) : m.clockErrorMs;
+else
+d.clockErrorMs = o.longs === String ? $util.Long.prototype.toString.call(m.clockErrorMs) : o.longs === Number ? new $util.LongBits(m.clockErrorMs.low >>> 0, m.clockErrorMs.high >>> 0).toNumber() : m.clockErrorMs;
+if (o.oneofs)
+d._clockErrorMs = "clockErrorMs";
+}
+return d;
+};
+return NodeObservations;
+})();
+v1.RecentLatency = (function() {
+function RecentLatency(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RecentLatency.prototype.sustainedMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+RecentLatency.prototype.peakMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+RecentLatency.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.sustainedMs != null && Object.hasOwnProperty.call(m, "sustainedMs"))
+w.uint32(8).int64(m.sustainedMs);
+if (m.peakMs != null && Object.hasOwnProperty.call(m, "peakMs"))
+w.uint32(16).int64(m.peakMs);
+return w;
+};
+RecentLatency.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RecentLatency();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.sustainedMs = r.int64();
+break;
+}
+case 2: {
+m.peakMs = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RecentLatency.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.sustainedMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.sustainedMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.peakMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.peakMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.sustainedMs != null && Object.hasOwnProperty.call(m, "sustainedMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.sustainedMs = typeof m.sustainedMs === "number" ? BigInt(m.sustainedMs) : $util.Long.fromBits(m.sustainedMs.low >>> 0, m.sustainedMs.high >>> 0, false).toBigInt();
+else if (typeof m.sustainedMs === "number")
+d.sustainedMs = o.longs === String ? String(m.sustainedMs) : m.sustainedMs;
+else
+d.sustainedMs = o.longs === String ? $util.Long.prototype.toString.call(m.sustainedMs) : o.longs === Number ? new $util.LongBits(m.sustainedMs.low >>> 0, m.sustainedMs.high >>> 0).toNumber() : m.sustainedMs;
+}
+if (m.peakMs != null && Object.hasOwnProperty.call(m, "peakMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.peakMs = typeof m.peakMs === "number" ? BigInt(m.peakMs) : $util.Long.fromBits(m.peakMs.low >>> 0, m.peakMs.high >>> 0, false).toBigInt();
+else if (typeof m.peakMs === "number")
+d.peakMs = o.longs === String ? String(m.peakMs) : m.peakMs;
+else
+d.peakMs = o.longs === String ? $util.Long.prototype.toString.call(m.peakMs) : o.longs === Number ? new $util.LongBits(m.peakMs.low >>> 0, m.peakMs.high >>> 0).toNumber() : m.peakMs;
+}
+return d;
+};
+return RecentLatency;
+})();
+v1.FailingLink = (function() {
+function FailingLink(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+FailingLink.prototype.brokerId = 0;
+FailingLink.prototype.failingMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+FailingLink.prototype.timeoutMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+FailingLink.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId"))
+w.uint32(8).int32(m.brokerId);
+if (m.failingMs != null && Object.hasOwnProperty.call(m, "failingMs"))
+w.uint32(16).int64(m.failingMs);
+if (m.timeoutMs != null && Object.hasOwnProperty.call(m, "timeoutMs"))
+w.uint32(24).int64(m.timeoutMs);
+return w;
+};
+FailingLink.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FailingLink();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.brokerId = r.int32();
+break;
+}
+case 2: {
+m.failingMs = r.int64();
+break;
+}
+case 3: {
+m.timeoutMs = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+FailingLink.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.brokerId = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.failingMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.failingMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.timeoutMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.timeoutMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
+d.brokerId = m.brokerId;
+}
+if (m.failingMs != null && Object.hasOwnProperty.call(m, "failingMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.failingMs = typeof m.failingMs === "number" ? BigInt(m.failingMs) : $util.Long.fromBits(m.failingMs.low >>> 0, m.failingMs.high >>> 0, false).toBigInt();
+else if (typeof m.failingMs === "number")
+d.failingMs = o.longs === String ? String(m.failingMs) : m.failingMs;
+else
+d.failingMs = o.longs === String ? $util.Long.prototype.toString.call(m.failingMs) : o.longs === Number ? new $util.LongBits(m.failingMs.low >>> 0, m.failingMs.high >>> 0).toNumber() : m.failingMs;
+}
+if (m.timeoutMs != null && Object.hasOwnProperty.call(m, "timeoutMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.timeoutMs = typeof m.timeoutMs === "number" ? BigInt(m.timeoutMs) : $util.Long.fromBits(m.timeoutMs.low >>> 0, m.timeoutMs.high >>> 0, false).toBigInt();
+else if (typeof m.timeoutMs === "number")
+d.timeoutMs = o.longs === String ? String(m.timeoutMs) : m.timeoutMs;
+else
+d.timeoutMs = o.longs === String ? $util.Long.prototype.toString.call(m.timeoutMs) : o.longs === Number ? new $util.LongBits(m.timeoutMs.low >>> 0, m.timeoutMs.high >>> 0).toNumber() : m.timeoutMs;
+}
+return d;
+};
+return FailingLink;
+})();
+v1.FollowerLatency = (function() {
+function FollowerLatency(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+FollowerLatency.prototype.brokerId = 0;
+FollowerLatency.prototype.sustainedMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+FollowerLatency.prototype.peakMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+FollowerLatency.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId"))
+w.uint32(8).int32(m.brokerId);
+if (m.sustainedMs != null && Object.hasOwnProperty.call(m, "sustainedMs"))
+w.uint32(16).int64(m.sustainedMs);
+if (m.peakMs != null && Object.hasOwnProperty.call(m, "peakMs"))
+w.uint32(24).int64(m.peakMs);
+return w;
+};
+FollowerLatency.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FollowerLatency();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.brokerId = r.int32();
+break;
+}
+case 2: {
+m.sustainedMs = r.int64();
+break;
+}
+case 3: {
+m.peakMs = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+FollowerLatency.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.brokerId = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.sustainedMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.sustainedMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.peakMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.peakMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
+d.brokerId = m.brokerId;
+}
+if (m.sustainedMs != null && Object.hasOwnProperty.call(m, "sustainedMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.sustainedMs = typeof m.sustainedMs === "number" ? BigInt(m.sustainedMs) : $util.Long.fromBits(m.sustainedMs.low >>> 0, m.sustainedMs.high >>> 0, false).toBigInt();
+else if (typeof m.sustainedMs === "number")
+d.sustainedMs = o.longs === String ? String(m.sustainedMs) : m.sustainedMs;
+else
+d.sustainedMs = o.longs === String ? $util.Long.prototype.toString.call(m.sustainedMs) : o.longs === Number ? new $util.LongBits(m.sustainedMs.low >>> 0, m.sustainedMs.high >>> 0).toNumber() : m.sustainedMs;
+}
+if (m.peakMs != null && Object.hasOwnProperty.call(m, "peakMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.peakMs = typeof m.peakMs === "number" ? BigInt(m.peakMs) : $util.Long.fromBits(m.peakMs.low >>> 0, m.peakMs.high >>> 0, false).toBigInt();
+else if (typeof m.peakMs === "number")
+d.peakMs = o.longs === String ? String(m.peakMs) : m.peakMs;
+else
+d.peakMs = o.longs === String ? $util.Long.prototype.toString.call(m.peakMs) : o.longs === Number ? new $util.LongBits(m.peakMs.low >>> 0, m.peakMs.high >>> 0).toNumber() : m.peakMs;
+}
+return d;
+};
+return FollowerLatency;
+})();
+v1.DescribeVerdictRequest = (function() {
+function DescribeVerdictRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeVerdictRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+DescribeVerdictRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeVerdictRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeVerdictRequest.toObject = function toObject() {
+return {};
+};
+return DescribeVerdictRequest;
+})();
+v1.DescribeVerdictResponse = (function() {
+function DescribeVerdictResponse(p) {
+this.suspects = [];
+this.recovering = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeVerdictResponse.prototype.suspects = $util.emptyArray;
+DescribeVerdictResponse.prototype.recovering = $util.emptyArray;
+DescribeVerdictResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.suspects != null && m.suspects.length) {
+for (var i = 0; i < m.suspects.length; ++i)
+$root.varve.v1.Suspect.encode(m.suspects[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+if (m.recovering != null && m.recovering.length) {
+for (var i = 0; i < m.recovering.length; ++i)
+$root.varve.v1.RecoveringBroker.encode(m.recovering[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+return w;
+};
+DescribeVerdictResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeVerdictResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.suspects && m.suspects.length))
+m.suspects = [];
+m.suspects.push($root.varve.v1.Suspect.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 2: {
+if (!(m.recovering && m.recovering.length))
+m.recovering = [];
+m.recovering.push($root.varve.v1.RecoveringBroker.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeVerdictResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.suspects = [];
+d.recovering = [];
+}
+if (m.suspects && m.suspects.length) {
+d.suspects = [];
+for (var j = 0; j < m.suspects.length; ++j) {
+d.suspects[j] = $root.varve.v1.Suspect.toObject(m.suspects[j], o, q + 1);
+}
+}
+if (m.recovering && m.recovering.length) {
+d.recovering = [];
+for (var j = 0; j < m.recovering.length; ++j) {
+d.recovering[j] = $root.varve.v1.RecoveringBroker.toObject(m.recovering[j], o, q + 1);
+}
+}
+return d;
+};
+return DescribeVerdictResponse;
+})();
+v1.Suspect = (function() {
+function Suspect(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+Suspect.prototype.brokerId = 0;
+Suspect.prototype.cause = "";
+Suspect.prototype.evidence = "";
+Suspect.prototype.obstacle = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(Suspect.prototype, "_obstacle", {
+get: $util.oneOfGetter($oneOfFields = ["obstacle"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+Suspect.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId"))
+w.uint32(8).int32(m.brokerId);
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause"))
+w.uint32(18).string(m.cause);
+if (m.evidence != null && Object.hasOwnProperty.call(m, "evidence"))
+w.uint32(26).string(m.evidence);
+if (m.obstacle != null && Object.hasOwnProperty.call(m, "obstacle"))
+w.uint32(34).string(m.obstacle);
+return w;
+};
+Suspect.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Suspect();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.brokerId = r.int32();
+break;
+}
+case 2: {
+m.cause = r.string();
+break;
+}
+case 3: {
+m.evidence = r.string();
+break;
+}
+case 4: {
+m.obstacle = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+Suspect.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.brokerId = 0;
+d.cause = "";
+d.evidence = "";
+}
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
+d.brokerId = m.brokerId;
+}
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause")) {
+d.cause = m.cause;
+}
+if (m.evidence != null && Object.hasOwnProperty.call(m, "evidence")) {
+d.evidence = m.evidence;
+}
+if (m.obstacle != null && Object.hasOwnProperty.call(m, "obstacle")) {
+d.obstacle = m.obstacle;
+if (o.oneofs)
+d._obstacle = "obstacle";
+}
+return d;
+};
+return Suspect;
+})();
+v1.RecoveringBroker = (function() {
+function RecoveringBroker(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RecoveringBroker.prototype.brokerId = 0;
+RecoveringBroker.prototype.remainingMs = 0;
+RecoveringBroker.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId"))
+w.uint32(8).int32(m.brokerId);
+if (m.remainingMs != null && Object.hasOwnProperty.call(m, "remainingMs"))
+w.uint32(16).uint32(m.remainingMs);
+return w;
+};
+RecoveringBroker.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RecoveringBroker();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.brokerId = r.int32();
+break;
+}
+case 2: {
+m.remainingMs = r.uint32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RecoveringBroker.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.brokerId = 0;
+d.remainingMs = 0;
+}
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
+d.brokerId = m.brokerId;
+}
+if (m.remainingMs != null && Object.hasOwnProperty.call(m, "remainingMs")) {
+d.remainingMs = m.remainingMs;
+}
+return d;
+};
+return RecoveringBroker;
 })();
 v1.ConfirmRemovalRequest = (function() {
 function ConfirmRemovalRequest(p) {
@@ -16490,6 +17440,140 @@ values[valuesById[2] = "NODE_PHASE_RUNNING"] = 2;
 values[valuesById[3] = "NODE_PHASE_WAITING"] = 3;
 values[valuesById[4] = "NODE_PHASE_LEAVING"] = 4;
 return values;
+})();
+v1.ProbeLinkRequest = (function() {
+function ProbeLinkRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ProbeLinkRequest.prototype.padding = $util.newBuffer([]);
+ProbeLinkRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.padding != null && Object.hasOwnProperty.call(m, "padding"))
+w.uint32(10).bytes(m.padding);
+return w;
+};
+ProbeLinkRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ProbeLinkRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.padding = r.bytes();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ProbeLinkRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.padding = "";
+else {
+d.padding = [];
+if (o.bytes !== Array)
+d.padding = $util.newBuffer(d.padding);
+}
+}
+if (m.padding != null && Object.hasOwnProperty.call(m, "padding")) {
+d.padding = o.bytes === String ? $util.base64.encode(m.padding, 0, m.padding.length) : o.bytes === Array ? Array.prototype.slice.call(m.padding) : m.padding;
+}
+return d;
+};
+return ProbeLinkRequest;
+})();
+v1.ProbeLinkResponse = (function() {
+function ProbeLinkResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ProbeLinkResponse.prototype.padding = $util.newBuffer([]);
+ProbeLinkResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.padding != null && Object.hasOwnProperty.call(m, "padding"))
+w.uint32(10).bytes(m.padding);
+return w;
+};
+ProbeLinkResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ProbeLinkResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.padding = r.bytes();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ProbeLinkResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.padding = "";
+else {
+d.padding = [];
+if (o.bytes !== Array)
+d.padding = $util.newBuffer(d.padding);
+}
+}
+if (m.padding != null && Object.hasOwnProperty.call(m, "padding")) {
+d.padding = o.bytes === String ? $util.base64.encode(m.padding, 0, m.padding.length) : o.bytes === Array ? Array.prototype.slice.call(m.padding) : m.padding;
+}
+return d;
+};
+return ProbeLinkResponse;
 })();
 v1.LogBoundsRequest = (function() {
 function LogBoundsRequest(p) {
@@ -23182,6 +24266,7 @@ BrokerRecord.prototype.draining = false;
 BrokerRecord.prototype.listeners = $util.emptyArray;
 BrokerRecord.prototype.generation = null;
 BrokerRecord.prototype.fencings = 0;
+BrokerRecord.prototype.demotion = null;
 BrokerRecord.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -23219,6 +24304,8 @@ if (m.generation != null && Object.hasOwnProperty.call(m, "generation"))
 $root.varve.v1.Generation.encode(m.generation, w.uint32(98).fork(), q + 1).ldelim();
 if (m.fencings != null && Object.hasOwnProperty.call(m, "fencings"))
 w.uint32(104).uint32(m.fencings);
+if (m.demotion != null && Object.hasOwnProperty.call(m, "demotion"))
+$root.varve.v1.Demotion.encode(m.demotion, w.uint32(114).fork(), q + 1).ldelim();
 return w;
 };
 BrokerRecord.decode = function decode(r, l, e, n) {
@@ -23290,6 +24377,10 @@ case 13: {
 m.fencings = r.uint32();
 break;
 }
+case 14: {
+m.demotion = $root.varve.v1.Demotion.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -23337,6 +24428,7 @@ d.fenced = false;
 d.draining = false;
 d.generation = null;
 d.fencings = 0;
+d.demotion = null;
 }
 if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
 d.brokerId = m.brokerId;
@@ -23388,9 +24480,106 @@ d.generation = $root.varve.v1.Generation.toObject(m.generation, o, q + 1);
 if (m.fencings != null && Object.hasOwnProperty.call(m, "fencings")) {
 d.fencings = m.fencings;
 }
+if (m.demotion != null && Object.hasOwnProperty.call(m, "demotion")) {
+d.demotion = $root.varve.v1.Demotion.toObject(m.demotion, o, q + 1);
+}
 return d;
 };
 return BrokerRecord;
+})();
+v1.Demotion = (function() {
+function Demotion(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+Demotion.prototype.cause = "";
+Demotion.prototype.evidence = "";
+Demotion.prototype.quietMs = 0;
+Demotion.prototype.isRecalled = false;
+Demotion.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause"))
+w.uint32(10).string(m.cause);
+if (m.evidence != null && Object.hasOwnProperty.call(m, "evidence"))
+w.uint32(18).string(m.evidence);
+if (m.quietMs != null && Object.hasOwnProperty.call(m, "quietMs"))
+w.uint32(24).uint32(m.quietMs);
+if (m.isRecalled != null && Object.hasOwnProperty.call(m, "isRecalled"))
+w.uint32(32).bool(m.isRecalled);
+return w;
+};
+Demotion.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Demotion();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.cause = r.string();
+break;
+}
+case 2: {
+m.evidence = r.string();
+break;
+}
+case 3: {
+m.quietMs = r.uint32();
+break;
+}
+case 4: {
+m.isRecalled = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+Demotion.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.cause = "";
+d.evidence = "";
+d.quietMs = 0;
+d.isRecalled = false;
+}
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause")) {
+d.cause = m.cause;
+}
+if (m.evidence != null && Object.hasOwnProperty.call(m, "evidence")) {
+d.evidence = m.evidence;
+}
+if (m.quietMs != null && Object.hasOwnProperty.call(m, "quietMs")) {
+d.quietMs = m.quietMs;
+}
+if (m.isRecalled != null && Object.hasOwnProperty.call(m, "isRecalled")) {
+d.isRecalled = m.isRecalled;
+}
+return d;
+};
+return Demotion;
 })();
 v1.Generation = (function() {
 function Generation(p) {

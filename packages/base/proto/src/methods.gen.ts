@@ -27,6 +27,7 @@ export const adminMethods: {
   readonly DescribeBalance: MethodCodec<contract.DescribeBalanceRequestInput, contract.DescribeBalanceRequest, contract.DescribeBalanceResponseInput, contract.DescribeBalanceResponse>;
   readonly AlterBalance: MethodCodec<contract.AlterBalanceRequestInput, contract.AlterBalanceRequest, contract.BalanceStatusInput, contract.BalanceStatus>;
   readonly SetDraining: MethodCodec<contract.SetDrainingRequestInput, contract.SetDrainingRequest, contract.SetDrainingResponseInput, contract.SetDrainingResponse>;
+  readonly SetDemoted: MethodCodec<contract.SetDemotedRequestInput, contract.SetDemotedRequest, contract.SetDemotedResponseInput, contract.SetDemotedResponse>;
   readonly RemoveBroker: MethodCodec<contract.RemoveBrokerRequestInput, contract.RemoveBrokerRequest, contract.RemoveBrokerResponseInput, contract.RemoveBrokerResponse>;
   readonly AddController: MethodCodec<contract.AddControllerRequestInput, contract.AddControllerRequest, contract.AddControllerResponseInput, contract.AddControllerResponse>;
   readonly ChecksumRecords: MethodCodec<contract.ChecksumRecordsRequestInput, contract.ChecksumRecordsRequest, contract.ChecksumRecordsResponseInput, contract.ChecksumRecordsResponse>;
@@ -70,6 +71,7 @@ export const adminMethods: {
   DescribeBalance: ["DescribeBalanceRequest", "DescribeBalanceResponse"],
   AlterBalance: ["AlterBalanceRequest", "BalanceStatus"],
   SetDraining: ["SetDrainingRequest", "SetDrainingResponse"],
+  SetDemoted: ["SetDemotedRequest", "SetDemotedResponse"],
   RemoveBroker: ["RemoveBrokerRequest", "RemoveBrokerResponse"],
   AddController: ["AddControllerRequest", "AddControllerResponse"],
   ChecksumRecords: ["ChecksumRecordsRequest", "ChecksumRecordsResponse"],
@@ -276,6 +278,8 @@ export const clusterMethods: {
   readonly RegisterBroker: MethodCodec<contract.RegisterBrokerRequestInput, contract.RegisterBrokerRequest, contract.RegisterBrokerResponseInput, contract.RegisterBrokerResponse>;
   readonly Heartbeat: MethodCodec<contract.HeartbeatRequestInput, contract.HeartbeatRequest, contract.HeartbeatResponseInput, contract.HeartbeatResponse>;
   readonly RemoveBroker: MethodCodec<contract.RemoveBrokerRequestInput, contract.RemoveBrokerRequest, contract.RemoveBrokerResponseInput, contract.RemoveBrokerResponse>;
+  readonly SetDemoted: MethodCodec<contract.SetDemotedRequestInput, contract.SetDemotedRequest, contract.SetDemotedResponseInput, contract.SetDemotedResponse>;
+  readonly DescribeVerdict: MethodCodec<contract.DescribeVerdictRequestInput, contract.DescribeVerdictRequest, contract.DescribeVerdictResponseInput, contract.DescribeVerdictResponse>;
   readonly AddController: MethodCodec<contract.AddControllerRequestInput, contract.AddControllerRequest, contract.AddControllerResponseInput, contract.AddControllerResponse>;
   readonly RemoveController: MethodCodec<contract.RemoveControllerRequestInput, contract.RemoveControllerRequest, contract.RemoveControllerResponseInput, contract.RemoveControllerResponse>;
   readonly CreateTopics: MethodCodec<contract.CreateTopicsRequestInput, contract.CreateTopicsRequest, contract.CreateTopicsResponseInput, contract.CreateTopicsResponse>;
@@ -303,6 +307,7 @@ export const clusterMethods: {
   readonly DeleteAcls: MethodCodec<contract.DeleteAclsRequestInput, contract.DeleteAclsRequest, contract.DeleteAclsResponseInput, contract.DeleteAclsResponse>;
   readonly AlterQuotas: MethodCodec<contract.AlterQuotasRequestInput, contract.AlterQuotasRequest, contract.AlterQuotasResponseInput, contract.AlterQuotasResponse>;
   readonly DescribeNode: MethodCodec<contract.DescribeNodeRequestInput, contract.DescribeNodeRequest, contract.DescribeNodeResponseInput, contract.DescribeNodeResponse>;
+  readonly ProbeLink: MethodCodec<contract.ProbeLinkRequestInput, contract.ProbeLinkRequest, contract.ProbeLinkResponseInput, contract.ProbeLinkResponse>;
   readonly LogBounds: MethodCodec<contract.LogBoundsRequestInput, contract.LogBoundsRequest, contract.LogBoundsResponseInput, contract.LogBoundsResponse>;
   readonly LogPositions: MethodCodec<contract.LogPositionsRequestInput, contract.LogPositionsRequest, contract.LogPositionsResponseInput, contract.LogPositionsResponse>;
   readonly LogSizes: MethodCodec<contract.LogSizesRequestInput, contract.LogSizesRequest, contract.LogSizesResponseInput, contract.LogSizesResponse>;
@@ -323,6 +328,8 @@ export const clusterMethods: {
   RegisterBroker: ["RegisterBrokerRequest", "RegisterBrokerResponse"],
   Heartbeat: ["HeartbeatRequest", "HeartbeatResponse"],
   RemoveBroker: ["RemoveBrokerRequest", "RemoveBrokerResponse"],
+  SetDemoted: ["SetDemotedRequest", "SetDemotedResponse"],
+  DescribeVerdict: ["DescribeVerdictRequest", "DescribeVerdictResponse"],
   AddController: ["AddControllerRequest", "AddControllerResponse"],
   RemoveController: ["RemoveControllerRequest", "RemoveControllerResponse"],
   CreateTopics: ["CreateTopicsRequest", "CreateTopicsResponse"],
@@ -350,6 +357,7 @@ export const clusterMethods: {
   DeleteAcls: ["DeleteAclsRequest", "DeleteAclsResponse"],
   AlterQuotas: ["AlterQuotasRequest", "AlterQuotasResponse"],
   DescribeNode: ["DescribeNodeRequest", "DescribeNodeResponse"],
+  ProbeLink: ["ProbeLinkRequest", "ProbeLinkResponse"],
   LogBounds: ["LogBoundsRequest", "LogBoundsResponse"],
   LogPositions: ["LogPositionsRequest", "LogPositionsResponse"],
   LogSizes: ["LogSizesRequest", "LogSizesResponse"],

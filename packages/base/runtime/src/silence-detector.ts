@@ -34,36 +34,47 @@ export function tickWhileAwake(clock: Clock, timeoutMs: number, onTick: (awakeMs
 }
 
 /**
- * The pauses that one observer has seen lately, of any peer or of itself. They share a history
- * because what pauses one node, such as a CPU quota or a busy host, usually pauses the others too.
+ * The pauses that one observer has seen lately, of its peers or of itself. What pauses one node, such
+ * as a CPU quota or a busy host, usually pauses the others too, so a pause extends their timeouts. It
+ * does not extend that of the peer itself: a node that is the only one to pause is degraded.
  */
 export class PauseHistory {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
-  #backoffMs = 0;
-  #lastPauseMs = Number.NEGATIVE_INFINITY;
+  /** By peer; the key undefined stands for the observer. */
+  readonly #pauses = new Map<number | undefined, { readonly backoffMs: number; readonly atMs: number }>();
 
   constructor(clock: Clock, timeoutMs: number) {
     this.#clock = clock;
     this.#timeoutMs = timeoutMs;
   }
 
-  /** A timeout that outlasts the recent pauses; 0 without any. */
-  get backoffMs(): number {
-    return this.#clock.monotonicMs() - this.#lastPauseMs < calmTimeouts * this.#timeoutMs ? this.#backoffMs : 0;
+  /** A timeout for `peer` that outlasts the recent pauses of the other nodes; 0 without any. */
+  backoffMs(peer?: number): number {
+    let longestMs = 0;
+    for (const [paused, { backoffMs, atMs }] of this.#pauses) {
+      if (this.#clock.monotonicMs() - atMs >= calmTimeouts * this.#timeoutMs) this.#pauses.delete(paused);
+      else if (paused === undefined || paused !== peer) longestMs = Math.max(longestMs, backoffMs);
+    }
+    return longestMs;
   }
 
-  /** Records a silence that has ended. One that was too short for an alarm, or too long for a pause, is ignored. */
-  record(silentMs: number): void {
-    const { backoffMs } = this;
-    if (silentMs < this.#timeoutMs || silentMs >= Math.max(pauseTimeouts * this.#timeoutMs, 2 * backoffMs)) return;
-    this.#backoffMs = Math.max(backoffMs, 2 * silentMs);
-    this.#lastPauseMs = this.#clock.monotonicMs();
+  /**
+   * Records a silence that has ended. One that was too short for an alarm, or too long for a pause, is ignored.
+   * @param peer omit for a pause of the observer.
+   */
+  record(silentMs: number, peer?: number): void {
+    if (silentMs < this.#timeoutMs) return;
+    if (silentMs >= Math.max(pauseTimeouts * this.#timeoutMs, 2 * this.backoffMs(peer))) return;
+    const backoffMs = Math.max(this.#pauses.get(peer)?.backoffMs ?? 0, 2 * silentMs);
+    this.#pauses.set(peer, { backoffMs, atMs: this.#clock.monotonicMs() });
   }
 }
 
 export interface SilenceOptions {
   readonly clock: Clock;
+  /** The id of the watched node. */
+  readonly peer: number;
   readonly timeoutMs: number;
   readonly pauses: PauseHistory;
   /** Recent pauses and a slow link extend the timeout up to this. */
@@ -107,8 +118,9 @@ export class SilenceDetector {
 
   /** The timeout in effect. */
   get timeoutMs(): number {
-    const { timeoutMs, timeoutMsMax, pauses } = this.#options;
-    return Math.max(timeoutMs, Math.min(timeoutMsMax, Math.max(timeoutMs + 2 * this.#latencyMs, pauses.backoffMs)));
+    const { timeoutMs, timeoutMsMax, pauses, peer } = this.#options;
+    const extendedMs = Math.max(timeoutMs + 2 * this.#latencyMs, pauses.backoffMs(peer));
+    return Math.max(timeoutMs, Math.min(timeoutMsMax, extendedMs));
   }
 
   /** Records any message from the peer. Cheap enough for the data path. */
@@ -138,7 +150,7 @@ export class SilenceDetector {
   }
 
   #endSilence(): void {
-    this.#options.pauses.record(this.#silentMs ?? 0);
+    this.#options.pauses.record(this.#silentMs ?? 0, this.#options.peer);
     this.#isHeard = false;
     this.#quietMs = 0;
     this.#silentMs = undefined;

@@ -10,6 +10,7 @@ function watchedPeer() {
   const clock = { monotonicMs: () => nowMs } as Clock;
   const detector = new SilenceDetector({
     clock,
+    peer: 2,
     pauses: new PauseHistory(clock, 1_000),
     timeoutMs: 1_000,
     timeoutMsMax: 6_000,

@@ -1,7 +1,7 @@
 // Forwards requests to the active controller. Admin changes resolve once applied locally too, so
 // that a client can use a new topic on this broker at once.
 
-import type { ControllerApi, ControllerHealth, Outcome } from "@varve/api";
+import type { BrokerHeartbeat, BrokerHeartbeatResult, ControllerApi, ControllerHealth, Outcome } from "@varve/api";
 import { settingsOf } from "@varve/metadata";
 import { ClusterError, type Failure, failureOf, featureLevels, type NodeId, requireFeature } from "@varve/model";
 import { attempt } from "../attempt.ts";
@@ -41,6 +41,8 @@ export function outcomeAfterRetry(outcome: InSyncOutcome): InSyncOutcome {
  * `searchMsMax`.
  */
 export interface ControllerLink extends ControllerApi {
+  /** @param heartbeat a function is called for each attempt, so that a retry carries no outdated observations. */
+  heartbeat(heartbeat: BrokerHeartbeat | (() => BrokerHeartbeat), signal: AbortSignal): Promise<BrokerHeartbeatResult>;
   /** The last known active controller, or the next to try. */
   readonly likelyId: NodeId;
   /** Set once the controllers have lost this broker's metadata. Requests then fail with it. */
@@ -146,7 +148,11 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
       if (quorum !== undefined && metadata.committedIndex > 0) await committedIndex(signal);
       return sendIdempotent((api, within) => api.registerBroker(registration, within), signal);
     },
-    heartbeat: (heartbeat, signal) => sendIdempotent((api, within) => api.heartbeat(heartbeat, within), signal),
+    heartbeat: (heartbeat, signal) =>
+      sendIdempotent(
+        (api, within) => api.heartbeat(typeof heartbeat === "function" ? heartbeat() : heartbeat, within),
+        signal,
+      ),
     confirmRemoval: (brokerId, topicIds, signal) =>
       sendIdempotent((api, within) => api.confirmRemoval(brokerId, topicIds, within), signal),
     allocateProducerIds: (signal) => sendIdempotent((api, within) => api.allocateProducerIds(within), signal),
@@ -206,6 +212,11 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
         return { status: undefined, autoBalanceObstacle: undefined };
       return sendIdempotent((api, within) => api.describeBalance(within), signal);
     },
+    async setDemoted(nodeId, isDemoted, signal) {
+      requireFeature("a demotion", featureLevels.demotions, metadata.image.featureLevel);
+      return sendChange((api, within) => api.setDemoted(nodeId, isDemoted, within), signal);
+    },
+    describeVerdict: (signal) => sendIdempotent((api, within) => api.describeVerdict(within), signal),
     removeBroker: (brokerId, signal) => sendChange((api, within) => api.removeBroker(brokerId, within), signal),
     addController: (nodeId, address, signal) =>
       sendChange((api, within) => api.addController(nodeId, address, within), signal),

@@ -14,6 +14,7 @@ import {
   type NodeId,
   parseSetting,
   parseTopicConfig,
+  settingLevels,
   topicConfigTable,
 } from "@varve/model";
 import type { ControllerCall } from "./active-controller.ts";
@@ -79,7 +80,9 @@ export function alterSettings(
 ): ControllerCall<void> {
   const { resource, set, unset } = change;
   const isNewer = (key: string) =>
-    resource.type === "cluster" && clusterLevel <= featureLevels.settings && newerSettings.includes(key);
+    resource.type === "cluster" &&
+    ((clusterLevel <= featureLevels.settings && newerSettings.includes(key)) ||
+      clusterLevel < (settingLevels.get(key) ?? 0));
   return async (api, signal, controllerId) => {
     try {
       await api.alterSettings(change, signal);

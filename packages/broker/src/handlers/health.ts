@@ -9,6 +9,7 @@ import { aliasFindings } from "../health/alias-findings.ts";
 import { balanceFindings } from "../health/balance-findings.ts";
 import { gather, mostSevere } from "../health/health-sources.ts";
 import { moveFindings } from "../health/move-findings.ts";
+import { nodeFindings } from "../health/node-findings.ts";
 import { placementFindings } from "../health/placement-findings.ts";
 
 /** Partitions listed per category; the rest are only counted. */
@@ -54,7 +55,7 @@ export async function describeHealth(
     controllers,
     controllerId: activeId,
     brokers: [...brokers.values()].map((broker) => {
-      const { id, epoch, rack, host, isFenced, isDraining } = broker;
+      const { id, epoch, rack, host, isFenced, isDraining, demotion } = broker;
       return {
         id,
         address: brokerAddress(broker, listener) ?? broker.addresses[0]!,
@@ -63,6 +64,7 @@ export async function describeHealth(
         host,
         isFenced,
         isDraining,
+        ...(demotion && { demotedFor: demotion.cause }),
       };
     }),
     partitionCount,
@@ -77,6 +79,7 @@ async function clusterFindings(context: BrokerContext, signal: AbortSignal): Pro
   const { clock, health, metadata, nodeId, peers } = context;
   const live = [...metadata.image.brokers.values()].filter(({ id, isFenced }) => id === nodeId || !isFenced);
   const found = await Promise.all([
+    nodeFindings(context, signal),
     gather(clock, findingsWaitMsMax, signal, live, ({ id }, within) =>
       id === nodeId ? health.findings(within) : peers.node(id).healthFindings(within),
     ),
@@ -88,9 +91,14 @@ async function clusterFindings(context: BrokerContext, signal: AbortSignal): Pro
       (source, within) => source(context, within),
     ),
   ]);
-  // Each node's gateway finds the same shared names.
-  const distinct = Map.groupBy(found.flat(), (finding) => (finding.kind === "shared-name" ? finding.what : finding));
+  const distinct = Map.groupBy(found.flat(), subjectOf);
   return mostSevere(Array.from(distinct.values(), ([first]) => first!));
+}
+
+/** Each node's gateway finds the same shared names, and both the controller and a broker report its disk. */
+function subjectOf(finding: HealthFinding): unknown {
+  if (finding.kind === "node-disk") return finding.brokerId;
+  return finding.kind === "shared-name" ? finding.what : finding;
 }
 
 function isBelowMinInSync({ config }: TopicImage, partition: PartitionImage): boolean {

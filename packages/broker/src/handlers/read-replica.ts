@@ -122,7 +122,8 @@ function followersFor(context: BrokerContext, client: ClientLocation, id: Partit
     if (leaving.includes(node) || (state.targetReplicas.length > 0 && !state.targetReplicas.includes(node)))
       return false;
     const broker = image.brokers.get(node);
-    if (broker === undefined || broker.rack !== rack || broker.isFenced || broker.isDraining) return false;
+    if (broker === undefined || broker.rack !== rack || broker.isFenced || broker.isDraining || broker.demotion)
+      return false;
     return state.inSyncReplicas.includes(node) && brokerAddress(broker, listener) !== undefined;
   });
 }

@@ -62,10 +62,11 @@ export async function waitForRelease(options: DrainingOptions): Promise<void> {
 function canHandOver(options: DrainingOptions): boolean {
   const others = otherActiveBrokers(options);
   if (others.size === 0) return false;
-  const { topics } = options.image();
+  const { topics, brokers } = options.image();
+  const mayLead = (replica: NodeId) => others.has(replica) && brokers.get(replica)?.demotion === undefined;
   for (const { id } of options.held()) {
     const state = topics.get(id.topicId)?.partitions.get(id.partition);
-    if (state?.leader === options.nodeId && state.replicas.some((replica) => others.has(replica))) return true;
+    if (state?.leader === options.nodeId && state.replicas.some(mayLead)) return true;
   }
   return false;
 }

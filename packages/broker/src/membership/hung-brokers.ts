@@ -4,13 +4,18 @@
 // pending. It gives those up as soon as the old leader is missing from the list of brokers.
 
 import type { MetadataImage } from "@varve/metadata";
-import type { NodeId } from "@varve/model";
+import { isBlockingCause, type NodeId } from "@varve/model";
 
 const leadersByTopics = new WeakMap<MetadataImage["topics"], ReadonlySet<NodeId | undefined>>();
 
-/** Whether this node finds the broker silent, and no client needs it since it leads no partition. */
-export function isHungAndDeposed({ topics }: MetadataImage, silentBrokers: readonly NodeId[], id: NodeId): boolean {
-  if (!silentBrokers.includes(id)) return false;
+/** Whether the broker is silent or was demoted for stopping writes, and no client needs it since it leads nothing. */
+export function isHungAndDeposed(
+  { topics, brokers }: MetadataImage,
+  silentBrokers: readonly NodeId[],
+  id: NodeId,
+): boolean {
+  const cause = brokers.get(id)?.demotion?.cause;
+  if (!silentBrokers.includes(id) && (cause === undefined || !isBlockingCause(cause))) return false;
   let leaders = leadersByTopics.get(topics);
   if (leaders === undefined) {
     const partitions = [...topics.values()].flatMap((topic) => [...topic.partitions.values()]);

@@ -1,14 +1,13 @@
 // Registers the broker, sends heartbeats, and registers again if the controller drops the
 // registration.
 
-import type { BrokerRegistration } from "@varve/api";
+import type { BrokerHeartbeat, BrokerRegistration } from "@varve/api";
 import type { LogStore } from "@varve/log";
 import { type ErrorCode, errorTable, type Failure, failureOf, featureLevels } from "@varve/model";
 import { Backoff, type Clock, type Entropy, type Logger, shorteningJitter, sleep, type Timer } from "@varve/runtime";
 import { searchMsMax } from "../controller-link/active-controller.ts";
 import type { ControllerLink } from "../controller-link/controller-link.ts";
-import type { SilenceReport } from "./peer-monitor.ts";
-import type { StallMonitor } from "./stall-monitor.ts";
+import type { StallMonitor } from "../observations/stall-monitor.ts";
 
 const [registrationBackoffMsMin, registrationBackoffMsMax] = [100, 2_000];
 /** How often to check whether the in-process controller knows a quorum leader. */
@@ -25,7 +24,8 @@ export interface MembershipOptions {
   readonly hasQuorumLeader: () => boolean;
   readonly logs: Pick<LogStore, "writeRejection" | "syncStall" | "onSyncStall">;
   readonly stallMonitor: Pick<StallMonitor, "problem" | "onChange">;
-  readonly silenceReport?: () => SilenceReport;
+  /** What each heartbeat says of this broker and its peers. */
+  readonly report?: () => Pick<BrokerHeartbeat, "overdueBrokers" | "silentBrokers" | "observations" | "isStopping">;
   readonly heartbeatIntervalMs: number;
   /** Aborts when the broker closes. */
   readonly closeSignal: AbortSignal;
@@ -101,8 +101,8 @@ export class Membership {
     if (this.#registration?.listeners?.length) void this.#heartbeat();
   }
 
-  /** Heartbeats at once, since `silenceReport` has changed. */
-  reportSilence(): void {
+  /** Heartbeats at once, since `report` has changed. */
+  reportNow(): void {
     void this.#heartbeat();
   }
 
@@ -135,17 +135,17 @@ export class Membership {
 
   async #send(registration: BrokerRegistration): Promise<boolean> {
     const { clock, link, logs, stallMonitor, closeSignal, logger } = this.#options;
-    const state = {
+    const state = () => ({
       isDraining: this.#isDraining,
       problem: (logs.writeRejection ?? logs.syncStall ?? stallMonitor.problem)?.message,
-      ...this.#options.silenceReport?.(),
-    };
+      ...this.#options.report?.(),
+    });
     const { brokerId, listeners = [] } = registration;
     const generation = registration.generations?.at(-1);
     const repeated = { listeners, ...(generation === undefined ? {} : { generation }) };
     try {
       const { isFenced } = await link.heartbeat(
-        { brokerId, brokerEpoch: this.#epoch, ...repeated, ...state },
+        () => ({ brokerId, brokerEpoch: this.#epoch, ...repeated, ...state() }),
         closeSignal,
       );
       this.#lastResponseMs = clock.monotonicMs();

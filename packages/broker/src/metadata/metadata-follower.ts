@@ -6,7 +6,7 @@ import { ClusterError, failureOf } from "@varve/model";
 import { Backoff, type Clock, type Entropy, type Logger, shorteningJitter, sleep } from "@varve/runtime";
 import type { BrokerCluster, MetadataListener } from "../cluster.ts";
 import type { Controllers } from "../controller-link/controllers.ts";
-import type { PeerMonitor } from "../membership/peer-monitor.ts";
+import type { PeerMonitor } from "../observations/peer-monitor.ts";
 import { observed } from "../observed-stream.ts";
 import { MetadataReplay } from "./metadata-replay.ts";
 

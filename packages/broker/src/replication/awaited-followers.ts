@@ -1,12 +1,20 @@
 // Finds the followers that commits are waiting for. Only partitions with recent appends are visited.
 
-import type { NodeId } from "@varve/model";
+import type { NodeId, Offset } from "@varve/model";
 import type { Leadership } from "@varve/partition";
+
+/** One record per follower, whose confirmation is timed. */
+interface Sample {
+  readonly leadership: Leadership;
+  readonly end: Offset;
+  readonly sinceMs: number;
+}
 
 export class AwaitedFollowers {
   readonly #listened = new WeakSet<Leadership>();
   /** Leaderships that may have uncommitted records. */
   readonly #uncommitted = new Set<Leadership>();
+  readonly #samples = new Map<NodeId, Sample>();
 
   /** Call for a new leadership, and again whenever its ISR changes. */
   watch(leadership: Leadership): void {
@@ -20,13 +28,25 @@ export class AwaitedFollowers {
     });
   }
 
-  collect(): ReadonlySet<NodeId> {
-    const awaited = new Set<NodeId>();
-    for (const leadership of this.#uncommitted) {
-      const followers = leadership.awaitedFollowers();
-      if (followers.length === 0) this.#uncommitted.delete(leadership);
-      for (const follower of followers) awaited.add(follower);
+  /**
+   * The ISR members of the partitions that wait for a follower, each with the time for which a commit
+   * has been waiting for it. The time is undefined for a member that has confirmed everything.
+   */
+  collect(nowMs: number): Map<NodeId, number | undefined> {
+    for (const [follower, { leadership, end }] of this.#samples) {
+      if (!this.#uncommitted.has(leadership) || !leadership.awaitedFollowers(end).includes(follower))
+        this.#samples.delete(follower);
     }
-    return awaited;
+    const waits = new Map<NodeId, number | undefined>();
+    for (const leadership of this.#uncommitted) {
+      const { logEnd: end } = leadership;
+      const awaited = leadership.awaitedFollowers(end);
+      if (awaited.length === 0) this.#uncommitted.delete(leadership);
+      else for (const member of leadership.inSyncReplicas) waits.set(member, undefined);
+      for (const follower of awaited)
+        if (!this.#samples.has(follower)) this.#samples.set(follower, { leadership, end, sinceMs: nowMs });
+    }
+    for (const [follower, { sinceMs }] of this.#samples) waits.set(follower, nowMs - sinceMs);
+    return waits;
   }
 }

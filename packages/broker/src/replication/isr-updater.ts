@@ -55,6 +55,7 @@ export class IsrUpdater {
   readonly #lifetime = new AbortController();
   #fenced: readonly NodeId[] = [];
   #silent: readonly NodeId[] = [];
+  #demoted: readonly NodeId[] = [];
   /** Stays set while its check runs. */
   #lagTimer: Timer | undefined;
   #isSending = false;
@@ -102,6 +103,13 @@ export class IsrUpdater {
     const isAnyUnfenced = this.#fenced.some((node) => !fenced.includes(node));
     this.#fenced = fenced;
     if (isAnyUnfenced) this.#evaluateAll();
+  }
+
+  /** Sets the brokers that give up their ISR seats. One that is readmitted may send no further progress. */
+  setDemoted(demoted: readonly NodeId[]): void {
+    const isChanged = demoted.join() !== this.#demoted.join();
+    this.#demoted = demoted;
+    if (isChanged) this.#evaluateAll();
   }
 
   /** Sets the followers that hang. One that is back may be caught up and send no further progress. */
@@ -159,7 +167,7 @@ export class IsrUpdater {
       const led = this.#watched.get(partition.id) === partition ? partition.led(undefined) : undefined;
       if (led?.kind !== "leader") return;
       const { leadership } = led;
-      const request = leadership.proposeIsr(this.#fenced, this.#silent);
+      const request = leadership.proposeIsr(this.#fenced, this.#silent, this.#demoted);
       if (request === undefined) return;
       const inSyncReplicas = request.members.flatMap((nodeId) => {
         const incarnation = leadership.incarnationOf(nodeId) ?? this.#options.incarnationOf(nodeId);

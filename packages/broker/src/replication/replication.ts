@@ -11,7 +11,7 @@ import type {
   PeerStream,
   PeerStreamEvents,
 } from "@varve/api";
-import type { MetadataImage, PartitionImage } from "@varve/metadata";
+import { type MetadataImage, type PartitionImage, unseatedBrokers } from "@varve/metadata";
 import { ClusterError, type NodeId, type PartitionId } from "@varve/model";
 import { type CopyThrottle, LeaderStream, type Partition, PartitionMap } from "@varve/partition";
 import type { Clock, Logger, Metrics } from "@varve/runtime";
@@ -87,9 +87,11 @@ export class Replication {
     );
   }
 
-  /** The followers that commits are waiting for. */
-  awaitedFollowers(): ReadonlySet<NodeId> {
-    return this.#isrUpdater.awaited.collect();
+  /** As `AwaitedFollowers.collect`, without this broker. */
+  followerWaits(): ReadonlyMap<NodeId, number | undefined> {
+    const waits = this.#isrUpdater.awaited.collect(this.#options.clock.monotonicMs());
+    waits.delete(this.#options.nodeId);
+    return waits;
   }
 
   /** Drops these followers from each ISR in which min ISR holds without them. */
@@ -97,7 +99,7 @@ export class Replication {
     this.#isrUpdater.setSilent(followers);
   }
 
-  /** Applies broker registrations and fencing. Call before assigning the image's roles. */
+  /** Applies broker registrations, fencing and demotions. Call before assigning the image's roles. */
   updateBrokers(image: MetadataImage): void {
     this.#image = image;
     for (const [nodeId, { incarnation, stream }] of this.#served) {
@@ -106,6 +108,7 @@ export class Replication {
       this.#served.delete(nodeId);
       stream.close(mismatch);
     }
+    this.#isrUpdater.setDemoted(unseatedBrokers(image));
     this.#isrUpdater.setFenced([...image.brokers.values()].filter(({ isFenced }) => isFenced).map(({ id }) => id));
   }
 
@@ -116,7 +119,7 @@ export class Replication {
   assign(partition: Partition, state: PartitionImage, image: MetadataImage): void {
     if (this.#isClosed) return;
     const { nodeId, logger } = this.#options;
-    const { leaderEpoch, partitionEpoch, replicas, addingReplicas = [], inSyncReplicas } = state;
+    const { leaderEpoch, partitionEpoch, replicas, addingReplicas = [], targetReplicas, inSyncReplicas } = state;
     const leader = this.#isPreviousIncarnation(state.leader, image) ? undefined : state.leader;
     // After a restart, the log may hold a newer epoch than the first metadata received.
     const known = Math.max(partition.leaderEpoch ?? 0, partition.log.latestEpoch?.epoch ?? 0);
@@ -128,7 +131,7 @@ export class Replication {
     if (leader !== undefined && leader !== nodeId) return this.#follow(partition, leader, leaderEpoch, image);
     this.#leaveLink(partition.id);
     if (leader === undefined) return partition.becomeIdle();
-    partition.lead({ leader, leaderEpoch, partitionEpoch, replicas, addingReplicas, inSyncReplicas });
+    partition.lead({ leader, leaderEpoch, partitionEpoch, replicas, addingReplicas, targetReplicas, inSyncReplicas });
     if (replicas.length > 1) this.#isrUpdater.watch(partition);
     else this.#isrUpdater.forget(partition.id);
   }

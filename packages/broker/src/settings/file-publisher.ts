@@ -12,6 +12,7 @@ import {
   printValue,
   readableSetting,
   type ServerConfig,
+  settingLevels,
   topicDefaultKeys,
   topicKeyOfDefault,
 } from "@varve/model";
@@ -36,6 +37,9 @@ export interface FilePublisherOptions {
 export class FilePublisher {
   readonly #options: FilePublisherOptions;
   readonly #texts: ReadonlyMap<string, string>;
+  /** The texts that are sent. An older controller would reject the whole file for a key that it does not know. */
+  #known: ReadonlyMap<string, string> = new Map();
+  #handledLevel = 0;
   /** The broker epoch for which the file was last sent or found current. */
   #handledEpoch = 0;
   /** The first attempt in that epoch, if it changes a topic default. */
@@ -46,16 +50,19 @@ export class FilePublisher {
     this.#texts = fileSettings(options.file);
   }
 
-  /** Call with each committed image. Publishes once per registration, as soon as the feature level allows. */
+  /** Call with each committed image. Publishes once per registration and feature level. */
   follow(image: MetadataImage): void {
     const { nodeId, incarnation } = this.#options;
     const broker = image.brokers.get(nodeId);
-    if (broker?.incarnation !== incarnation || broker.epoch <= this.#handledEpoch) return;
+    if (broker?.incarnation !== incarnation || broker.epoch < this.#handledEpoch) return;
+    if (broker.epoch === this.#handledEpoch && image.featureLevel <= this.#handledLevel) return;
     if (image.featureLevel < featureLevels.settings) return;
     if (this.#handledEpoch === 0) this.#logOverrides(image);
     this.#handledEpoch = broker.epoch;
+    this.#handledLevel = image.featureLevel;
+    this.#known = new Map([...this.#texts].filter(([key]) => (settingLevels.get(key) ?? 0) <= image.featureLevel));
     const stored = settingsOf(image, "broker-file", nodeId);
-    const changed = [...stored.keys(), ...this.#texts.keys()].filter((key) => stored.get(key) !== this.#texts.get(key));
+    const changed = [...stored.keys(), ...this.#known.keys()].filter((key) => stored.get(key) !== this.#known.get(key));
     if (changed.length === 0) return;
     const attempt = this.#publish(broker.epoch);
     if (changed.some(isTopicDefaultKey)) this.#firstAttempt = attempt;
@@ -137,7 +144,7 @@ export class FilePublisher {
   async #publish(epoch: number): Promise<boolean> {
     const { nodeId, link, logger, closeSignal } = this.#options;
     try {
-      await link.publishSettings(nodeId, epoch, this.#texts, closeSignal);
+      await link.publishSettings(nodeId, epoch, this.#known, closeSignal);
       return true;
     } catch (error) {
       if (closeSignal.aborted) return true;

@@ -30,6 +30,7 @@ export async function run(
             : broker.isDraining
               ? "draining"
               : "up",
+      ...(broker?.demotedFor !== undefined && { demotedFor: broker.demotedFor }),
       isController: controller !== undefined,
       isActiveController: nodeId === controllerId,
       leads: partitions.filter(({ leader }) => leader === nodeId).length,
@@ -41,12 +42,12 @@ export async function run(
   if (flags.format === "json") output.json(nodes);
   else {
     const rows = nodes.map(
-      ({ nodeId, address, state, isController, isActiveController, leads, replicas, rack, host }) => {
+      ({ nodeId, address, state, demotedFor, isController, isActiveController, leads, replicas, rack, host }) => {
         const counts = address === null ? ["", ""] : [leads, replicas];
         return [
           nodeId,
           address ?? "",
-          state,
+          demotedFor === undefined || state === "down" ? state : `demoted (${demotedFor})`,
           isActiveController ? "active" : isController ? "yes" : "",
           ...counts,
           rack,

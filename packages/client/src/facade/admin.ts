@@ -161,6 +161,22 @@ export class Admin extends TopicAdmin {
   }
 
   /**
+   * Demotes a node, or ends its demotion. A demoted node keeps replicating, but hands over its
+   * leaderships and leaves each ISR in which `min.insync.replicas` holds without it. The demotion
+   * outlasts restarts. `false` also ends an automatic demotion, which begins again if the fault remains.
+   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST if no other broker could take
+   * over; UNSUPPORTED_VERSION below feature level 8.
+   */
+  setDemoted(nodeId: NodeId, isDemoted: boolean, options: CallOptions = {}): Promise<void> {
+    const set = ({ admin }: Connection, signal: AbortSignal) => admin.setDemoted(nodeId, isDemoted, signal);
+    return this.#context.brokers.change(
+      `${isDemoted ? "demoting" : "readmitting"} node ${nodeId}`,
+      set,
+      options.signal,
+    );
+  }
+
+  /**
    * Unregisters a decommissioned node, and removes it from the quorum if it is a controller.
    * @throws {ClusterError} BROKER_ID_NOT_REGISTERED if it is unknown or already removed, possibly
    * by a call whose response was lost; INVALID_REQUEST if it is up, still has replicas, or other

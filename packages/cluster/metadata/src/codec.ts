@@ -1,7 +1,7 @@
 // Converts metadata records to and from protobuf (proto/varve/v1/metadata.proto). Both directions
 // validate against record-rules.ts, so an unreadable record is never written.
 
-import type { TopicId } from "@varve/model";
+import type { Demotion, TopicId } from "@varve/model";
 import {
   ClusterError,
   InvariantError,
@@ -131,10 +131,11 @@ function fromMessage(message: contract.MetadataRecord): MetadataRecord {
     const { brokerId, incarnation, epoch, addresses, clusterAddress, rack, host, directoryId, fenced, draining } =
       message.broker;
     const ids = { incarnation: uuidToText(incarnation), directoryId: uuidToText(directoryId) };
-    const { listeners, generation, fencings } = message.broker;
+    const { listeners, generation, fencings, demotion } = message.broker;
     const location = { addresses, ...(listeners.length === 0 ? {} : { listeners }), clusterAddress, rack, host };
     const state = { ...(generation == null ? {} : { generation }), isFenced: fenced, isDraining: draining };
-    return { kind: "broker", brokerId, ...ids, epoch, ...location, ...state, ...(fencings > 0 && { fencings }) };
+    const optional = { ...(fencings > 0 && { fencings }), ...(demotion != null && { demotion: demotion as Demotion }) };
+    return { kind: "broker", brokerId, ...ids, epoch, ...location, ...state, ...optional };
   }
   if (message.removeBroker != null) return { kind: "remove-broker", brokerId: message.removeBroker.brokerId };
   if (message.brokerEpochs != null)

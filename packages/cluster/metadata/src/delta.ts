@@ -69,6 +69,8 @@ function sameBroker(before: BrokerImage, after: BrokerImage): boolean {
     before.epoch === after.epoch &&
     before.isFenced === after.isFenced &&
     before.isDraining === after.isDraining &&
+    before.demotion?.cause === after.demotion?.cause &&
+    before.demotion?.isRecalled === after.demotion?.isRecalled &&
     before.fencings === after.fencings
   );
 }

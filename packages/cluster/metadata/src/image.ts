@@ -3,6 +3,7 @@
 
 import {
   type Acl,
+  type Demotion,
   defaults,
   featureLevels,
   type Generation,
@@ -45,6 +46,8 @@ export interface BrokerImage {
   readonly fencings?: number;
   /** Leaderships move off a draining broker, as in Kafka's controlled shutdown. */
   readonly isDraining: boolean;
+  /** A demoted broker leads a partition, or is in its ISR, only where no other replica can take its place. */
+  readonly demotion?: Demotion;
 }
 
 export type PartitionImage = PartitionState;

@@ -6,6 +6,7 @@ export * from "./copy-notes.ts";
 export * from "./deleted-topics.ts";
 export type { MetadataDelta, TopicDelta } from "./delta.ts";
 export { deltaBetween } from "./delta.ts";
+export { unseatedBrokers, withoutDemoted } from "./demoted-seats.ts";
 export { formerDefaultRecords, settingAcrossUpgrade } from "./former-defaults.ts";
 export type { BrokerImage, MetadataImage, PartitionImage, SettingTexts, TopicImage } from "./image.ts";
 export {

@@ -44,7 +44,7 @@ export function followsDeletion(image: MetadataImage, mirror: MirrorConfig, topi
 /** The broker that follows the sources' metadata, and promotes. */
 export function mirrorSupervisorOf({ brokers }: MetadataImage): NodeId | undefined {
   const live = [...brokers.values()].filter(({ isFenced }) => !isFenced);
-  return (live.find(({ isDraining }) => !isDraining) ?? live[0])?.id;
+  return (live.find(({ isDraining, demotion }) => !isDraining && !demotion) ?? live[0])?.id;
 }
 
 /** The notes of a mirror name a group that has run in this cluster with this prefix, and a record by `copiedKeyOf`. */

@@ -5,6 +5,8 @@ import {
   accessKeyProblem,
   aclProblem,
   configValueLengthMax,
+  demotionCauses,
+  evidenceLengthMax,
   hostOf,
   mirrorValueLengthMax,
   type NamedListener,
@@ -153,7 +155,9 @@ function brokerProblem({
   clusterAddress,
   rack,
   host,
+  demotion,
 }: BrokerRecord): string | undefined {
+  if (demotion !== undefined && !demotionCauses.includes(demotion.cause)) return "demotion has an unknown cause";
   if (addresses.length < 1 || addresses.length > brokerAddressesMax) {
     return `addresses must have 1 to ${brokerAddressesMax} entries, not ${addresses.length}`;
   }
@@ -166,6 +170,7 @@ function brokerProblem({
     positive("epoch", epoch) ??
     listenersProblem(listeners) ??
     text("cluster_address", clusterAddress, addressLengthMax) ??
+    text("evidence", demotion?.evidence ?? "", evidenceLengthMax) ??
     text("rack", rack, failureDomainLengthMax) ??
     text("host", host, failureDomainLengthMax)
   );

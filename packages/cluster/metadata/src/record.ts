@@ -3,6 +3,7 @@
 
 import type {
   Acl,
+  Demotion,
   Generation,
   NamedListener,
   NodeId,
@@ -56,6 +57,8 @@ export interface BrokerRecord {
   readonly fencings?: number;
   /** Leaderships move off a draining broker, as in Kafka's controlled shutdown. */
   readonly isDraining: boolean;
+  /** Omitted unless the broker is demoted, which needs `featureLevels.demotions`. */
+  readonly demotion?: Demotion;
 }
 
 /** Unregisters a broker that has no replicas. */

@@ -2,7 +2,7 @@
 // Each epoch gets a new instance, which is inert after `resign`.
 
 import type { AppendResult, PartitionLog, ReplicaCleaning, WriteClass } from "@varve/log";
-import { effectiveMinInSync } from "@varve/metadata";
+import { effectiveMinInSync, withoutDemoted } from "@varve/metadata";
 import type { Failure, NodeId, Offset, TopicConfig } from "@varve/model";
 import { InvariantError, invariant, offsetZero, partitionKey, queueHeaders } from "@varve/model";
 import { baseOffsetOf, surelyLacksHeaders } from "@varve/record";
@@ -23,6 +23,8 @@ export interface LeaderState {
   readonly replicas: readonly NodeId[];
   /** Replicas being added by a reassignment. They do not raise the effective minimum ISR. */
   readonly addingReplicas?: readonly NodeId[];
+  /** The replicas that a reassignment ends with. */
+  readonly targetReplicas?: readonly NodeId[];
   /** The committed ISR, which includes this broker. */
   readonly inSyncReplicas: readonly NodeId[];
 }
@@ -127,6 +129,10 @@ export class Leadership {
   /** How far the replicas are compacted; a new object after each change. */
   get cleaning(): ReplicaCleaning | undefined {
     return this.#cleaning;
+  }
+
+  get logEnd(): Offset {
+    return this.#log.logEnd;
   }
 
   get waiting(): number {
@@ -299,8 +305,13 @@ export class Leadership {
    * change (KIP-841).
    * @param silent followers that hang. They are not added either, and dropped while min ISR holds, as are those
    * that cannot append.
+   * @param demoted from `unseatedBrokers`. They join and stay only where they are needed.
    */
-  proposeIsr(fenced: readonly NodeId[] = [], silent: readonly NodeId[] = []): IsrProposal | undefined {
+  proposeIsr(
+    fenced: readonly NodeId[] = [],
+    silent: readonly NodeId[] = [],
+    demoted: readonly NodeId[] = [],
+  ): IsrProposal | undefined {
     if (this.#resigned !== undefined) return undefined;
     const { committed } = this.#isr;
     const members = desiredIsr({
@@ -318,7 +329,11 @@ export class Leadership {
       lagThreshold: this.#lagThreshold,
     });
     const blocking = members.filter((node) => silent.includes(node) || isStuck(this.#reports.get(node)));
-    const request = this.#isr.propose(withoutSilent(members, blocking, this.#minInSync));
+    const responsive = withoutSilent(members, blocking, this.#minInSync);
+    const assignment = { targetReplicas: [], ...this.#state };
+    // Only the controller can take the leader itself out of the ISR.
+    const seated = withoutDemoted(responsive, demoted, this.#config["min.insync.replicas"], assignment);
+    const request = this.#isr.propose(responsive.filter((node) => node === assignment.leader || seated.includes(node)));
     invariant(
       request?.members.every((node) => this.#isr.maximal.includes(node)) ?? true,
       "a proposed member is missing from the maximal ISR",
@@ -331,15 +346,12 @@ export class Leadership {
     if (this.#isr.handleResponse(request, response)) this.#recompute();
   }
 
-  /** The followers that a commit is waiting for. */
-  awaitedFollowers(): readonly NodeId[] {
-    const { logEnd } = this.#log;
-    if (this.#highWatermark >= logEnd) return [];
+  /** The followers that the commit of the records below `end` is waiting for. */
+  awaitedFollowers(end: Offset): readonly NodeId[] {
+    if (this.#highWatermark >= end) return [];
     return this.#isr.maximal.filter((node) => {
       const report = this.#reports.get(node);
-      return (
-        node !== this.#state.leader && (report === undefined || securedEnd(report, this.#config.durability) < logEnd)
-      );
+      return node !== this.#state.leader && (report === undefined || securedEnd(report, this.#config.durability) < end);
     });
   }
 

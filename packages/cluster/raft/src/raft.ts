@@ -28,7 +28,7 @@ import { RaftLog } from "./raft-log.ts";
 import { leaderReadyIndex, read } from "./reads.ts";
 import { type HardState, isSameVote, type Persisted, type Ready } from "./ready.ts";
 import { type LeaderRole, type RaftOptions, RaftState } from "./state.ts";
-import { startTransfer, successorOf } from "./transfer.ts";
+import { startTransfer, successorsOf } from "./transfer.ts";
 import { takeUrgent } from "./urgent.ts";
 
 export type Proposed =
@@ -199,10 +199,10 @@ export class Raft {
     return this.#leader()?.progress.get(member)?.matchIndex ?? 0;
   }
 
-  /** The best target for a leadership transfer, if any. */
-  get successor(): NodeId | undefined {
+  /** The possible targets of a leadership transfer, best first. */
+  get successors(): readonly NodeId[] {
     const leader = this.#leader();
-    return leader === undefined ? undefined : successorOf(this.#state, leader);
+    return leader === undefined ? [] : successorsOf(this.#state, leader);
   }
 
   /**

@@ -4,16 +4,16 @@
 import type { NodeId } from "@varve/model";
 import type { LeaderRole, RaftState } from "./state.ts";
 
-/** @returns the recently active voter with the highest match index, if any. */
-export function successorOf({ log }: RaftState, { progress }: LeaderRole): NodeId | undefined {
+/** @returns the recently active voters, highest match index first. */
+export function successorsOf({ log }: RaftState, { progress }: LeaderRole): readonly NodeId[] {
   // A quorum check clears `isActive`, so the previous interval counts too.
   const active = [...progress].filter(
     ([id, known]) => log.configuration.voters.includes(id) && (known.isActive || known.wasActive),
   );
-  const [first] = active.sort(
+  active.sort(
     ([, one], [, other]) => other.matchIndex - one.matchIndex || Number(other.isActive) - Number(one.isActive),
   );
-  return first?.[0];
+  return active.map(([id]) => id);
 }
 
 /** @returns the reason for rejection, or undefined once the transfer has started. */

@@ -100,7 +100,7 @@ test("the successor is the most caught-up active voter", () => {
   quorum.isolate(2);
   leader.raft.propose([payload("a")], leader.raft.term);
   quorum.settle();
-  expect([leader.raft.successor, quorum.member(2).raft.successor]).toEqual([3, undefined]);
+  expect([leader.raft.successors[0], quorum.member(2).raft.successors[0]]).toEqual([3, undefined]);
 });
 
 test("an active voter is always available as successor, but not after two silent election timeouts", () => {
@@ -109,7 +109,7 @@ test("an active voter is always available as successor, but not after two silent
   const successors = new Set<number | undefined>();
   const tick = () => {
     raft.tick();
-    successors.add(raft.successor);
+    successors.add(raft.successors[0]);
     quorum.settle();
   };
   for (let ticks = 0; ticks < 30; ticks += 1) tick();

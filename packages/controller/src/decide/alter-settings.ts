@@ -12,6 +12,7 @@ import {
   requireFeature,
   type SettingResource,
   settingKeyProblem,
+  settingLevels,
 } from "@varve/model";
 import { configuredGroupsMax, listedProblemsMax } from "../limits.ts";
 import type { Decision } from "./decision.ts";
@@ -27,8 +28,7 @@ export function alterSettings(image: MetadataImage, change: SettingsChange, bloc
   checkSettingResource(resource);
   const texts = parseChange(change);
   if (change.set.size > 0) checkResource(image, resource, blockers);
-  if (change.set.has("backup.max.age.ms"))
-    requireFeature("backup.max.age.ms", featureLevels.backupTimes, image.featureLevel);
+  for (const [key, level] of settingLevels) if (change.set.has(key)) requireFeature(key, level, image.featureLevel);
   const stored = settingsOf(image, resource.type, resource.name);
   const conflict = resource.type === "group" && groupConfigProblem(groupConfigOf(new Map([...stored, ...texts])));
   if (conflict) throw new ClusterError("INVALID_CONFIG", conflict);

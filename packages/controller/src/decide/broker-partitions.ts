@@ -13,20 +13,22 @@ import { catalogTopicName, type NodeId } from "@varve/model";
 import { changedPartition, type PartitionChange, rulesFor } from "./partition-change.ts";
 
 /**
- * Changes every partition with a replica on the broker. Scans all partitions: about 0.5 ms per
+ * Changes every partition with a replica on the broker, or on any of several. Scans all partitions: about 0.5 ms per
  * 10,000, less than writing the result.
  * @param image already includes the broker's new state.
  */
 export function changesOfBroker(
   image: MetadataImage,
-  brokerId: NodeId,
+  brokerIds: NodeId | readonly NodeId[],
   changeOf: (state: PartitionState, topic: TopicImage, partition: number) => PartitionChange,
 ): readonly MetadataRecord[] {
   const records: MetadataRecord[] = [];
+  const ids = [brokerIds].flat();
+  const isAffected = (node: NodeId) => ids.includes(node);
   for (const topic of image.topics.values()) {
     const rules = rulesFor(image, topic);
     for (const [partition, state] of topic.partitions) {
-      if (!state.replicas.includes(brokerId)) continue;
+      if (!state.replicas.some(isAffected)) continue;
       const next = changedPartition(state, changeOf(state, topic, partition), rules);
       if (next !== undefined) records.push({ kind: "partition-change", topicId: topic.topicId, partition, ...next });
     }

@@ -44,7 +44,7 @@ function checkElection({ name, state, rules }: FoundPartition, kind: ElectionKin
   if (kind === "preferred" && !(inSyncReplicas.includes(preferred) && rules.brokerState(preferred) === "up")) {
     throw new ClusterError(
       "PREFERRED_LEADER_NOT_AVAILABLE",
-      `${name}: broker ${preferred} is not in the ISR, or is draining`,
+      `${name}: broker ${preferred} is not in the ISR, or is draining or demoted`,
     );
   }
   if (kind === "unclean" && replicas.every((node) => rules.brokerState(node) === "down")) {

@@ -8,15 +8,21 @@ import {
   type MetadataImage,
   type PartitionState,
   type TopicImage,
+  unseatedBrokers,
+  withoutDemoted,
 } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
 
-/** A draining broker follows, but leads only as a last resort. "down" is fenced or unregistered. */
+/** "draining", which includes demoted, follows but leads only as a last resort. "down" is fenced or unregistered. */
 export type BrokerState = "up" | "draining" | "down";
 
 /** Broker states and topic config that affect a partition change. */
 export interface PartitionRules {
   readonly brokerState: (node: NodeId) => BrokerState;
+  /** From `unseatedBrokers`. */
+  readonly demoted?: readonly NodeId[];
+  /** Whether a broker is demoted because it was silent, and has no other reason not to lead. */
+  readonly isOnlySilent?: (node: NodeId) => boolean;
   /** The configured value, not capped at the replication factor. */
   readonly minInSyncReplicas: number;
   /** Whether unclean leader election is enabled. */
@@ -61,13 +67,18 @@ export function brokerStateIn(image: MetadataImage): (node: NodeId) => BrokerSta
   return (node) => {
     const broker = image.brokers.get(node);
     if (broker === undefined || broker.isFenced) return "down";
-    return broker.isDraining ? "draining" : "up";
+    return broker.isDraining || broker.demotion !== undefined ? "draining" : "up";
   };
 }
 
 export function rulesFor(image: MetadataImage, { config }: Pick<TopicImage, "config">): PartitionRules {
   return {
     brokerState: brokerStateIn(image),
+    demoted: unseatedBrokers(image),
+    isOnlySilent(node) {
+      const broker = image.brokers.get(node);
+      return broker?.demotion?.cause === "silent" && !broker.isDraining;
+    },
     minInSyncReplicas: config["min.insync.replicas"],
     allowsUnclean: config["unclean.leader.election.enable"],
   };
@@ -77,7 +88,8 @@ export function rulesFor(image: MetadataImage, { config }: Pick<TopicImage, "con
  * The state after `change`, or undefined if nothing changes.
  *
  * - Fenced brokers leave the ISR. If that empties it, the first live ELR member joins.
- * - The leader stays unless it is draining or out of the ISR; then the first live member leads.
+ * - Demoted brokers leave the ISR, unless min ISR or a reassignment needs them.
+ * - The leader stays unless it is draining, demoted or out of the ISR; then the first live member leads.
  * - Nothing commits below min ISR, so former ISR and ELR members stay eligible meanwhile.
  * - A reassignment completes once its targets are in sync. If it drops a replica, which may hold the
  *   only intact copy of a batch, it also needs `isVerified`.
@@ -98,9 +110,15 @@ export function changedPartition(
     const remaining = targetReplicas.filter((node) => inSync.includes(node));
     [replicas, targetReplicas, addingReplicas, inSync] = [targetReplicas, [], [], remaining];
   }
+  if (rules.demoted?.length)
+    inSync = withoutDemoted(inSync, rules.demoted, rules.minInSyncReplicas, {
+      replicas,
+      targetReplicas,
+      addingReplicas,
+    });
   const throttleBytesPerSecond =
     addingReplicas.length === 0 ? undefined : (change.assignment ?? before).throttleBytesPerSecond;
-  const leader = leaderOf(inSync, replicas[0]!, before.leader, change.election, rules);
+  const leader = leaderOf(inSync, replicas, before.leader, change.election, rules);
   const hasMinIsr = inSync.length >= effectiveMinInSync(rules.minInSyncReplicas, { replicas, addingReplicas });
   const eligible = hasMinIsr ? [] : completeReplicas(before, change, replicas).filter((node) => !inSync.includes(node));
   const lostReplicas = replicas.filter((node) => lost.includes(node) && !inSync.includes(node));
@@ -172,16 +190,23 @@ function completeReplicas(
 /** @param inSync the new ISR, in replica order. */
 function leaderOf(
   inSync: readonly NodeId[],
-  preferred: NodeId,
+  replicas: readonly NodeId[],
   current: NodeId | undefined,
   election: ElectionKind | undefined,
   rules: PartitionRules,
 ): NodeId | undefined {
+  const preferred = replicas[0]!;
   const canLead = (node: NodeId) => inSync.includes(node) && rules.brokerState(node) === "up";
   if (election === "preferred" && canLead(preferred)) return preferred;
   if (current !== undefined && canLead(current)) return current;
-  // If the whole ISR is draining, the current leader stays.
-  return inSync.find(canLead) ?? inSync.find((node) => node === current) ?? inSync[0];
+  // Without a spare replica, every `acks=all` write would wait for a silent broker under a new leader too.
+  const hasSpare = replicas.length > rules.minInSyncReplicas;
+  if (!hasSpare && current !== undefined && inSync.includes(current) && rules.isOnlySilent?.(current)) return current;
+  // If the whole ISR is draining, the current leader stays. If it is demoted, the least harmful member leads.
+  const { demoted = [] } = rules;
+  const healthy = inSync.filter((node) => !demoted.includes(node));
+  const next = healthy.find(canLead) ?? healthy.find((node) => node === current) ?? healthy[0];
+  return next ?? demoted.findLast((node) => inSync.includes(node));
 }
 
 function firstUp(nodes: readonly NodeId[], { brokerState }: PartitionRules): NodeId | undefined {

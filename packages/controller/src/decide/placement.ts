@@ -15,7 +15,7 @@ export function upCount({ brokers }: MetadataImage): number {
 }
 
 /**
- * Brokers in placement order: alternating racks and hosts, otherwise by id. Draining, fenced and
+ * Brokers in placement order: alternating racks and hosts, otherwise by id. Draining, demoted, fenced and
  * leaving brokers are included only if needed to reach `replicationFactor`.
  */
 export function placementOrder(image: MetadataImage, replicationFactor: number): readonly BrokerLocation[] {
@@ -23,7 +23,7 @@ export function placementOrder(image: MetadataImage, replicationFactor: number):
   const leaving = leavingBrokers(image);
   const staying = all.filter(({ id }) => !leaving.includes(id));
   const up = staying.filter(({ isFenced }) => !isFenced);
-  const free = up.filter(({ isDraining }) => !isDraining);
+  const free = up.filter(({ isDraining, demotion }) => !isDraining && !demotion);
   const chosen = [free, up, staying].find((some) => countNodes(some.map(({ id }) => id)) >= replicationFactor) ?? all;
   const racks = groupsBy(chosen, ({ rack, host }) => rack || host).map((rack) =>
     interleave(groupsBy(rack, ({ host }) => host)),

@@ -92,6 +92,8 @@ export function registerBroker(
     epoch,
     isFenced: false,
     isDraining: false,
+    // A restart may have fixed the fault behind an automatic demotion, so the broker is judged again.
+    ...(before?.demotion?.cause === "operator" && { demotion: before.demotion }),
   };
   const hasLogs = before?.directoryId === directoryId;
   const lost = new Set(lostPartitions.map(partitionKey));

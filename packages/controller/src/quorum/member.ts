@@ -172,9 +172,9 @@ export class QuorumMember implements Quorum {
     return this.membership.remove(nodeId, signal);
   }
 
-  async resign(signal: AbortSignal): Promise<void> {
+  async resign(signal: AbortSignal, excluded: readonly NodeId[] = []): Promise<void> {
     signal.throwIfAborted();
-    const { successor } = this.raft;
+    const successor = this.raft.successors.find((voter) => !excluded.includes(voter));
     if (this.lifecycle !== "open" || successor === undefined || !this.peers.isConnected(successor)) return;
     if (this.raft.transfer(successor) !== undefined) return;
     this.successor = successor;

@@ -65,7 +65,8 @@ export interface Quorum extends MetadataLog {
   removeMember(nodeId: NodeId, signal: AbortSignal): Promise<boolean>;
   /**
    * Attempts a leadership transfer, and resolves whether or not it succeeds.
+   * @param excluded voters that must not get the leadership.
    * @throws the signal's reason.
    */
-  resign(signal: AbortSignal): Promise<void>;
+  resign(signal: AbortSignal, excluded?: readonly NodeId[]): Promise<void>;
 }

@@ -65,7 +65,9 @@ export class IsrRejoin {
   /** Skips partitions without a leader to copy from, topics that are being restored, and replicas that a move is still adding. */
   #behind(): Behind {
     const { nodeId, image } = this.#options;
-    const { topics } = image();
+    const { topics, brokers } = image();
+    // A broker that an operator has demoted is not meant to rejoin.
+    if (brokers.get(nodeId)?.demotion?.cause === "operator") this.#scan = { topics, behind: { count: 0, first: [] } };
     if (this.#scan !== undefined && (this.#scan.behind.count === 0 || this.#scan.topics === topics))
       return this.#scan.behind;
     const first: Behind["first"][number][] = [];

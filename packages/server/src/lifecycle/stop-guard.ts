@@ -64,6 +64,7 @@ export class StopGuard {
     // During a move, another broker of this node may hold a replica. It stops together with this one.
     const remote = new Set([...running].filter((id) => nodeOfBroker(id) !== nodeOfBroker(nodeId)));
     const { count, missing, withoutSpareCount } = this.#replicaRisk({ available: remote, expected: remote });
+    const demoted = missing.filter((id) => image().brokers.get(id)?.demotion !== undefined);
     const quorum = quorumRisk(image(), nodeId, { available: running, expected: running });
     return [
       {
@@ -71,7 +72,7 @@ export class StopGuard {
         problem:
           count === 0
             ? undefined
-            : `partitions that would be below min.insync.replicas: ${count}; brokers that are out of sync, down or stopping: ${missing.join(", ")}`,
+            : `partitions that would be below min.insync.replicas: ${count}; brokers that are out of sync, down or stopping: ${missing.join(", ")}${demoted.length > 0 ? `; demoted: ${demoted.join(", ")}` : ""}`,
         note:
           withoutSpareCount === 0
             ? undefined

@@ -319,6 +319,7 @@ export interface LogStore {
   readonly descriptorShortage?: string | undefined;
   /** Set while fsyncs are abnormally slow. Clears automatically. */
   readonly syncStall: Failure | undefined;
+  readonly commitTotals: CommitTotals;
   /** Sets the one listener for changes of `syncStall`. */
   onSyncStall(listener: () => void): void;
   /**
@@ -374,4 +375,16 @@ export interface LogStoreOptions {
    * exit.
    */
   readonly onDiskFailure: (error: Error) => void;
+}
+
+/** The group commits since the store was opened. */
+export interface CommitTotals {
+  /** The commits that have ended, and the time that they took together. */
+  readonly count: number;
+  readonly durationMs: number;
+  readonly bytes: number;
+  /** The age of the oldest commit in progress; 0 if there is none. */
+  readonly pendingMs: number;
+  /** Whether that commit is stalled. Unlike `LogStore.syncStall`, this ends with the commit. */
+  readonly isStalled: boolean;
 }

@@ -193,6 +193,7 @@ const operations: readonly { name: keyof ClusterApi; args: readonly unknown[]; r
       ...{ obstacles: ["broker 3 is down"], stalledMs: 7 },
     },
   },
+  { name: "setDemoted", args: [4, true], result: undefined },
   { name: "removeBroker", args: [4], result: undefined },
   {
     name: "checksumRecords",

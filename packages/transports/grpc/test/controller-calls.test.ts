@@ -83,6 +83,15 @@ const calls: readonly (readonly [name: keyof ControllerApi, request: readonly un
     [{ brokerId: 1, brokerEpoch: 5, isDraining: false, problem: undefined }],
     { isFenced: false, leaderCount: 0 },
   ],
+  ["setDemoted", [4, true], undefined],
+  [
+    "describeVerdict",
+    [],
+    {
+      suspects: [{ brokerId: 2, cause: "disk", evidence: "slow", obstacle: "disabled" }],
+      recovering: [{ brokerId: 3, remainingMs: 7 }],
+    },
+  ],
   ["removeBroker", [4], undefined],
   ["createTopics", [[newTopic], true], [ok(summary), failed("a")]],
   [

@@ -307,6 +307,7 @@ export const grpcRules: Rules<GrpcClient> = {
     call: ({ admin }) => admin.alterBalance({ cancel: true, throttleBytesPerSecond: undefined }, signal),
   },
   "Admin/SetDraining": { needs: ["alter cluster"], call: ({ admin }) => admin.setDraining(1, false, signal) },
+  "Admin/SetDemoted": { needs: ["alter cluster"], call: ({ admin }) => admin.setDemoted(9, true, signal) },
   "Admin/RemoveBroker": { needs: ["alter cluster"], call: ({ admin }) => admin.removeBroker(9, signal) },
   "Admin/AddController": {
     needs: ["alter cluster"],

@@ -172,6 +172,13 @@ const generalConfigTable = {
     restart: true,
     about: "Interval between heartbeats to the controller. Must be less than half of broker.session.timeout.ms.",
   },
+  "auto.demotion.enable": {
+    type: "boolean",
+    default: true,
+    restart: false,
+    about:
+      "Demote a broker whose disk, CPU, links or clock are degraded, until it has recovered. If false, health still names the broker.",
+  },
   "auto.leader.rebalance.enable": {
     type: "boolean",
     default: true,

@@ -48,7 +48,9 @@ export function healthProblems(health: ClusterHealth): readonly HealthProblem[] 
   if (underReplicated.count > 0)
     add(
       `${partitions(underReplicated)} replicas that are not in sync`,
-      "they catch up automatically once their brokers are up and have disk space",
+      brokers.some(({ demotedFor }) => demotedFor !== undefined)
+        ? "they rejoin automatically once their brokers are up, have disk space and are no longer demoted"
+        : "they catch up automatically once their brokers are up and have disk space",
     );
   return problems;
 }

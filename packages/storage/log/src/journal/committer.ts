@@ -258,6 +258,7 @@ export class Committer {
       this.#options.onStarved();
       return;
     }
+    stallDetector.addBytes(buffer.length);
     pacer.committed(alignCommit(buffer.length));
     this.#commit(buffer, slot);
   }

@@ -108,6 +108,7 @@ export class DirectCommitter {
       metrics.directCommits.add(1);
       metrics.syncs.add(1);
       stallDetector.commitStarted(partition);
+      stallDetector.addBytes(bytes);
       this.#sync(partition);
       this.#capacity.notify();
     }

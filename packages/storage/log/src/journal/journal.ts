@@ -3,6 +3,7 @@
 
 import type { Compression, Failure, Generation, Offset, PartitionId } from "@varve/model";
 import type { Clock, Disk, DiskError, Logger, Metrics, Timer } from "@varve/runtime";
+import type { CommitTotals } from "../log.ts";
 import { CommitPacer } from "./commit-pacer.ts";
 import { Committer } from "./committer.ts";
 import type { Control } from "./committer-options.ts";
@@ -245,6 +246,10 @@ export class Journal {
   /** Whether commits are blocked by a full ring or a transient disk error. */
   get isStuck(): boolean {
     return this.#committer.isStarved || this.#direct.isStuck;
+  }
+
+  get commitTotals(): CommitTotals {
+    return this.#stallDetector.totals;
   }
 
   /** Set while commits are abnormally slow. */

@@ -1,12 +1,13 @@
-// Detects a stalled disk while the slow commit is still running. An idle journal is not polled.
+// Times the group commits, and detects a stalled disk while the slow commit is still running. An
+// idle journal is not polled.
 
 import type { Failure } from "@varve/model";
 import type { Clock, Logger, Timer } from "@varve/runtime";
+import type { CommitTotals } from "../log.ts";
 
 /**
  * A longer commit is a stall. SSD garbage collection or kernel writeback can delay a healthy fsync
- * by a second or two. Added to `replica.lag.time.max.ms` (10 s), which the next leader needs to
- * shrink the ISR, this stays well below a client's 30 s timeout.
+ * by a second or two.
  */
 export const commitMsMax = 3_000;
 /**
@@ -34,6 +35,7 @@ export class StallDetector {
   readonly #options: StallDetectorOptions;
   /** Each owner's latest commit. A poll removes those that have ended. */
   readonly #commits = new Map<object, Commit>();
+  readonly #totals = { count: 0, durationMs: 0, bytes: 0 };
   #polls = 0;
   /** Polls since the last one that found a slow commit. */
   #healthyPolls = 0;
@@ -48,6 +50,11 @@ export class StallDetector {
   get commitMs(): number {
     const oldest = this.#oldestRunning();
     return oldest === undefined ? 0 : this.#options.clock.monotonicMs() - oldest.startedMs;
+  }
+
+  get totals(): CommitTotals {
+    const pendingMs = this.commitMs;
+    return { ...this.#totals, pendingMs, isStalled: this.#stall !== undefined && pendingMs >= commitMsMax };
   }
 
   get stall(): Failure | undefined {
@@ -65,10 +72,18 @@ export class StallDetector {
     this.#schedulePoll();
   }
 
+  /** Call with the size of each commit. */
+  addBytes(bytes: number): void {
+    this.#totals.bytes += bytes;
+  }
+
   /** Call when the commit is durable. */
   commitEnded(owner: object): void {
     const commit = this.#commits.get(owner);
-    if (commit !== undefined) commit.isRunning = false;
+    if (commit?.isRunning !== true) return;
+    commit.isRunning = false;
+    this.#totals.count += 1;
+    this.#totals.durationMs += this.#options.clock.monotonicMs() - commit.startedMs;
   }
 
   close(): void {

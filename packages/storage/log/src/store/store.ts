@@ -284,6 +284,10 @@ export class JournaledLogStore implements LogStore {
     return this.#journal.stall;
   }
 
+  get commitTotals(): LogStore["commitTotals"] {
+    return this.#journal.commitTotals;
+  }
+
   onSyncStall(listener: () => void): void {
     this.#onSyncStall = listener;
   }

@@ -203,6 +203,7 @@ export const adminOperations: Operations<AdminApi> = defineOperations<AdminApi, 
     describeBalance: { route: "forward to controller", request: [], result: "*" },
     alterBalance: { route: "forward to controller", request: ["*"], result: "*" },
     setDraining: { route: "broker", request: ["brokerId", "isDraining"], result: "nothing" },
+    setDemoted: { route: "forward to controller", request: ["nodeId", "isDemoted"], result: "nothing" },
     removeBroker: { route: "forward to controller", request: ["brokerId"], result: "nothing" },
     addController: { route: "forward to controller", request: ["nodeId", "address"], result: "nothing" },
     checksumRecords: {

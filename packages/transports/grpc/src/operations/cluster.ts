@@ -32,7 +32,12 @@ export const controllerOperations: Operations<ControllerApi> = {
       heartbeat: {
         route: "controller",
         request: ["*"],
-        bounds: { overdueBrokers: entriesMax, silentBrokers: entriesMax },
+        bounds: {
+          overdueBrokers: entriesMax,
+          silentBrokers: entriesMax,
+          failingLinks: entriesMax,
+          followers: entriesMax,
+        },
         result: "*",
         actsAs: ({ brokerId }) => brokerId,
       },
@@ -85,6 +90,7 @@ export const controllerOperations: Operations<ControllerApi> = {
       },
       allocateProducerIds: { route: "controller", request: [], result: "*" },
       committedIndex: { route: "controller", request: [], result: "index" },
+      describeVerdict: { route: "controller", request: [], result: "*" },
       describeQuorum: { route: "controller", request: [], result: "*", resultBounds: { replicas: entriesMax } },
     },
   ),
@@ -106,6 +112,7 @@ export const nodeOperations: Operations<OwnNodeApi> = defineOperations<OwnNodeAp
       encode: (node) => ({ ...node, phase: nodePhases.indexOf(node.phase) as contract.NodePhase }),
     },
   },
+  probeLink: { route: "any", request: ["padding"], result: "padding" },
   logBounds: {
     route: "leader",
     request: ["partitions"],

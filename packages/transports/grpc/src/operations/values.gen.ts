@@ -30,6 +30,7 @@ export interface AdminService {
   readonly describeBalance: Rpc<ValueCodec<DescribeBalanceRequestInput, DescribeBalanceRequest, never>, ValueCodec<DescribeBalanceResponseInput, DescribeBalanceResponse, "leaving" | "obstacles">>;
   readonly alterBalance: Rpc<ValueCodec<AlterBalanceRequestInput, AlterBalanceRequest, never>, ValueCodec<BalanceStatusInput, BalanceStatus, "leaving" | "obstacles">>;
   readonly setDraining: Rpc<ValueCodec<SetDrainingRequestInput, SetDrainingRequest, never>, ValueCodec<SetDrainingResponseInput, SetDrainingResponse, never>>;
+  readonly setDemoted: Rpc<ValueCodec<SetDemotedRequestInput, SetDemotedRequest, never>, ValueCodec<SetDemotedResponseInput, SetDemotedResponse, never>>;
   readonly removeBroker: Rpc<ValueCodec<RemoveBrokerRequestInput, RemoveBrokerRequest, never>, ValueCodec<RemoveBrokerResponseInput, RemoveBrokerResponse, never>>;
   readonly addController: Rpc<ValueCodec<AddControllerRequestInput, AddControllerRequest, never>, ValueCodec<AddControllerResponseInput, AddControllerResponse, never>>;
   readonly checksumRecords: Rpc<ValueCodec<ChecksumRecordsRequestInput, ChecksumRecordsRequest, never>, ValueCodec<ChecksumRecordsResponseInput, ChecksumRecordsResponse, never>>;
@@ -75,6 +76,7 @@ return {
   describeBalance: rpc(proto.adminMethods.DescribeBalance, toDescribeBalanceRequest, fromDescribeBalanceRequest, toDescribeBalanceResponse, fromDescribeBalanceResponse),
   alterBalance: rpc(proto.adminMethods.AlterBalance, toAlterBalanceRequest, fromAlterBalanceRequest, toBalanceStatus, fromBalanceStatus),
   setDraining: rpc(proto.adminMethods.SetDraining, toSetDrainingRequest, fromSetDrainingRequest, toSetDrainingResponse, fromSetDrainingResponse),
+  setDemoted: rpc(proto.adminMethods.SetDemoted, toSetDemotedRequest, fromSetDemotedRequest, toSetDemotedResponse, fromSetDemotedResponse),
   removeBroker: rpc(proto.adminMethods.RemoveBroker, toRemoveBrokerRequest, fromRemoveBrokerRequest, toRemoveBrokerResponse, fromRemoveBrokerResponse),
   addController: rpc(proto.adminMethods.AddController, toAddControllerRequest, fromAddControllerRequest, toAddControllerResponse, fromAddControllerResponse),
   checksumRecords: rpc(proto.adminMethods.ChecksumRecords, toChecksumRecordsRequest, fromChecksumRecordsRequest, toChecksumRecordsResponse, fromChecksumRecordsResponse),
@@ -304,8 +306,10 @@ return {
 
 export interface ClusterService {
   readonly registerBroker: Rpc<ValueCodec<RegisterBrokerRequestInput, RegisterBrokerRequest, "addresses" | "lostPartitions" | "listeners" | "generations">, ValueCodec<RegisterBrokerResponseInput, RegisterBrokerResponse, never>>;
-  readonly heartbeat: Rpc<ValueCodec<HeartbeatRequestInput, HeartbeatRequest, "listeners" | "overdueBrokers" | "silentBrokers">, ValueCodec<HeartbeatResponseInput, HeartbeatResponse, never>>;
+  readonly heartbeat: Rpc<ValueCodec<HeartbeatRequestInput, HeartbeatRequest, "listeners" | "overdueBrokers" | "silentBrokers" | "failingLinks" | "followers">, ValueCodec<HeartbeatResponseInput, HeartbeatResponse, never>>;
   readonly removeBroker: Rpc<ValueCodec<RemoveBrokerRequestInput, RemoveBrokerRequest, never>, ValueCodec<RemoveBrokerResponseInput, RemoveBrokerResponse, never>>;
+  readonly setDemoted: Rpc<ValueCodec<SetDemotedRequestInput, SetDemotedRequest, never>, ValueCodec<SetDemotedResponseInput, SetDemotedResponse, never>>;
+  readonly describeVerdict: Rpc<ValueCodec<DescribeVerdictRequestInput, DescribeVerdictRequest, never>, ValueCodec<DescribeVerdictResponseInput, DescribeVerdictResponse, "suspects" | "recovering">>;
   readonly addController: Rpc<ValueCodec<AddControllerRequestInput, AddControllerRequest, never>, ValueCodec<AddControllerResponseInput, AddControllerResponse, never>>;
   readonly removeController: Rpc<ValueCodec<RemoveControllerRequestInput, RemoveControllerRequest, never>, ValueCodec<RemoveControllerResponseInput, RemoveControllerResponse, never>>;
   readonly createTopics: Rpc<ValueCodec<CreateTopicsRequestInput, CreateTopicsRequest, "topics" | "assignments" | "replicas">, ValueCodec<CreateTopicsResponseInput, CreateTopicsResponse, "topics">>;
@@ -333,6 +337,7 @@ export interface ClusterService {
   readonly deleteAcls: Rpc<ValueCodec<DeleteAclsRequestInput, DeleteAclsRequest, "filters">, ValueCodec<DeleteAclsResponseInput, DeleteAclsResponse, "results" | "acls">>;
   readonly alterQuotas: Rpc<ValueCodec<AlterQuotasRequestInput, AlterQuotasRequest, "changes" | "set" | "unset">, ValueCodec<AlterQuotasResponseInput, AlterQuotasResponse, "results">>;
   readonly describeNode: Rpc<ValueCodec<DescribeNodeRequestInput, DescribeNodeRequest, never>, ValueCodec<DescribeNodeResponseInput, DescribeNodeResponse, never>>;
+  readonly probeLink: Rpc<ValueCodec<ProbeLinkRequestInput, ProbeLinkRequest, never>, ValueCodec<ProbeLinkResponseInput, ProbeLinkResponse, never>>;
   readonly logBounds: Rpc<ValueCodec<LogBoundsRequestInput, LogBoundsRequest, "partitions">, ValueCodec<LogBoundsResponseInput, LogBoundsResponse, "results">>;
   readonly logPositions: Rpc<ValueCodec<LogPositionsRequestInput, LogPositionsRequest, "queries">, ValueCodec<LogPositionsResponseInput, LogPositionsResponse, "positions">>;
   readonly logSizes: Rpc<ValueCodec<LogSizesRequestInput, LogSizesRequest, "partitions">, ValueCodec<LogSizesResponseInput, LogSizesResponse, "sizes">>;
@@ -355,6 +360,8 @@ return {
   registerBroker: rpc(proto.clusterMethods.RegisterBroker, toRegisterBrokerRequest, fromRegisterBrokerRequest, toRegisterBrokerResponse, fromRegisterBrokerResponse),
   heartbeat: rpc(proto.clusterMethods.Heartbeat, toHeartbeatRequest, fromHeartbeatRequest, toHeartbeatResponse, fromHeartbeatResponse),
   removeBroker: rpc(proto.clusterMethods.RemoveBroker, toRemoveBrokerRequest, fromRemoveBrokerRequest, toRemoveBrokerResponse, fromRemoveBrokerResponse),
+  setDemoted: rpc(proto.clusterMethods.SetDemoted, toSetDemotedRequest, fromSetDemotedRequest, toSetDemotedResponse, fromSetDemotedResponse),
+  describeVerdict: rpc(proto.clusterMethods.DescribeVerdict, toDescribeVerdictRequest, fromDescribeVerdictRequest, toDescribeVerdictResponse, fromDescribeVerdictResponse),
   addController: rpc(proto.clusterMethods.AddController, toAddControllerRequest, fromAddControllerRequest, toAddControllerResponse, fromAddControllerResponse),
   removeController: rpc(proto.clusterMethods.RemoveController, toRemoveControllerRequest, fromRemoveControllerRequest, toRemoveControllerResponse, fromRemoveControllerResponse),
   createTopics: rpc(proto.clusterMethods.CreateTopics, toCreateTopicsRequest, fromCreateTopicsRequest, toCreateTopicsResponse, fromCreateTopicsResponse),
@@ -382,6 +389,7 @@ return {
   deleteAcls: rpc(proto.clusterMethods.DeleteAcls, toDeleteAclsRequest, fromDeleteAclsRequest, toDeleteAclsResponse, fromDeleteAclsResponse),
   alterQuotas: rpc(proto.clusterMethods.AlterQuotas, toAlterQuotasRequest, fromAlterQuotasRequest, toAlterQuotasResponse, fromAlterQuotasResponse),
   describeNode: rpc(proto.clusterMethods.DescribeNode, toDescribeNodeRequest, fromDescribeNodeRequest, toDescribeNodeResponse, fromDescribeNodeResponse),
+  probeLink: rpc(proto.clusterMethods.ProbeLink, toProbeLinkRequest, fromProbeLinkRequest, toProbeLinkResponse, fromProbeLinkResponse),
   logBounds: rpc(proto.clusterMethods.LogBounds, toLogBoundsRequest, fromLogBoundsRequest, toLogBoundsResponse, fromLogBoundsResponse),
   logPositions: rpc(proto.clusterMethods.LogPositions, toLogPositionsRequest, fromLogPositionsRequest, toLogPositionsResponse, fromLogPositionsResponse),
   logSizes: rpc(proto.clusterMethods.LogSizes, toLogSizesRequest, fromLogSizesRequest, toLogSizesResponse, fromLogSizesResponse),
@@ -1633,6 +1641,7 @@ export type BrokerHealth = {
   readonly host: string;
   readonly isFenced: boolean;
   readonly isDraining: boolean;
+  readonly demotedFor?: api.Suspect["cause"];
 };
 export type BrokerHealthInput = {
   readonly id?: number | undefined;
@@ -1642,6 +1651,7 @@ export type BrokerHealthInput = {
   readonly host?: string | undefined;
   readonly isFenced?: boolean | undefined;
   readonly isDraining?: boolean | undefined;
+  readonly demotedFor?: api.Suspect["cause"] | undefined;
 };
 export function toBrokerHealth(message: contract.BrokerHealth, _bounds: Bounds): BrokerHealth {
 return {
@@ -1652,6 +1662,7 @@ return {
   host: message.host,
   isFenced: message.isFenced,
   isDraining: message.isDraining,
+  ...(message.demotedFor != null && { demotedFor: message.demotedFor as api.Suspect["cause"] }),
 };
 }
 export function fromBrokerHealth(value: BrokerHealthInput): contract.BrokerHealthInput {
@@ -1663,6 +1674,7 @@ return {
   host: value.host,
   isFenced: value.isFenced,
   isDraining: value.isDraining,
+  demotedFor: value.demotedFor,
 };
 }
 
@@ -2264,6 +2276,40 @@ export function fromSetDrainingRequest(value: SetDrainingRequestInput): contract
 return {
   brokerId: value.brokerId,
   isDraining: value.isDraining,
+};
+}
+
+export type SetDemotedResponse = {
+};
+export type SetDemotedResponseInput = {
+};
+export function toSetDemotedResponse(_message: contract.SetDemotedResponse, _bounds: Bounds): SetDemotedResponse {
+return {
+};
+}
+export function fromSetDemotedResponse(_value: SetDemotedResponseInput): contract.SetDemotedResponseInput {
+return {
+};
+}
+
+export type SetDemotedRequest = {
+  readonly nodeId: number;
+  readonly isDemoted: boolean;
+};
+export type SetDemotedRequestInput = {
+  readonly nodeId?: number | undefined;
+  readonly isDemoted?: boolean | undefined;
+};
+export function toSetDemotedRequest(message: contract.SetDemotedRequest, _bounds: Bounds): SetDemotedRequest {
+return {
+  nodeId: message.nodeId,
+  isDemoted: message.isDemoted,
+};
+}
+export function fromSetDemotedRequest(value: SetDemotedRequestInput): contract.SetDemotedRequestInput {
+return {
+  nodeId: value.nodeId,
+  isDemoted: value.isDemoted,
 };
 }
 
@@ -9090,6 +9136,8 @@ export type HeartbeatRequest = {
   readonly generation?: Generation;
   readonly overdueBrokers?: readonly number[];
   readonly silentBrokers?: readonly number[];
+  readonly observations?: NodeObservations;
+  readonly isStopping?: boolean;
 };
 export type HeartbeatRequestInput = {
   readonly brokerId?: number | undefined;
@@ -9100,6 +9148,8 @@ export type HeartbeatRequestInput = {
   readonly generation?: GenerationInput | undefined;
   readonly overdueBrokers?: readonly number[] | undefined;
   readonly silentBrokers?: readonly number[] | undefined;
+  readonly observations?: NodeObservationsInput | undefined;
+  readonly isStopping?: boolean | undefined;
 };
 export function toHeartbeatRequest(message: contract.HeartbeatRequest, bounds: Bounds): HeartbeatRequest {
 return {
@@ -9111,6 +9161,8 @@ return {
   ...(message.generation != null && { generation: toGeneration(message.generation, bounds) }),
   ...(message.overdueBrokers.length > 0 && { overdueBrokers: withinBound(message.overdueBrokers, "overdue_brokers", bounds.overdueBrokers) }),
   ...(message.silentBrokers.length > 0 && { silentBrokers: withinBound(message.silentBrokers, "silent_brokers", bounds.silentBrokers) }),
+  ...(message.observations != null && { observations: toNodeObservations(message.observations, bounds) }),
+  ...(Boolean(message.isStopping) && { isStopping: message.isStopping }),
 };
 }
 export function fromHeartbeatRequest(value: HeartbeatRequestInput): contract.HeartbeatRequestInput {
@@ -9123,6 +9175,212 @@ return {
   generation: value.generation === undefined ? undefined : fromGeneration(value.generation),
   overdueBrokers: value.overdueBrokers,
   silentBrokers: value.silentBrokers,
+  observations: value.observations === undefined ? undefined : fromNodeObservations(value.observations),
+  isStopping: value.isStopping,
+};
+}
+
+export type NodeObservations = {
+  readonly commit: RecentLatency | undefined;
+  readonly pendingCommitMs: number;
+  readonly stall: string | undefined;
+  readonly loopDelay: RecentLatency | undefined;
+  readonly cpuPercent: number;
+  readonly diskBytesPerSecond: number;
+  readonly failingLinks: readonly FailingLink[];
+  readonly followers: readonly FollowerLatency[];
+  readonly clockErrorMs: number | undefined;
+};
+export type NodeObservationsInput = {
+  readonly commit?: RecentLatencyInput | undefined;
+  readonly pendingCommitMs?: number | undefined;
+  readonly stall?: string | undefined;
+  readonly loopDelay?: RecentLatencyInput | undefined;
+  readonly cpuPercent?: number | undefined;
+  readonly diskBytesPerSecond?: number | undefined;
+  readonly failingLinks?: readonly FailingLinkInput[] | undefined;
+  readonly followers?: readonly FollowerLatencyInput[] | undefined;
+  readonly clockErrorMs?: number | undefined;
+};
+export function toNodeObservations(message: contract.NodeObservations, bounds: Bounds): NodeObservations {
+return {
+  commit: message.commit != null ? toRecentLatency(message.commit, bounds) : undefined,
+  pendingCommitMs: toSafeInteger(message.pendingCommitMs, "pending_commit_ms"),
+  stall: message.stall != null ? message.stall : undefined,
+  loopDelay: message.loopDelay != null ? toRecentLatency(message.loopDelay, bounds) : undefined,
+  cpuPercent: message.cpuPercent,
+  diskBytesPerSecond: toSafeInteger(message.diskBytesPerSecond, "disk_bytes_per_second"),
+  failingLinks: withinBound(message.failingLinks, "failing_links", bounds.failingLinks).map((item) => toFailingLink(item, bounds)),
+  followers: withinBound(message.followers, "followers", bounds.followers).map((item) => toFollowerLatency(item, bounds)),
+  clockErrorMs: message.clockErrorMs != null ? message.clockErrorMs : undefined,
+};
+}
+export function fromNodeObservations(value: NodeObservationsInput): contract.NodeObservationsInput {
+return {
+  commit: value.commit === undefined ? undefined : fromRecentLatency(value.commit),
+  pendingCommitMs: value.pendingCommitMs,
+  stall: value.stall,
+  loopDelay: value.loopDelay === undefined ? undefined : fromRecentLatency(value.loopDelay),
+  cpuPercent: value.cpuPercent,
+  diskBytesPerSecond: value.diskBytesPerSecond,
+  failingLinks: value.failingLinks === undefined ? undefined : value.failingLinks.map((item) => fromFailingLink(item)),
+  followers: value.followers === undefined ? undefined : value.followers.map((item) => fromFollowerLatency(item)),
+  clockErrorMs: value.clockErrorMs,
+};
+}
+
+export type RecentLatency = {
+  readonly sustainedMs: number;
+  readonly peakMs: number;
+};
+export type RecentLatencyInput = {
+  readonly sustainedMs?: number | undefined;
+  readonly peakMs?: number | undefined;
+};
+export function toRecentLatency(message: contract.RecentLatency, _bounds: Bounds): RecentLatency {
+return {
+  sustainedMs: toSafeInteger(message.sustainedMs, "sustained_ms"),
+  peakMs: toSafeInteger(message.peakMs, "peak_ms"),
+};
+}
+export function fromRecentLatency(value: RecentLatencyInput): contract.RecentLatencyInput {
+return {
+  sustainedMs: value.sustainedMs,
+  peakMs: value.peakMs,
+};
+}
+
+export type FailingLink = {
+  readonly brokerId: number;
+  readonly failingMs: number;
+  readonly timeoutMs: number;
+};
+export type FailingLinkInput = {
+  readonly brokerId?: number | undefined;
+  readonly failingMs?: number | undefined;
+  readonly timeoutMs?: number | undefined;
+};
+export function toFailingLink(message: contract.FailingLink, _bounds: Bounds): FailingLink {
+return {
+  brokerId: message.brokerId,
+  failingMs: toSafeInteger(message.failingMs, "failing_ms"),
+  timeoutMs: toSafeInteger(message.timeoutMs, "timeout_ms"),
+};
+}
+export function fromFailingLink(value: FailingLinkInput): contract.FailingLinkInput {
+return {
+  brokerId: value.brokerId,
+  failingMs: value.failingMs,
+  timeoutMs: value.timeoutMs,
+};
+}
+
+export type FollowerLatency = {
+  readonly brokerId: number;
+  readonly sustainedMs: number;
+  readonly peakMs: number;
+};
+export type FollowerLatencyInput = {
+  readonly brokerId?: number | undefined;
+  readonly sustainedMs?: number | undefined;
+  readonly peakMs?: number | undefined;
+};
+export function toFollowerLatency(message: contract.FollowerLatency, _bounds: Bounds): FollowerLatency {
+return {
+  brokerId: message.brokerId,
+  sustainedMs: toSafeInteger(message.sustainedMs, "sustained_ms"),
+  peakMs: toSafeInteger(message.peakMs, "peak_ms"),
+};
+}
+export function fromFollowerLatency(value: FollowerLatencyInput): contract.FollowerLatencyInput {
+return {
+  brokerId: value.brokerId,
+  sustainedMs: value.sustainedMs,
+  peakMs: value.peakMs,
+};
+}
+
+export type DescribeVerdictResponse = {
+  readonly suspects: readonly Suspect[];
+  readonly recovering: readonly RecoveringBroker[];
+};
+export type DescribeVerdictResponseInput = {
+  readonly suspects?: readonly SuspectInput[] | undefined;
+  readonly recovering?: readonly RecoveringBrokerInput[] | undefined;
+};
+export function toDescribeVerdictResponse(message: contract.DescribeVerdictResponse, bounds: Bounds): DescribeVerdictResponse {
+return {
+  suspects: withinBound(message.suspects, "suspects", bounds.suspects).map((item) => toSuspect(item, bounds)),
+  recovering: withinBound(message.recovering, "recovering", bounds.recovering).map((item) => toRecoveringBroker(item, bounds)),
+};
+}
+export function fromDescribeVerdictResponse(value: DescribeVerdictResponseInput): contract.DescribeVerdictResponseInput {
+return {
+  suspects: value.suspects === undefined ? undefined : value.suspects.map((item) => fromSuspect(item)),
+  recovering: value.recovering === undefined ? undefined : value.recovering.map((item) => fromRecoveringBroker(item)),
+};
+}
+
+export type Suspect = {
+  readonly brokerId: number;
+  readonly cause: api.Suspect["cause"];
+  readonly evidence: string;
+  readonly obstacle: api.DemotionObstacle | undefined;
+};
+export type SuspectInput = {
+  readonly brokerId?: number | undefined;
+  readonly cause?: api.Suspect["cause"] | undefined;
+  readonly evidence?: string | undefined;
+  readonly obstacle?: api.DemotionObstacle | undefined;
+};
+export function toSuspect(message: contract.Suspect, _bounds: Bounds): Suspect {
+return {
+  brokerId: message.brokerId,
+  cause: message.cause as api.Suspect["cause"],
+  evidence: message.evidence,
+  obstacle: message.obstacle != null ? message.obstacle as api.DemotionObstacle : undefined,
+};
+}
+export function fromSuspect(value: SuspectInput): contract.SuspectInput {
+return {
+  brokerId: value.brokerId,
+  cause: value.cause,
+  evidence: value.evidence,
+  obstacle: value.obstacle,
+};
+}
+
+export type RecoveringBroker = {
+  readonly brokerId: number;
+  readonly remainingMs: number;
+};
+export type RecoveringBrokerInput = {
+  readonly brokerId?: number | undefined;
+  readonly remainingMs?: number | undefined;
+};
+export function toRecoveringBroker(message: contract.RecoveringBroker, _bounds: Bounds): RecoveringBroker {
+return {
+  brokerId: message.brokerId,
+  remainingMs: message.remainingMs,
+};
+}
+export function fromRecoveringBroker(value: RecoveringBrokerInput): contract.RecoveringBrokerInput {
+return {
+  brokerId: value.brokerId,
+  remainingMs: value.remainingMs,
+};
+}
+
+export type DescribeVerdictRequest = {
+};
+export type DescribeVerdictRequestInput = {
+};
+export function toDescribeVerdictRequest(_message: contract.DescribeVerdictRequest, _bounds: Bounds): DescribeVerdictRequest {
+return {
+};
+}
+export function fromDescribeVerdictRequest(_value: DescribeVerdictRequestInput): contract.DescribeVerdictRequestInput {
+return {
 };
 }
 
@@ -9819,6 +10077,40 @@ return {
 }
 export function fromDescribeNodeRequest(_value: DescribeNodeRequestInput): contract.DescribeNodeRequestInput {
 return {
+};
+}
+
+export type ProbeLinkResponse = {
+  readonly padding: Uint8Array;
+};
+export type ProbeLinkResponseInput = {
+  readonly padding?: Uint8Array | undefined;
+};
+export function toProbeLinkResponse(message: contract.ProbeLinkResponse, _bounds: Bounds): ProbeLinkResponse {
+return {
+  padding: toBytes(message.padding),
+};
+}
+export function fromProbeLinkResponse(value: ProbeLinkResponseInput): contract.ProbeLinkResponseInput {
+return {
+  padding: value.padding,
+};
+}
+
+export type ProbeLinkRequest = {
+  readonly padding: Uint8Array;
+};
+export type ProbeLinkRequestInput = {
+  readonly padding?: Uint8Array | undefined;
+};
+export function toProbeLinkRequest(message: contract.ProbeLinkRequest, _bounds: Bounds): ProbeLinkRequest {
+return {
+  padding: toBytes(message.padding),
+};
+}
+export function fromProbeLinkRequest(value: ProbeLinkRequestInput): contract.ProbeLinkRequestInput {
+return {
+  padding: value.padding,
 };
 }
 

@@ -83,7 +83,7 @@ class ConnectedPeers implements Peers {
       data: this.#connect(address, nodeId, { ...connectOptions, isData: true }),
       coordination: this.#connect(address, nodeId, { ...connectOptions, isData: true }),
       liveness: this.#connect(address, nodeId, { ...connectOptions, isData: true }),
-      connectLinks: () => this.#connect(address, nodeId, { ...connectOptions, isData: true }),
+      connectAnother: () => this.#connect(address, nodeId, { ...connectOptions, isData: true }),
       users: 0,
     };
     this.#shared.set(key, shared);
@@ -93,8 +93,10 @@ class ConnectedPeers implements Peers {
       shared.users -= 1;
       if (shared.users > 0) return;
       this.#shared.delete(key);
-      const { control, data, coordination, liveness, links } = shared;
-      await Promise.all([control, data, coordination, liveness, links].map((connection) => connection?.close()));
+      const { control, data, coordination, liveness, links, probes } = shared;
+      await Promise.all(
+        [control, data, coordination, liveness, links, probes].map((connection) => connection?.close()),
+      );
     });
     this.#peers.add(peer);
     if (this.#isClosed) void peer.close();

@@ -1,7 +1,7 @@
 // Unary calls to another node, each with a timeout. Calls forwarded for clients are capped, which
 // leaves capacity for the node's own.
 
-import type { PeerConnection } from "@varve/api";
+import type { NodeApi, PeerConnection } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { callerMessage, type contract } from "@varve/proto";
 import type { Clock, MessageConnection } from "@varve/runtime";
@@ -19,7 +19,9 @@ export interface CallConnections {
   readonly coordination: MessageConnection;
   /** For calls between gateways, which clients cause in any number. Undefined until the first one. */
   links?: MessageConnection;
-  readonly connectLinks: () => MessageConnection;
+  /** For link probes, which block their connection on a path that loses large packets. Undefined until the first one. */
+  probes?: MessageConnection;
+  readonly connectAnother: () => MessageConnection;
 }
 
 /** @param closing aborts all pending calls with its reason. */
@@ -62,14 +64,20 @@ export function peerCalls(
       forwardedCalls -= 1;
     }
   });
-  const links = callerOf(linkOperations, (operation, args, signal) => {
-    if (closing.aborted) return Promise.reject(closing.reason);
-    connections.links ??= connections.connectLinks();
-    return callOn(connections.links, coordinationCallMsMax)(operation, args, signal);
-  });
+  const callLazily =
+    (name: "links" | "probes", timeoutMs: number): CallOperation =>
+    (operation, args, signal) => {
+      if (closing.aborted) return Promise.reject(closing.reason);
+      connections[name] ??= connections.connectAnother();
+      return callOn(connections[name], timeoutMs)(operation, args, signal);
+    };
   const node = {
-    links,
+    links: callerOf(linkOperations, callLazily("links", coordinationCallMsMax)),
     ...callerOf(nodeOperations, callOwn),
+    ...callerOf<Pick<NodeApi, "probeLink">>(
+      { probeLink: nodeOperations.probeLink },
+      callLazily("probes", controllerCallMsMax),
+    ),
     catalog: callerOf(catalogOperations, coordinate),
     transactions: callerOf(transactionPeerOperations, coordinate),
     queues: callerOf(queuePeerOperations, coordinate),

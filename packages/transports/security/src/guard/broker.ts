@@ -272,6 +272,10 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
       alterCluster(isDraining ? "drain-broker" : "resume-broker", String(brokerId), () =>
         api.setDraining(brokerId, isDraining, signal),
       ),
+    setDemoted: (nodeId, isDemoted, signal) =>
+      alterCluster(isDemoted ? "demote-node" : "readmit-node", String(nodeId), () =>
+        api.setDemoted(nodeId, isDemoted, signal),
+      ),
     removeBroker: (brokerId, signal) =>
       alterCluster("remove-broker", String(brokerId), () => api.removeBroker(brokerId, signal)),
     addController: (nodeId, address, signal) =>

@@ -41,6 +41,7 @@ export class StallMonitor {
   readonly #creating = new Map<string, StallDetector>();
   readonly #creationQueue = new StallDetector(0);
   #problem: Failure | undefined;
+  #isStalled = false;
   /** Checks since a stall was last found. */
   #healthyChecks = Number.POSITIVE_INFINITY;
   #healthyChecksNeeded = healthyChecksMin;
@@ -54,6 +55,11 @@ export class StallMonitor {
   /** Why this broker should not lead; undefined if healthy. */
   get problem(): Failure | undefined {
     return this.#problem;
+  }
+
+  /** Whether the last check found a stall. `problem` outlasts it. */
+  get isStalled(): boolean {
+    return this.#isStalled;
   }
 
   /** Sets the listener called when `problem` is set or cleared. */
@@ -75,6 +81,7 @@ export class StallMonitor {
   #check(): void {
     const [log, creating] = [this.#checkLogs(), this.#checkCreations()];
     const found = log ?? creating;
+    this.#isStalled = found !== undefined;
     if (found !== undefined && this.#problem === undefined) this.#raise(found);
     this.#healthyChecks = found === undefined ? this.#healthyChecks + 1 : 0;
     if (this.#problem !== undefined && this.#healthyChecks >= this.#healthyChecksNeeded) this.#clear();

@@ -1,8 +1,9 @@
 // Notices nodes that hang. It watches the followers that commits wait for, the controller that
 // streams the metadata, and the next brokers by id, so that every leader has observers even when idle.
+// It also probes the links to all brokers in turn, so the idle cost does not grow with the cluster.
 
-import type { BrokerHeartbeat, ConnectPeer } from "@varve/api";
-import type { MetadataImage } from "@varve/metadata";
+import type { BrokerHeartbeat, ConnectPeer, FailingLink, NodeObservations } from "@varve/api";
+import type { BrokerImage, MetadataImage } from "@varve/metadata";
 import { ClusterError, featureLevels, type NodeId } from "@varve/model";
 import {
   type Clock,
@@ -14,9 +15,17 @@ import {
   type Timer,
   tickWhileAwake,
 } from "@varve/runtime";
+import { ConfirmTimes } from "./confirm-times.ts";
+import { LinkProbe } from "./link-probe.ts";
 
 /** Two, since the report of the active controller's own node does not count. */
 const neighbourCount = 2;
+/** The interval between routine link probes, each of which goes to the next broker. */
+const routineIntervalMs = 1_000;
+/** A commit that has waited this long for a follower puts their link in doubt. */
+const doubtfulWaitMs = 400;
+/** A link is blocked when its probes have failed for this much longer than it takes to find a peer silent. */
+const blockedExtraMs = 2_000;
 
 export interface PeerMonitorOptions {
   readonly nodeId: NodeId;
@@ -29,11 +38,11 @@ export interface PeerMonitorOptions {
   readonly timeoutMs: number;
   readonly sessionTimeoutMs: number;
   readonly image: () => MetadataImage;
-  /** The followers that commits are waiting for. */
-  readonly awaited: () => ReadonlySet<NodeId>;
+  /** How long commits have been waiting for each follower; see `AwaitedFollowers.collect`. */
+  readonly waits: () => ReadonlyMap<NodeId, number | undefined>;
   /** Called when the set of silent followers that have held up a commit changes. */
   readonly onSilentFollowers: (followers: readonly NodeId[]) => void;
-  /** Asks for a heartbeat, which carries `report`. */
+  /** Asks for a heartbeat, which carries `report` and `observations`. */
   readonly onReport: () => void;
 }
 
@@ -52,6 +61,7 @@ interface Peer {
   /** Undefined unless it is an unfenced broker. */
   readonly brokerEpoch: number | undefined;
   readonly detector: SilenceDetector;
+  readonly link: LinkProbe;
   readonly close: () => void;
   /** As of the last tick. */
   state: PeerSilence;
@@ -64,7 +74,12 @@ export class PeerMonitor {
   readonly #peers = new Map<NodeId, Peer>();
   readonly #pauses: PauseHistory;
   #brokers: MetadataImage["brokers"] | undefined;
-  #neighbours: readonly NodeId[] = [];
+  readonly #confirmTimes = new ConfirmTimes();
+  /** The other unfenced brokers, starting with the next by id. */
+  #ring: readonly NodeId[] = [];
+  #routineProbes = 0;
+  #sinceRoutineMs = 0;
+  #failingLinks: readonly FailingLink[] = [];
   #source: MetadataSource | undefined;
   #silentFollowers: readonly NodeId[] = [];
   #overdue: readonly NodeId[] = [];
@@ -86,6 +101,10 @@ export class PeerMonitor {
       ...(this.#overdue.length === 0 ? {} : { overdueBrokers: this.#overdue }),
       ...(this.#silent.length === 0 ? {} : { silentBrokers: this.#silent }),
     };
+  }
+
+  get observations(): Pick<NodeObservations, "failingLinks" | "followers"> {
+    return { failingLinks: this.#failingLinks, followers: this.#confirmTimes.observations };
   }
 
   start(): void {
@@ -112,21 +131,39 @@ export class PeerMonitor {
 
   #tick(awakeMs: number): void {
     const { brokers, featureLevel } = this.#options.image();
-    const awaited = this.#options.awaited();
+    const waits = this.#options.waits();
     if (featureLevel < featureLevels.silenceReports) return;
-    if (brokers !== this.#brokers) this.#neighbours = neighboursOf(this.#options.nodeId, brokers);
+    if (brokers !== this.#brokers) this.#ring = ringAfter(this.#options.nodeId, brokers);
     this.#brokers = brokers;
+    this.#confirmTimes.tick(Math.abs(awakeMs), waits);
     const source = this.#source;
-    const watched = source === undefined ? this.#neighbours : [...this.#neighbours, source.nodeId];
-    for (const nodeId of new Set([...this.#peers.keys(), ...watched, ...awaited])) {
+    const watched = [...this.#ring.slice(0, neighbourCount), ...(source === undefined ? [] : [source.nodeId])];
+    const routine = this.#nextRoutine(Math.abs(awakeMs));
+    for (const nodeId of new Set([...this.#peers.keys(), ...watched, ...this.#ring])) {
       const peer = this.#currentPeer(nodeId, brokers);
       if (peer === undefined) continue;
-      peer.detector.tick(awakeMs, awaited.has(nodeId) ? "awaited" : watched.includes(nodeId) ? "watched" : "none");
+      const waitMs = waits.get(nodeId);
+      peer.detector.tick(awakeMs, waitMs !== undefined ? "awaited" : watched.includes(nodeId) ? "watched" : "none");
       this.#updateState(nodeId, peer);
-      peer.isBlocking = peer.state === "silent" && (peer.isBlocking || awaited.has(nodeId));
+      peer.isBlocking = peer.state === "silent" && (peer.isBlocking || waitMs !== undefined);
       if (nodeId === source?.nodeId && peer.state === "silent") source.onSilent();
+      if (peer.brokerEpoch === undefined) continue;
+      // No commit waits for a demoted broker, so only probes can show whether its links have recovered.
+      const isInDoubt =
+        (waitMs ?? 0) >= doubtfulWaitMs ||
+        peer.state !== "responsive" ||
+        [nodeId, this.#options.nodeId].some((end) => isDemotedForNetwork(brokers.get(end)));
+      peer.link.tick(awakeMs, isInDoubt ? "doubt" : nodeId === routine ? "routine" : undefined);
     }
-    this.#publish();
+    this.#publish([...waits.values()].some((waitMs = 0) => waitMs >= this.#options.timeoutMs));
+  }
+
+  /** The broker whose routine link probe is due in this tick, if any. */
+  #nextRoutine(elapsedMs: number): NodeId | undefined {
+    this.#sinceRoutineMs += elapsedMs;
+    if (this.#sinceRoutineMs < routineIntervalMs) return undefined;
+    this.#sinceRoutineMs = 0;
+    return this.#ring[this.#routineProbes++ % this.#ring.length];
   }
 
   /** Starts over when a broker registers again, is fenced or is unfenced. */
@@ -146,7 +183,15 @@ export class PeerMonitor {
     const peer: Peer = {
       address,
       brokerEpoch: broker?.epoch,
-      detector: new SilenceDetector({ clock, timeoutMs, timeoutMsMax: sessionTimeoutMs, pauses: this.#pauses, probe }),
+      detector: new SilenceDetector({
+        clock,
+        peer: nodeId,
+        timeoutMs,
+        timeoutMsMax: sessionTimeoutMs,
+        pauses: this.#pauses,
+        probe,
+      }),
+      link: new LinkProbe((padding) => connection.node.probeLink(padding, closing.signal)),
       close() {
         closing.abort(new ClusterError("NETWORK_EXCEPTION", `node ${nodeId} is no longer watched`));
         void connection.close();
@@ -168,17 +213,34 @@ export class PeerMonitor {
     peer.state = state;
   }
 
-  #publish(): void {
+  /** @param isWaiting a commit is late. A controller that has just taken over acts only once most brokers have reported. */
+  #publish(isWaiting: boolean): void {
     const { clock, timeoutMs, onReport, onSilentFollowers } = this.#options;
     const followers = this.#brokersWhere(({ isBlocking }) => isBlocking);
     if (!isSameList(followers, this.#silentFollowers)) onSilentFollowers(followers);
     this.#silentFollowers = followers;
     const overdue = this.#brokersWhere(({ state }) => state === "overdue");
     const silent = this.#brokersWhere(({ state }) => state === "silent");
+    const failingBefore = this.#failingLinks.length;
+    this.#failingLinks = this.#brokersWhere(({ link }) => link.failingMs >= timeoutMs).map((brokerId) => {
+      const { link, detector } = this.#peers.get(brokerId)!;
+      return {
+        brokerId,
+        failingMs: Math.round(link.failingMs),
+        timeoutMs: Math.round(detector.timeoutMs) + blockedExtraMs,
+      };
+    });
     const nowMs = clock.monotonicMs();
     // The controller forgets a report that is not repeated.
-    const isRepeatDue = overdue.length + silent.length > 0 && nowMs - this.#reportedMs >= timeoutMs / 2;
-    if (!isRepeatDue && isSameList(overdue, this.#overdue) && isSameList(silent, this.#silent)) return;
+    const isUrgent = isWaiting || overdue.length + silent.length + this.#failingLinks.length > 0;
+    const isRepeatDue = isUrgent && nowMs - this.#reportedMs >= timeoutMs / 2;
+    if (
+      !isRepeatDue &&
+      this.#failingLinks.length === failingBefore &&
+      isSameList(overdue, this.#overdue) &&
+      isSameList(silent, this.#silent)
+    )
+      return;
     this.#overdue = overdue;
     this.#silent = silent;
     this.#reportedMs = nowMs;
@@ -191,9 +253,13 @@ export class PeerMonitor {
 }
 
 /** The unfenced brokers that come after `nodeId`, in a ring ordered by id. */
-function neighboursOf(nodeId: NodeId, brokers: MetadataImage["brokers"]): readonly NodeId[] {
+function ringAfter(nodeId: NodeId, brokers: MetadataImage["brokers"]): readonly NodeId[] {
   const ids = [...brokers.values()].filter(({ isFenced }) => !isFenced).map(({ id }) => id);
-  return [...ids.filter((id) => id > nodeId), ...ids.filter((id) => id < nodeId)].slice(0, neighbourCount);
+  return [...ids.filter((id) => id > nodeId), ...ids.filter((id) => id < nodeId)];
+}
+
+function isDemotedForNetwork(broker: BrokerImage | undefined): boolean {
+  return broker?.demotion?.cause === "link" || broker?.demotion?.cause === "silent";
 }
 
 function isSameList(one: readonly NodeId[], other: readonly NodeId[]): boolean {

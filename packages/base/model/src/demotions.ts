@@ -1,0 +1,35 @@
+// Why a broker that is up leads no partition and holds no ISR seat. See docs/decisions/0064-degraded-nodes.md.
+
+/**
+ * The causes of a demotion, the most harmful first.
+ * - `silent`: the broker responds to nothing.
+ * - `stall`: its disk makes no progress.
+ * - `link`: it cannot exchange data with other brokers, in one direction or both.
+ * - `disk`, `cpu`: its fsyncs, or its event loop, are far slower than those of its peers.
+ * - `clock`: its wall clock disagrees with the majority.
+ * - `operator`: an operator has demoted it.
+ */
+export const demotionCauses = ["silent", "stall", "link", "disk", "cpu", "clock", "operator"] as const;
+export type DemotionCause = (typeof demotionCauses)[number];
+
+/** Whether a write that waits for such a broker stops, rather than slows. */
+export function isBlockingCause(cause: DemotionCause): boolean {
+  return cause === "silent" || cause === "stall" || cause === "link";
+}
+
+/** Sorts the most harmful cause first. */
+export function compareCauses(one: DemotionCause, other: DemotionCause): number {
+  return demotionCauses.indexOf(one) - demotionCauses.indexOf(other);
+}
+
+export const evidenceLengthMax = 500;
+
+export interface Demotion {
+  readonly cause: DemotionCause;
+  /** What was observed when the broker was demoted, as text for an operator. */
+  readonly evidence: string;
+  /** How long the broker must be healthy before it is readmitted; 0 if an operator has demoted it. */
+  readonly quietMs: number;
+  /** The broker holds its ISR seats for now, because another broker is about to stop. */
+  readonly isRecalled: boolean;
+}

@@ -1,0 +1,127 @@
+// Reports degraded and demoted brokers: the evidence, what the cluster has done, and what is left to
+// the operator. Demotions come from the metadata, and the current evidence from the active controller.
+
+import type { DemotionObstacle, HealthFinding, Suspect } from "@varve/api";
+import type { BrokerImage, MetadataImage } from "@varve/metadata";
+import { type DemotionCause, featureLevels, type NodeId, nodeOfBroker } from "@varve/model";
+import type { BrokerContext } from "../context.ts";
+import { gather, type LocalFinding, sourceMsMax } from "./health-sources.ts";
+
+const diskAdvice = "check the device, its I/O limits, and other programs that use it";
+
+const texts: Readonly<Record<DemotionCause, { kind: string; state: string; advice: string }>> = {
+  silent: {
+    kind: "node-silent",
+    state: "has stopped responding",
+    advice: "check whether its process is paused or swapping, and whether its network link is down or flapping",
+  },
+  stall: { kind: "node-disk", state: "has a stalled disk", advice: `${diskAdvice}, and the limit on open files` },
+  link: {
+    kind: "node-link",
+    state: "has a failing link",
+    advice: "check the firewall, routes, DNS and MTU between the cluster listeners of these nodes, in both directions",
+  },
+  disk: { kind: "node-disk", state: "has a slow disk", advice: diskAdvice },
+  cpu: {
+    kind: "node-cpu",
+    state: "is starved of CPU",
+    advice: "check its CPU limit, swapping, and other programs on its machine",
+  },
+  clock: { kind: "node-clock", state: "has a wrong clock", advice: "fix the time synchronization on its machine" },
+  operator: { kind: "node-demoted", state: "was demoted by an operator", advice: "" },
+};
+
+const obstacles: Readonly<Record<DemotionObstacle, string>> = {
+  disabled: "auto.demotion.enable is false",
+  "feature-level": `demotions need feature level ${featureLevels.demotions}`,
+  "no-minority": "only a minority of the nodes can be demoted automatically",
+  inconclusive: "distance or load may be the cause",
+};
+
+export async function nodeFindings(
+  { clock, link, metadata }: Pick<BrokerContext, "clock" | "link" | "metadata">,
+  signal: AbortSignal,
+): Promise<readonly HealthFinding[]> {
+  const [verdict] = await gather(clock, sourceMsMax, signal, [link], async (_, within) => [
+    await link.describeVerdict(within),
+  ]);
+  const { image } = metadata;
+  return [...image.brokers.values()].flatMap((broker) => {
+    const suspect = verdict?.suspects.find(({ brokerId, cause }) => brokerId === broker.id && cause in texts);
+    if (broker.demotion === undefined) return suspect === undefined ? [] : [suspectFinding(suspect)];
+    const remainingMs = verdict?.recovering.find(({ brokerId }) => brokerId === broker.id)?.remainingMs;
+    return [demotedFinding(image, broker, suspect?.obstacle === undefined ? suspect : undefined, remainingMs)];
+  });
+}
+
+/** The broker's own report of a stall, which needs no controller. A finding of `nodeFindings` replaces it. */
+export function stallFindings(nodeId: NodeId, stall: string | undefined): readonly LocalFinding[] {
+  if (stall === undefined) return [];
+  const { kind, state, advice } = texts.stall;
+  return [{ kind, severity: "problem", what: `broker ${nodeId} ${state}: ${stall}`, next: advice, resources: [] }];
+}
+
+function suspectFinding({ brokerId, cause, evidence, obstacle }: Suspect): HealthFinding {
+  const isInconclusive = obstacle === "inconclusive";
+  const { kind, state, advice } = texts[cause];
+  const action = obstacle === undefined ? "It is being demoted" : `It is not demoted, since ${obstacles[obstacle]}`;
+  const command = `; \`varve cluster demote ${nodeOfBroker(brokerId)}\` stops acks from waiting for it`;
+  const check = isInconclusive ? "check the latency, bandwidth and packet loss of its network, and its load" : advice;
+  return {
+    kind,
+    severity: isInconclusive ? "warning" : "problem",
+    what: `broker ${brokerId} ${isInconclusive ? "delays acks" : state}: ${evidence}. ${action}`,
+    next: isInconclusive || obstacle === "disabled" ? check + command : check,
+    brokerId,
+    resources: [],
+  };
+}
+
+/** @param remainingMs what is left of the quiet period, if the broker is healthy again. */
+function demotedFinding(
+  image: MetadataImage,
+  { id, demotion }: BrokerImage,
+  suspect: Suspect | undefined,
+  remainingMs: number | undefined,
+): HealthFinding {
+  const { cause, evidence } = suspect ?? demotion!;
+  const { kind, state, advice } = texts[cause];
+  const duties = remainingDuties(image, id);
+  const readmit = `\`varve cluster readmit ${nodeOfBroker(id)}\``;
+  const finding = { kind, severity: "problem", brokerId: id, resources: [] } as const;
+  if (cause === "operator")
+    return { ...finding, severity: "warning", what: `broker ${id} ${state}, ${duties}`, next: `${readmit} ends this` };
+  if (suspect === undefined && remainingMs !== undefined) {
+    return {
+      ...finding,
+      what: `broker ${id} looks healthy again, but is still demoted, ${duties}. The evidence was: ${evidence}`,
+      next: `it is readmitted in ${seconds(remainingMs)}, or at once by ${readmit}; if this recurs, ${advice}`,
+    };
+  }
+  const isManual = demotion!.cause === "operator";
+  const end = isManual
+    ? `then run ${readmit}`
+    : `it is readmitted after ${seconds(demotion!.quietMs)} without the fault`;
+  return {
+    ...finding,
+    what: `broker ${id} ${state}: ${evidence}. It is demoted, ${duties}`,
+    next: `${advice}; ${end}`,
+  };
+}
+
+/** Says which partitions still depend on a demoted broker. */
+function remainingDuties({ topics }: MetadataImage, id: NodeId): string {
+  let [seats, led] = [0, 0];
+  for (const { partitions } of topics.values()) {
+    for (const { inSyncReplicas, leader } of partitions.values()) {
+      if (inSyncReplicas.includes(id)) seats += 1;
+      if (leader === id) led += 1;
+    }
+  }
+  if (seats === 0) return "so it leads no partition and no ack waits for it";
+  return `yet ${seats === 1 ? "1 partition needs" : `${seats} partitions need`} it in the ISR, of which it leads ${led}`;
+}
+
+function seconds(ms: number): string {
+  return `${Math.ceil(ms / 1_000)} s`;
+}

@@ -1,0 +1,62 @@
+// Probes the link to one peer, on a connection that this broker has dialled. Hearing from the peer
+// proves less: a firewall may pass only the peer's own connections, and a path with a wrong MTU only
+// small packets.
+
+import { failureOf } from "@varve/model";
+
+/** Fills a jumbo frame, in the request and in the response. */
+const largePadding = new Uint8Array(9_216);
+const noPadding = new Uint8Array();
+/** Every so many routine probes, one is large. */
+const routineProbesPerLarge = 16;
+/** The interval between the probes of a link that is in doubt. */
+const doubtIntervalMs = 500;
+
+/**
+ * - `routine`: it is this peer's turn for a probe.
+ * - `doubt`: real work is late or one end is demoted, so the probes are large and frequent.
+ */
+export type ProbeReason = "routine" | "doubt" | undefined;
+
+export class LinkProbe {
+  readonly #send: (padding: Uint8Array) => Promise<unknown>;
+  #isPending = false;
+  #routineProbes = 0;
+  #sinceSentMs = doubtIntervalMs;
+  /** Since the first unanswered probe was sent; undefined if the last probe has returned. */
+  #failingMs: number | undefined;
+
+  /** @param send rejects if no response arrives. */
+  constructor(send: (padding: Uint8Array) => Promise<unknown>) {
+    this.#send = send;
+  }
+
+  /** How long no probe has returned, without this process's own stalls. */
+  get failingMs(): number {
+    return this.#failingMs ?? 0;
+  }
+
+  /** @param awakeMs from `tickWhileAwake`. */
+  tick(awakeMs: number, reason: ProbeReason): void {
+    this.#sinceSentMs += Math.abs(awakeMs);
+    if (this.#failingMs !== undefined) this.#failingMs = Math.max(0, this.#failingMs + awakeMs);
+    if (this.#isPending) return;
+    if (reason === "doubt" || this.#failingMs !== undefined) {
+      if (this.#sinceSentMs >= doubtIntervalMs) void this.#probe(largePadding);
+    } else if (reason === "routine")
+      void this.#probe(++this.#routineProbes % routineProbesPerLarge === 0 ? largePadding : noPadding);
+  }
+
+  async #probe(padding: Uint8Array): Promise<void> {
+    this.#isPending = true;
+    this.#sinceSentMs = 0;
+    this.#failingMs ??= 0;
+    const hasReturned = await this.#send(padding).then(
+      () => true,
+      // An older release rejects the call, which is a response too.
+      (error: unknown) => failureOf(error).code === "UNSUPPORTED_VERSION",
+    );
+    this.#isPending = false;
+    if (hasReturned) this.#failingMs = undefined;
+  }
+}

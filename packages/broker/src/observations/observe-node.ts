@@ -1,0 +1,31 @@
+// Collects the observations that a heartbeat carries. See docs/decisions/0064-degraded-nodes.md.
+
+import type { NodeObservations } from "@varve/api";
+import type { LogStore } from "@varve/log";
+import type { PeerMonitor } from "./peer-monitor.ts";
+import type { ResourceMonitor } from "./resource-monitor.ts";
+import type { StallMonitor } from "./stall-monitor.ts";
+
+export interface Observers {
+  readonly logs: Pick<LogStore, "commitTotals">;
+  readonly stallMonitor: StallMonitor;
+  readonly resourceMonitor: ResourceMonitor;
+  readonly peerMonitor: PeerMonitor;
+  /** See `BrokerOptions.clockErrorMs`. */
+  readonly clockErrorMs: (() => number | undefined) | undefined;
+}
+
+export function observeNode(observers: Observers): NodeObservations {
+  const { logs, stallMonitor, resourceMonitor, peerMonitor } = observers;
+  const { pendingMs, isStalled } = logs.commitTotals;
+  const clockErrorMs = observers.clockErrorMs?.();
+  // The text reaches callers who may not see the topic, so the stalled log is not named.
+  const logStall = stallMonitor.isStalled ? "the disk I/O of a partition makes no progress" : undefined;
+  return {
+    ...resourceMonitor.observations,
+    ...peerMonitor.observations,
+    pendingCommitMs: Math.round(pendingMs),
+    stall: isStalled ? `an fsync has been pending for ${Math.round(pendingMs / 1_000)} s` : logStall,
+    clockErrorMs: clockErrorMs === undefined ? undefined : Math.round(clockErrorMs),
+  };
+}

@@ -1,0 +1,102 @@
+// Measures how fast this broker's disk and CPU respond, and how much work they do.
+
+import type { NodeObservations } from "@varve/api";
+import type { CommitTotals } from "@varve/log";
+import type { Clock, Timer } from "@varve/runtime";
+import { LatencyWindow, windowSeconds } from "./latency-window.ts";
+
+/**
+ * The delays of the timer whose lateness is measured; together they make a second. They vary, since
+ * a regular timer would fall into step with the period of a CPU quota, and never be late.
+ */
+const sampleDelaysMs = [131, 94, 156, 119, 81, 144, 106, 169];
+
+/** What the process has used since it started. */
+export interface ProcessUsage {
+  readonly cpuMs: number;
+  /** Bytes read from and written to the device. Reads from the page cache do not count. */
+  readonly diskBytes: number;
+}
+
+export interface ResourceMonitorOptions {
+  readonly clock: Clock;
+  readonly commits: () => CommitTotals;
+  /** Absent where the process is not the broker's own. */
+  readonly usage: (() => ProcessUsage) | undefined;
+}
+
+interface Totals extends ProcessUsage {
+  readonly atMs: number;
+  readonly commits: CommitTotals;
+}
+
+type ResourceObservations = Pick<NodeObservations, "commit" | "loopDelay" | "cpuPercent" | "diskBytesPerSecond">;
+
+export class ResourceMonitor {
+  readonly #options: ResourceMonitorOptions;
+  readonly #commit = new LatencyWindow();
+  readonly #loopDelay = new LatencyWindow();
+  /** The totals at the end of each recent second, oldest first. */
+  readonly #totals: Totals[] = [];
+  #samples = 0;
+  #timer: Timer | undefined;
+
+  constructor(options: ResourceMonitorOptions) {
+    this.#options = options;
+  }
+
+  get observations(): ResourceObservations {
+    const diskBytes = Math.max(
+      this.#perSecond((totals) => totals.diskBytes),
+      this.#perSecond(({ commits }) => commits.bytes),
+    );
+    return {
+      commit: this.#commit.latency,
+      loopDelay: this.#loopDelay.latency,
+      cpuPercent: Math.round(this.#perSecond(({ cpuMs }) => cpuMs) / 10),
+      diskBytesPerSecond: Math.round(diskBytes),
+    };
+  }
+
+  start(): void {
+    this.#totals.push(this.#readTotals());
+    this.#schedule();
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  #schedule(): void {
+    const { clock } = this.#options;
+    const delayMs = sampleDelaysMs[this.#samples++ % sampleDelaysMs.length]!;
+    const dueMs = clock.monotonicMs() + delayMs;
+    this.#timer = clock.setTimer(delayMs, () => {
+      const nowMs = clock.monotonicMs();
+      this.#loopDelay.add(Math.max(0, nowMs - dueMs));
+      if (nowMs - this.#totals.at(-1)!.atMs >= 1_000) this.#endSecond();
+      this.#schedule();
+    });
+  }
+
+  #endSecond(): void {
+    const before = this.#totals.at(-1)!.commits;
+    const totals = this.#readTotals();
+    const { durationMs, count, pendingMs } = totals.commits;
+    this.#commit.add(durationMs - before.durationMs, count - before.count);
+    this.#commit.endSecond(pendingMs);
+    this.#loopDelay.endSecond();
+    if (this.#totals.push(totals) > windowSeconds + 1) this.#totals.shift();
+  }
+
+  #readTotals(): Totals {
+    const { clock, commits, usage } = this.#options;
+    return { atMs: clock.monotonicMs(), commits: commits(), cpuMs: 0, diskBytes: 0, ...usage?.() };
+  }
+
+  #perSecond(totalOf: (totals: Totals) => number): number {
+    if (this.#totals.length < 2) return 0;
+    const [first, last] = [this.#totals[0]!, this.#totals.at(-1)!];
+    return (1_000 * (totalOf(last) - totalOf(first))) / (last.atMs - first.atMs);
+  }
+}

@@ -1,0 +1,44 @@
+// Decides which demoted brokers stay in an ISR. Leaders and the controller apply this same rule, so
+// that neither undoes the other's change.
+
+import { compareCauses, type NodeId } from "@varve/model";
+import { effectiveMinInSync, isMoveInSync, type MetadataImage } from "./image.ts";
+import type { PartitionState } from "./record.ts";
+
+const demotedByBrokers = new WeakMap<MetadataImage["brokers"], readonly NodeId[]>();
+
+/** The brokers that give up their ISR seats, the most harmful first. */
+export function unseatedBrokers({ brokers }: Pick<MetadataImage, "brokers">): readonly NodeId[] {
+  let ids = demotedByBrokers.get(brokers);
+  if (ids === undefined) {
+    ids = [...brokers.values()]
+      .filter(({ demotion }) => demotion?.isRecalled === false)
+      .sort((one, other) => compareCauses(one.demotion!.cause, other.demotion!.cause))
+      .map(({ id }) => id);
+    demotedByBrokers.set(brokers, ids);
+  }
+  return ids;
+}
+
+/**
+ * Removes demoted brokers from `members`, except those that min ISR needs, and those that a
+ * reassignment needs in order to end.
+ * @param unseated from `unseatedBrokers`.
+ */
+export function withoutDemoted(
+  members: readonly NodeId[],
+  unseated: readonly NodeId[],
+  minInSyncReplicas: number,
+  assignment: Pick<PartitionState, "replicas" | "targetReplicas" | "addingReplicas">,
+): readonly NodeId[] {
+  let kept = members;
+  for (const node of unseated) {
+    if (!kept.includes(node) || kept.length <= effectiveMinInSync(minInSyncReplicas, assignment)) continue;
+    const others = kept.filter((member) => member !== node);
+    const isNeededByMove =
+      isMoveInSync(minInSyncReplicas, { ...assignment, inSyncReplicas: kept }) &&
+      !isMoveInSync(minInSyncReplicas, { ...assignment, inSyncReplicas: others });
+    if (!isNeededByMove) kept = others;
+  }
+  return kept;
+}

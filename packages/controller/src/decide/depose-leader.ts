@@ -1,0 +1,49 @@
+// Moves the leaderships of a broker that stops writes, in the cases that a demotion does not cover.
+
+import { effectiveMinInSync, type MetadataImage } from "@varve/metadata";
+import type { NodeId } from "@varve/model";
+import { changesOfBroker } from "./broker-partitions.ts";
+import type { Decision } from "./decision.ts";
+
+/**
+ * Removes the broker from the ISR of each partition that it leads, where min ISR holds without it.
+ * Elsewhere no `acks=all` write would gain from a new leader. The broker stays in the ISRs that it
+ * follows, since a leader that still takes it for caught up would add it again at once.
+ * @param silent every broker that is silent, including `brokerId`.
+ * @returns the number of partitions changed.
+ */
+export function deposeSilentLeader(
+  image: MetadataImage,
+  brokerId: NodeId,
+  silent: readonly NodeId[],
+): Decision<number> {
+  const records = changesOfBroker(image, brokerId, (state, { config }) => {
+    if (state.leader !== brokerId) return {};
+    const inSyncReplicas = state.inSyncReplicas.filter((node) => !silent.includes(node));
+    return inSyncReplicas.length >= effectiveMinInSync(config["min.insync.replicas"], state) ? { inSyncReplicas } : {};
+  });
+  return { records, response: records.length };
+}
+
+/**
+ * Gives each partition in which the broker has lost all its followers to an eligible leader replica.
+ * Nothing has committed since that replica left the ISR, so it has every committed record.
+ * @param blocking every broker that stops writes, including `brokerId`.
+ * @returns the number of partitions changed.
+ */
+export function replaceStrandedLeader(
+  image: MetadataImage,
+  brokerId: NodeId,
+  blocking: readonly NodeId[],
+): Decision<number> {
+  const isWorking = (node: NodeId) => image.brokers.get(node)?.isFenced === false && !blocking.includes(node);
+  const records = changesOfBroker(image, brokerId, (state, { config }) => {
+    if (state.leader !== brokerId || state.inSyncReplicas.some(isWorking)) return {};
+    const successor = state.eligibleReplicas.find(isWorking);
+    const needed = effectiveMinInSync(config["min.insync.replicas"], state);
+    return successor !== undefined && state.replicas.filter(isWorking).length >= needed
+      ? { inSyncReplicas: [successor] }
+      : {};
+  });
+  return { records, response: records.length };
+}

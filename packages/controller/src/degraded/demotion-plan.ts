@@ -1,0 +1,83 @@
+// Turns a verdict into the demotions that should be in force. A pure function: node-judge.ts keeps
+// the time, and writes the difference.
+
+import type { DemotionObstacle, Suspect } from "@varve/api";
+import type { BrokerImage } from "@varve/metadata";
+import { compareCauses, countNodes, type Demotion, type NodeId } from "@varve/model";
+import { stopsWrites } from "./verdict.ts";
+
+export interface PlanInput {
+  /** Every registered broker. */
+  readonly brokers: readonly Pick<BrokerImage, "id" | "isFenced" | "demotion">[];
+  readonly suspects: readonly Suspect[];
+  /** Set if no broker may be demoted automatically. */
+  readonly obstacle: "disabled" | "feature-level" | undefined;
+  /** More than a minority of the nodes may be troubled, or was a moment ago. The fault is then not one node's. */
+  readonly isWidespread: boolean;
+  /** Whether a broker that is not demoted is about to stop. */
+  readonly isAnyStopping: boolean;
+  /** Whether a demoted broker has been healthy for its whole quiet period. */
+  readonly hasRecovered: (id: NodeId) => boolean;
+  /** The quiet period that a new demotion of the broker gets. */
+  readonly nextQuietMs: (id: NodeId) => number;
+}
+
+export interface DemotionPlan {
+  /** The demotions that differ from those in force; undefined readmits the broker. */
+  readonly changes: ReadonlyMap<NodeId, Demotion | undefined>;
+  /** The suspects, with an obstacle for each that is not demoted. */
+  readonly suspects: readonly Suspect[];
+}
+
+/** The most nodes that are still a minority. */
+export function minorityOf(brokerIds: Iterable<NodeId>): number {
+  return (countNodes(brokerIds) - 1) >> 1;
+}
+
+export function planDemotions(input: PlanInput): DemotionPlan {
+  const { brokers, obstacle, isAnyStopping, nextQuietMs } = input;
+  const suspects = new Map(input.suspects.filter((one) => !one.obstacle).map((one) => [one.brokerId, one]));
+  const chosen = obstacle === undefined ? chooseMinority(input, suspects) : [];
+  const changes = new Map<NodeId, Demotion | undefined>();
+  const obstacles = new Map<NodeId, DemotionObstacle>();
+  for (const { id, isFenced, demotion } of brokers) {
+    const suspect = suspects.get(id);
+    // A fenced broker keeps its demotion, since a flapping node would otherwise lose it in each outage.
+    const isKept = demotion?.cause === "operator" || (demotion !== undefined && isFenced && obstacle === undefined);
+    if (!isKept && !chosen.includes(id)) {
+      obstacles.set(id, obstacle ?? "no-minority");
+      if (demotion !== undefined) changes.set(id, undefined);
+      continue;
+    }
+    const isBlocking = suspect !== undefined && stopsWrites(suspect);
+    const isRecalled = isAnyStopping && !isBlocking && !isFenced;
+    // The stored cause follows the evidence only where it stops writes, since each change is a metadata record.
+    if (demotion === undefined || (isBlocking && !isKept && suspect.cause !== demotion.cause)) {
+      const { cause, evidence } = suspect!;
+      changes.set(id, { cause, evidence, quietMs: demotion?.quietMs ?? nextQuietMs(id), isRecalled });
+    } else if (demotion.isRecalled !== isRecalled) changes.set(id, { ...demotion, isRecalled });
+  }
+  return { changes, suspects: input.suspects.map((one) => ({ obstacle: obstacles.get(one.brokerId), ...one })) };
+}
+
+/**
+ * The unfenced brokers to demote, on a minority of the nodes. A broker that stops writes displaces one
+ * that does not. Otherwise the demoted brokers keep their places, so that demotions do not wander.
+ */
+function chooseMinority(
+  { brokers, isWidespread, hasRecovered }: PlanInput,
+  suspects: ReadonlyMap<NodeId, Suspect>,
+): readonly NodeId[] {
+  const candidates = brokers.flatMap(({ id, isFenced, demotion }) => {
+    const suspect = suspects.get(id);
+    if (isFenced || demotion?.cause === "operator") return [];
+    if (demotion === undefined ? suspect === undefined || isWidespread : hasRecovered(id)) return [];
+    const rank = (suspect !== undefined && stopsWrites(suspect) ? 0 : 2) + (demotion === undefined ? 1 : 0);
+    return [{ id, rank, cause: (suspect ?? demotion!).cause }];
+  });
+  candidates.sort((one, other) => one.rank - other.rank || compareCauses(one.cause, other.cause));
+  const nodesMax = minorityOf(brokers.map(({ id }) => id));
+  const chosen: NodeId[] = [];
+  for (const { id } of candidates) if (countNodes([...chosen, id]) <= nodesMax) chosen.push(id);
+  return chosen;
+}

@@ -1,0 +1,211 @@
+// Judges the brokers after each heartbeat, and demotes and readmits them. This is the shell around
+// verdict.ts and demotion-plan.ts. See docs/decisions/0064-degraded-nodes.md.
+
+import type { BrokerHeartbeat, VerdictDescription } from "@varve/api";
+import { effectiveSetting, type MetadataImage } from "@varve/metadata";
+import { countNodes, featureLevels, type NodeId, rethrowInvariantError } from "@varve/model";
+import type { Counter, Ports } from "@varve/runtime";
+import { changeDemotions } from "../decide/demote-broker.ts";
+import { deposeSilentLeader, replaceStrandedLeader } from "../decide/depose-leader.ts";
+import type { DecisionLoop } from "../decision-loop.ts";
+import { BrokerReports, type BrokerReportsOptions } from "./broker-reports.ts";
+import { type DemotionPlan, minorityOf, planDemotions } from "./demotion-plan.ts";
+import { QuietPeriods } from "./quiet-periods.ts";
+import { judgeBrokers, stopsWrites } from "./verdict.ts";
+
+/** Nodes report the end of a common fault at different times, and the last of them is no suspect. */
+const widespreadHoldMs = 3_000;
+/** The interval between attempts to hand over, each of which blocks metadata changes for a moment. */
+const handOverIntervalMs = 10_000;
+/** How often to look again for partitions that a blocking broker leads, such as those of a new topic. */
+const deposeIntervalMs = 1_000;
+
+export interface NodeJudgeOptions extends BrokerReportsOptions {
+  readonly loop: DecisionLoop;
+  /** Returns the committed image. */
+  readonly image: () => MetadataImage;
+  /** This node's `auto.demotion.enable`. A cluster-wide value overrides it. Default: true. */
+  readonly autoDemotion?: boolean;
+  /** Tries to make another controller active, but none of `excluded`. Resolves whether or not it succeeds. */
+  readonly handOver: (excluded: readonly NodeId[]) => Promise<void>;
+}
+
+type JudgePorts = Pick<Ports, "clock" | "logger" | "metrics">;
+
+export class NodeJudge {
+  readonly #ports: JudgePorts;
+  readonly #options: NodeJudgeOptions;
+  readonly #reports: BrokerReports;
+  readonly #quiet: QuietPeriods;
+  readonly #silentMoves: Counter;
+  readonly #demotions: Counter<"cause">;
+  /** Undefined unless this controller is active. */
+  #term: AbortController | undefined;
+  #isActing = false;
+  #widespreadUntilMs = 0;
+  #nextHandOverMs = 0;
+  /** The blocking brokers that were last deposed, and when to repeat that. */
+  #deposed = { key: "", repeatMs: 0 };
+
+  constructor(ports: JudgePorts, options: NodeJudgeOptions) {
+    this.#ports = ports;
+    this.#options = options;
+    this.#reports = new BrokerReports(ports.clock, options.image, options, () => this.#review());
+    this.#quiet = new QuietPeriods(ports.clock);
+    this.#silentMoves = ports.metrics.counter({
+      name: "varve_controller_silent_leader_moves_total",
+      help: "Leaderships taken from a silent broker ahead of its fencing.",
+    });
+    this.#demotions = ports.metrics.counter({
+      name: "varve_controller_demotions_total",
+      help: "Automatic demotions of brokers.",
+      labels: ["cause"],
+    });
+  }
+
+  setActive(isActive: boolean): void {
+    this.#term?.abort();
+    this.#term = isActive ? new AbortController() : undefined;
+    this.#reports.clear();
+    this.#quiet.interrupt();
+  }
+
+  /** Call with each committed image. */
+  follow(image: MetadataImage): void {
+    this.#quiet.follow(image);
+  }
+
+  /** Call before the heartbeat is decided: a controller whose disk has stalled can hand over only until it writes. */
+  observe(heartbeat: BrokerHeartbeat): void {
+    if (this.#term === undefined) return;
+    this.#reports.add(heartbeat);
+    this.#review();
+  }
+
+  /** See `BrokerReports.isOverdue`. */
+  isOverdue(id: NodeId): boolean {
+    return this.#reports.isOverdue(id);
+  }
+
+  /** Empty unless this controller is active. */
+  describe(): VerdictDescription {
+    const { suspects } = this.#plan();
+    const recovering = [...this.#options.image().brokers.keys()].flatMap((brokerId) => {
+      const remainingMs = this.#quiet.remainingMs(brokerId);
+      return remainingMs === undefined ? [] : [{ brokerId, remainingMs }];
+    });
+    return { suspects, recovering };
+  }
+
+  /** Judges the latest reports, and updates the timers that depend on the verdict. */
+  #plan(): DemotionPlan {
+    const { nodeId, autoDemotion = true } = this.#options;
+    const image = this.#options.image();
+    const nowMs = this.#ports.clock.monotonicMs();
+    const brokers = [...image.brokers.values()];
+    const { suspects, doubtful, troubled } = judgeBrokers(this.#reports.observed(), nodeId);
+    const minority = minorityOf(image.brokers.keys());
+    if (countNodes(troubled) > minority) this.#widespreadUntilMs = nowMs + widespreadHoldMs;
+    // After a failover, the brokers that have yet to report may have the same fault.
+    const unheard = brokers.flatMap(({ id, isFenced }) => (isFenced || this.#reports.heartbeatOf(id) ? [] : id));
+    for (const { id, isFenced, demotion } of brokers) {
+      if (demotion === undefined) continue;
+      const isSuspect = doubtful.includes(id) || suspects.some((one) => one.brokerId === id && !one.obstacle);
+      this.#quiet.note(id, !isFenced && !isSuspect && this.#reports.heartbeatOf(id) !== undefined);
+    }
+    const isEnabled = effectiveSetting(image, { "auto.demotion.enable": autoDemotion }, "auto.demotion.enable");
+    return planDemotions({
+      brokers,
+      suspects,
+      obstacle: image.featureLevel < featureLevels.demotions ? "feature-level" : isEnabled ? undefined : "disabled",
+      isWidespread: nowMs < this.#widespreadUntilMs || countNodes([...troubled, ...unheard]) > minority,
+      isAnyStopping: brokers.some(
+        ({ id, isFenced, demotion }) => !isFenced && !demotion && this.#reports.heartbeatOf(id)?.isStopping,
+      ),
+      hasRecovered: (id) => this.#quiet.remainingMs(id) === 0,
+      nextQuietMs: (id) => this.#quiet.nextQuietMs(id),
+    });
+  }
+
+  #review(): void {
+    if (this.#term === undefined) return;
+    const plan = this.#plan();
+    if (this.#isActing) return;
+    const { signal } = this.#term;
+    const handOver = this.#handOver(plan);
+    const actions =
+      handOver !== undefined ? [handOver] : [...this.#depose(plan, signal), ...this.#change(plan, signal)];
+    if (actions.length === 0) return;
+    this.#isActing = true;
+    // The next heartbeat retries an action that fails.
+    void Promise.all(actions.map((action) => action.catch(rethrowInvariantError))).then(() => {
+      this.#isActing = false;
+    });
+  }
+
+  /** Hands over if this node is demoted, or is about to be. Its successor then reaches the same verdict. */
+  #handOver({ changes, suspects }: DemotionPlan): Promise<void> | undefined {
+    const { nodeId, image, handOver } = this.#options;
+    const { brokers, controllers } = image();
+    const demotionOf = (id: NodeId) => (changes.has(id) ? changes.get(id) : brokers.get(id)?.demotion);
+    const own = demotionOf(nodeId);
+    const nowMs = this.#ports.clock.monotonicMs();
+    if (own === undefined || nowMs < this.#nextHandOverMs) return undefined;
+    const excluded = controllers
+      .map((voter) => voter.nodeId)
+      .filter((id) => demotionOf(id) || brokers.get(id)?.isFenced || suspects.some((one) => one.brokerId === id));
+    if (excluded.length === controllers.length) return undefined;
+    this.#nextHandOverMs = nowMs + handOverIntervalMs;
+    this.#ports.logger.warn("this node is degraded or demoted; handing over to another controller", {
+      cause: own.cause,
+      evidence: own.evidence,
+    });
+    return handOver(excluded);
+  }
+
+  /**
+   * Takes the leaderships that a demotion does not: those of a silent broker that cannot be demoted,
+   * and those where a blocking broker is alone in the ISR.
+   */
+  #depose({ suspects }: DemotionPlan, signal: AbortSignal): readonly Promise<void>[] {
+    const { clock, logger } = this.#ports;
+    const blocking = suspects.filter((one) => one.cause === "silent" || (stopsWrites(one) && !one.obstacle));
+    const key = blocking.map(({ brokerId }) => brokerId).join();
+    if (key === this.#deposed.key && clock.monotonicMs() < this.#deposed.repeatMs) return [];
+    this.#deposed = { key, repeatMs: clock.monotonicMs() + deposeIntervalMs };
+    return blocking.map(async ({ brokerId: id, cause, evidence }) => {
+      const epoch = this.#options.image().brokers.get(id)?.epoch;
+      const partitions = await this.#options.loop.readOrSubmit((image) => {
+        // The broker may have recovered or registered again while this was queued.
+        const current = this.#plan().suspects.filter(stopsWrites);
+        const ids = current.map(({ brokerId }) => brokerId);
+        const silent = current.filter((one) => one.cause === "silent").map(({ brokerId }) => brokerId);
+        const broker = image.brokers.get(id);
+        if (broker?.epoch !== epoch || !ids.includes(id)) return { records: [], response: 0 };
+        if (broker?.demotion !== undefined) return replaceStrandedLeader(image, id, ids);
+        return silent.includes(id) ? deposeSilentLeader(image, id, silent) : { records: [], response: 0 };
+      }, signal);
+      if (cause === "silent") this.#silentMoves.add(partitions);
+      const message = cause === "silent" ? "silent leader deposed" : "leader without followers deposed";
+      if (partitions > 0) logger.warn(message, { broker: id, evidence, partitions });
+    });
+  }
+
+  #change({ changes }: DemotionPlan, signal: AbortSignal): readonly Promise<void>[] {
+    if (changes.size === 0) return [];
+    const { loop, image } = this.#options;
+    const { brokers: judged } = image();
+    const write = async () => {
+      for (const id of await loop.submit((latest) => changeDemotions(latest, judged, changes), signal)) {
+        const demotion = changes.get(id);
+        if (demotion === undefined) this.#ports.logger.info("broker readmitted", { broker: id });
+        else if (judged.get(id)?.demotion === undefined) {
+          const { cause, evidence, quietMs } = demotion;
+          this.#demotions.add(1, { cause });
+          this.#ports.logger.warn("broker demoted", { broker: id, cause, evidence, quietMs });
+        }
+      }
+    };
+    return [write()];
+  }
+}

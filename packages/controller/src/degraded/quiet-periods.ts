@@ -1,0 +1,66 @@
+// Times the return of demoted brokers. Every controller follows the readmissions, so that a relapse
+// still counts after a failover.
+
+import type { MetadataImage } from "@varve/metadata";
+import type { NodeId } from "@varve/model";
+import type { Clock } from "@varve/runtime";
+
+/** The first quiet period. Each relapse doubles it. */
+export const quietMsMin = 10_000;
+export const quietMsMax = 600_000;
+/** A broker that is demoted again this soon after its readmission has relapsed. */
+const relapseMs = 300_000;
+
+export class QuietPeriods {
+  readonly #clock: Clock;
+  #brokers: MetadataImage["brokers"] | undefined;
+  /** Since when each demoted broker has been healthy. */
+  readonly #healthySinceMs = new Map<NodeId, number>();
+  /** The last readmission of each broker's current registration. */
+  readonly #readmissions = new Map<NodeId, { readonly atMs: number; readonly quietMs: number }>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Call with each committed image. */
+  follow({ brokers }: MetadataImage): void {
+    for (const change of brokers.changesSince(this.#brokers ?? brokers)) {
+      if (brokers.get(change.key)?.demotion === undefined) this.#healthySinceMs.delete(change.key);
+      if (change.kind !== "changed" || change.before.epoch !== change.after.epoch)
+        this.#readmissions.delete(change.key);
+      else if (change.before.demotion !== undefined && change.after.demotion === undefined)
+        this.#readmissions.set(change.key, {
+          atMs: this.#clock.monotonicMs(),
+          quietMs: change.before.demotion.quietMs,
+        });
+    }
+    this.#brokers = brokers;
+  }
+
+  /** Starts the quiet period of a demoted broker, or ends it. */
+  note(id: NodeId, isHealthy: boolean): void {
+    if (!isHealthy) this.#healthySinceMs.delete(id);
+    else if (!this.#healthySinceMs.has(id)) this.#healthySinceMs.set(id, this.#clock.monotonicMs());
+  }
+
+  /** What is left of a demoted broker's quiet period; undefined while the broker is not healthy. */
+  remainingMs(id: NodeId): number | undefined {
+    const sinceMs = this.#healthySinceMs.get(id);
+    const quietMs = this.#brokers?.get(id)?.demotion?.quietMs;
+    if (sinceMs === undefined || quietMs === undefined) return undefined;
+    return Math.max(0, Math.ceil(sinceMs + quietMs - this.#clock.monotonicMs()));
+  }
+
+  /** The quiet period that a new demotion of the broker gets. */
+  nextQuietMs(id: NodeId): number {
+    const last = this.#readmissions.get(id);
+    if (last === undefined || this.#clock.monotonicMs() - last.atMs >= relapseMs) return quietMsMin;
+    return Math.min(quietMsMax, Math.max(quietMsMin, 2 * last.quietMs));
+  }
+
+  /** Call when this controller stops being active, and so stops seeing the evidence. */
+  interrupt(): void {
+    this.#healthySinceMs.clear();
+  }
+}

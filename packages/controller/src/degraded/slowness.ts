@@ -1,0 +1,93 @@
+// Finds the brokers that are far slower than their peers, and not because they do more work.
+// Demoting a busy broker would only move its load, and then the verdict, to the next one.
+
+import type { NodeObservations, RecentLatency } from "@varve/api";
+import { type NodeId, nodeOfBroker } from "@varve/model";
+import { duration } from "./evidence-text.ts";
+import type { ObservedBroker } from "./observed-broker.ts";
+
+/** A slow broker takes at least this many times as long as its peers. */
+const slowFactor = 5;
+/** A demoted broker stays slow down to this fraction of the limits, so that it does not flap at them. */
+const recoveredFraction = 0.6;
+/** A broker has more work if it does this many times that of its peers, plus `Resource.workMargin`. */
+const workFactor = 1.5;
+/** A follower that confirms sooner is never named. */
+const slowConfirmMsMin = 500;
+
+interface Resource {
+  readonly latency: (observed: NodeObservations) => RecentLatency | undefined;
+  /** A lower latency is not worth a replica, however fast the peers are. */
+  readonly slowMsMin: (observed: NodeObservations) => number;
+  readonly work: (observed: NodeObservations) => number;
+  readonly workMargin: number;
+  /** At full speed, the queue builds up at one of several equal nodes. So this much work excuses any latency. */
+  readonly busyWork: number;
+  readonly describe: (own: string) => string;
+}
+
+const resources: Readonly<Record<"cpu" | "disk", Resource>> = {
+  cpu: {
+    latency: ({ loopDelay }) => loopDelay,
+    slowMsMin: () => 12,
+    work: ({ cpuPercent }) => cpuPercent,
+    workMargin: 10,
+    busyWork: 50,
+    describe: (own) => `its event loop runs ${own} late`,
+  },
+  disk: {
+    latency: ({ commit }) => commit,
+    // A late event loop lengthens each commit too.
+    slowMsMin: ({ loopDelay }) => Math.max(50, slowFactor * (loopDelay?.peakMs ?? 0)),
+    work: ({ diskBytesPerSecond }) => diskBytesPerSecond,
+    workMargin: 4 * 2 ** 20,
+    busyWork: 64 * 2 ** 20,
+    describe: (own) => `its fsyncs take ${own}`,
+  },
+};
+
+/** Undefined unless the broker's CPU or disk is slow beside those of most other nodes. */
+export function slownessEvidence(
+  cause: keyof typeof resources,
+  { id, observations, demotedFor }: ObservedBroker,
+  brokers: readonly ObservedBroker[],
+): string | undefined {
+  const { latency, slowMsMin, work, workMargin, busyWork, describe } = resources[cause];
+  if (observations === undefined) return undefined;
+  const ownMs = latency(observations)?.sustainedMs ?? 0;
+  const fraction = demotedFor === cause ? recoveredFraction : 1;
+  if (ownMs < fraction * slowMsMin(observations)) return undefined;
+  const peers = brokers.flatMap((peer) =>
+    nodeOfBroker(peer.id) !== nodeOfBroker(id) && peer.observations && latency(peer.observations)
+      ? [peer.observations]
+      : [],
+  );
+  if (peers.length === 0) return undefined;
+  const peersMs = upperMedian(peers.map((peer) => latency(peer)!.peakMs));
+  if (ownMs < fraction * slowFactor * peersMs) return undefined;
+  const workMax = Math.min(busyWork, workFactor * upperMedian(peers.map(work)) + workMargin);
+  // A demoted broker that lags does extra work to catch up, which is no sign of recovery.
+  if (demotedFor !== cause && work(observations) > workMax) return undefined;
+  return `${describe(duration(ownMs))}, against ${duration(peersMs)} on its peers`;
+}
+
+/** The evidence against each follower that confirms far later than the other followers of a leader. */
+export function slowFollowerEvidence(brokers: readonly ObservedBroker[]): ReadonlyMap<NodeId, string> {
+  const found = new Map<NodeId, string>();
+  for (const { id: leader, observations } of brokers) {
+    const followers = observations?.followers ?? [];
+    for (const { brokerId, sustainedMs } of followers) {
+      if (sustainedMs < slowConfirmMsMin || followers.length < 2) continue;
+      const othersMs = upperMedian(followers.filter((one) => one.brokerId !== brokerId).map(({ peakMs }) => peakMs));
+      if (sustainedMs < slowFactor * othersMs) continue;
+      const own = `it takes ${duration(sustainedMs)} to confirm the records of broker ${leader}`;
+      found.set(brokerId, `${own}, at least ${slowFactor} times as long as the other followers`);
+    }
+  }
+  return found;
+}
+
+/** Of two values this is the higher, so that two slow nodes of three do not stand out. */
+function upperMedian(values: readonly number[]): number {
+  return values.toSorted((one, other) => one - other)[values.length >> 1]!;
+}

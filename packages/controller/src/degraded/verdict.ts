@@ -1,0 +1,79 @@
+// Compares the brokers' observations, and names those that are degraded, with the cause and the
+// evidence. A pure function; demotion-plan.ts decides what follows from it.
+
+import type { Suspect } from "@varve/api";
+import { type DemotionCause, evidenceLengthMax, isBlockingCause, type NodeId } from "@varve/model";
+import { duration, namedNodes } from "./evidence-text.ts";
+import { blameLinks } from "./link-blame.ts";
+import type { ObservedBroker } from "./observed-broker.ts";
+import { slowFollowerEvidence, slownessEvidence } from "./slowness.ts";
+
+/** A disk with a commit this old may be about to report a stall. */
+const doubtfulCommitMs = 1_000;
+
+export interface Verdict {
+  /** At most one entry per broker. */
+  readonly suspects: readonly Suspect[];
+  /** Brokers with early signs of a stall or a blocked link. That demotes no broker, but delays a return. */
+  readonly doubtful: readonly NodeId[];
+  /** The brokers that stop writes, or are doubtful. */
+  readonly troubled: readonly NodeId[];
+}
+
+export function judgeBrokers(brokers: readonly ObservedBroker[], controllerId: NodeId): Verdict {
+  const suspects = new Map<NodeId, Suspect>();
+  /** A fault has several symptoms, so the first cause that fits a broker stands. */
+  const name = (cause: DemotionCause, evidenceOf: (broker: ObservedBroker) => string | undefined, more = {}) => {
+    for (const broker of brokers) {
+      const evidence = suspects.has(broker.id) ? undefined : evidenceOf(broker)?.slice(0, evidenceLengthMax);
+      if (evidence !== undefined) suspects.set(broker.id, { brokerId: broker.id, cause, evidence, ...more });
+    }
+  };
+  const local = brokers.find(({ id }) => id === controllerId);
+  name("silent", (broker) => silenceEvidence(broker, brokers, local, controllerId));
+  name("stall", ({ observations }) => observations?.stall);
+  const links = blameLinks(
+    brokers.filter(({ id }) => !suspects.has(id)),
+    controllerId,
+  );
+  name("link", ({ id }) => links.get(id));
+  name("cpu", (broker) => slownessEvidence("cpu", broker, brokers));
+  name("disk", (broker) => slownessEvidence("disk", broker, brokers));
+  name("clock", ({ observations }) => clockEvidence(observations?.clockErrorMs));
+  const slowFollowers = slowFollowerEvidence(brokers);
+  name("link", ({ id }) => slowFollowers.get(id), { obstacle: "inconclusive" });
+
+  const doubtful = brokers
+    .filter(({ id, observations }) => links.has(id) || (observations?.pendingCommitMs ?? 0) >= doubtfulCommitMs)
+    .map(({ id }) => id);
+  const blocking = [...suspects.values()].filter(stopsWrites).map(({ brokerId }) => brokerId);
+  return { suspects: [...suspects.values()], doubtful, troubled: [...new Set([...blocking, ...doubtful])] };
+}
+
+/** Whether a write that waits for the suspect stops, rather than slows. */
+export function stopsWrites({ cause, obstacle }: Suspect): boolean {
+  return isBlockingCause(cause) && obstacle !== "inconclusive";
+}
+
+/**
+ * Silence takes two witnesses: the controller's node and another broker. The broker on the
+ * controller's node shares its links, so it is the second witness only if there is no third broker.
+ */
+function silenceEvidence(
+  { id, isSilentToController }: ObservedBroker,
+  brokers: readonly ObservedBroker[],
+  local: ObservedBroker | undefined,
+  controllerId: NodeId,
+): string | undefined {
+  const isSilentToLocal = local?.silentPeers.includes(id) === true;
+  if (!isSilentToController && !isSilentToLocal) return undefined;
+  const others = brokers.filter((other) => other.id !== id && other !== local);
+  const witnesses = others.filter(({ silentPeers }) => silentPeers.includes(id)).map((other) => other.id);
+  const isSilent = others.length > 0 ? witnesses.length > 0 : isSilentToController && isSilentToLocal;
+  return isSilent ? `${namedNodes([controllerId, ...witnesses])} got no response from it` : undefined;
+}
+
+function clockEvidence(errorMs: number | undefined): string | undefined {
+  if (errorMs === undefined) return undefined;
+  return `its clock is ${duration(Math.abs(errorMs))} ${errorMs > 0 ? "ahead of" : "behind"} the majority's`;
+}

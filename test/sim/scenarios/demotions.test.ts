@@ -1,0 +1,165 @@
+// A node half works. The cluster demotes it, health names it, and it returns once it has recovered.
+
+import { describe, expect, test } from "vitest";
+import { degrade, type GrayFailure } from "../faults/gray-failures.ts";
+import { bothRoles } from "../server-plans.ts";
+import { type HangCluster, inHangCluster } from "./hung-node-world.ts";
+
+const quickMs = 100;
+const slowDisk: GrayFailure = { kind: "slow-fsync" };
+const longestWait = async ({ writeFor }: HangCluster, durationMs: number) => Math.max(...(await writeFor(durationMs)));
+const health = ({ world, varve }: HangCluster) => world.run(varve.admin.describeHealth());
+const nodeFindings = async (cluster: HangCluster) =>
+  (await health(cluster)).findings!.filter(({ kind }) => kind.startsWith("node-"));
+const seatsOf = ({ partitions }: HangCluster, nodeId: number) =>
+  partitions().filter(({ inSyncReplicas }) => inSyncReplicas.includes(nodeId)).length;
+const thirdOf = ({ servers, observer, bystander }: HangCluster) =>
+  servers.find((server) => server !== bystander && server !== observer.activeController)!;
+
+describe.each(["another node", "the active controller"])("on %s", (role) => {
+  test.each<[GrayFailure["kind"], string, number]>([
+    ["slow-fsync", "node-disk", 2_000],
+    ["starved-cpu", "node-cpu", 1_000],
+    ["stalling-disk", "node-disk", 5_000],
+    ["one-way", "node-link", 10_000],
+    ["large-packets", "node-link", 10_000],
+    ["flapping", "node-silent", 5_000],
+  ])("%s costs one wait, is named as %s, and ends with a readmission", (kind, finding, waitMsMax) =>
+    inHangCluster({ recordBytes: 3_000 }, async (cluster) => {
+      const victim = role === "another node" ? cluster.bystander : cluster.observer.activeController!;
+      const heal = degrade(cluster, victim, { kind } as GrayFailure);
+      expect(await longestWait(cluster, 14_000)).toBeLessThan(waitMsMax);
+      expect(await longestWait(cluster, 12_000)).toBeLessThan(quickMs);
+      expect(await nodeFindings(cluster)).toMatchObject([{ kind: finding, brokerId: victim.nodeId }]);
+      expect(cluster.observer.activeController?.nodeId).not.toBe(victim.nodeId);
+      heal();
+      await cluster.awaitHealthy();
+      expect(await longestWait(cluster, 4_000)).toBeLessThan(1_000);
+      expect(await nodeFindings(cluster)).toEqual([]);
+      expect(cluster.logged("broker demoted")).toBe(1);
+    }),
+  );
+});
+
+test("one end of a cut link is demoted, so that all leaders and coordinators reach each other", () =>
+  inHangCluster({}, async (cluster) => {
+    degrade(cluster, cluster.bystander, { kind: "cut-link", peer: thirdOf(cluster) });
+    expect(await longestWait(cluster, 8_000)).toBeLessThan(2_000);
+    expect(seatsOf(cluster, cluster.bystander.nodeId)).toBe(0);
+    await cluster.world.runFor(30_000);
+    expect(await nodeFindings(cluster)).toMatchObject([{ kind: "node-link", brokerId: cluster.bystander.nodeId }]);
+    expect(cluster.logged("broker demoted")).toBe(1);
+  }));
+
+test("an eligible replica replaces a leader that has already dropped all its followers", () =>
+  inHangCluster({ config: { "replica.lag.time.max.ms": 1_000 } }, async (cluster) => {
+    degrade(cluster, cluster.bystander, { kind: "one-way" });
+    expect(await longestWait(cluster, 8_000)).toBeLessThan(10_000);
+    expect(seatsOf(cluster, cluster.bystander.nodeId)).toBe(0);
+  }));
+
+test("two of five nodes are demoted, and keep only the seats that min ISR needs", () =>
+  inHangCluster({ shape: Array.from({ length: 5 }, () => bothRoles) }, async (cluster) => {
+    for (const server of cluster.servers.slice(0, 2)) degrade(cluster, server, slowDisk);
+    await cluster.writeFor(16_000);
+    expect((await nodeFindings(cluster)).map(({ brokerId }) => brokerId)).toEqual([1, 2]);
+    for (const { leader, inSyncReplicas } of cluster.partitions()) {
+      expect(leader).toBeGreaterThan(2);
+      expect(inSyncReplicas.length).toBe(Math.max(2, inSyncReplicas.filter((id) => id > 2).length));
+    }
+  }));
+
+test.each<GrayFailure>([slowDisk, { kind: "stalling-disk" }, { kind: "starved-cpu" }, { kind: "dropped-connections" }])(
+  "no node is demoted for $kind on all of them",
+  (failure) =>
+    inHangCluster({}, async (cluster) => {
+      const heals = cluster.servers.map((server) => degrade(cluster, server, failure));
+      await cluster.writeFor(15_000);
+      for (const heal of heals) heal();
+      await cluster.writeFor(10_000);
+      expect(cluster.logged("broker demoted")).toBe(0);
+    }),
+);
+
+describe("while a node is demoted", () => {
+  const withDemoted = (scenario: (cluster: HangCluster) => Promise<void>) =>
+    inHangCluster({}, async (cluster) => {
+      degrade(cluster, cluster.bystander, slowDisk);
+      await cluster.writeFor(12_000);
+      expect(seatsOf(cluster, cluster.bystander.nodeId)).toBe(0);
+      await scenario(cluster);
+    });
+
+  test("it takes the seats of a node that hangs", () =>
+    withDemoted(async (cluster) => {
+      thirdOf(cluster).node.pause(20_000);
+      expect(await longestWait(cluster, 8_000)).toBeLessThan(5_000);
+      expect(seatsOf(cluster, cluster.bystander.nodeId)).toBe(3);
+    }));
+
+  test("it takes its seats before another node stops, and gives them up afterwards", () =>
+    withDemoted(async (cluster) => {
+      const { world, partitions, bystander } = cluster;
+      const stopping = thirdOf(cluster);
+      let smallestIsr = 3;
+      stopping.stop();
+      const watch = (isDone: () => boolean) =>
+        world.runUntil(() => {
+          smallestIsr = Math.min(smallestIsr, ...partitions().map(({ inSyncReplicas }) => inSyncReplicas.length));
+          return isDone();
+        }, 8_000);
+      await watch(() => seatsOf(cluster, stopping.nodeId) === 0);
+      await watch(() => seatsOf(cluster, bystander.nodeId) === 0);
+      expect(smallestIsr).toBe(2);
+    }));
+
+  test("turning the automatic part off readmits it, and health still names it", () =>
+    withDemoted(async (cluster) => {
+      await cluster.world.run(cluster.varve.admin.settings.alter({ set: { "auto.demotion.enable": "false" } }));
+      await cluster.writeFor(3_000);
+      expect(await nodeFindings(cluster)).toMatchObject([
+        { kind: "node-disk", what: expect.stringContaining("not demoted, since auto.demotion.enable is false") },
+      ]);
+      await cluster.awaitHealthy();
+    }));
+});
+
+test("each relapse doubles the quiet period", () =>
+  inHangCluster({}, async (cluster) => {
+    const { world, bystander } = cluster;
+    for (const quietMs of [10_000, 20_000, 40_000]) {
+      bystander.node.pause(2_500);
+      await world.runFor(2_500 + quietMs - 500);
+      expect(seatsOf(cluster, bystander.nodeId)).toBe(0);
+      await world.runUntil(() => seatsOf(cluster, bystander.nodeId) === 3, 3_000);
+    }
+  }));
+
+test("an operator's demotion outlasts a restart, until the operator ends it", () =>
+  inHangCluster({}, async (cluster) => {
+    const { world, varve, observer } = cluster;
+    const server = observer.activeController!;
+    await world.run(varve.admin.setDemoted(server.nodeId, true));
+    expect(await longestWait(cluster, 2_000)).toBeLessThan(500);
+    expect(observer.activeController?.nodeId).not.toBe(server.nodeId);
+    server.stop();
+    await world.runFor(30_000);
+    expect(seatsOf(cluster, server.nodeId)).toBe(0);
+    expect((await health(cluster)).brokers[server.nodeId - 1]).toMatchObject({
+      isFenced: false,
+      demotedFor: "operator",
+    });
+    expect(await nodeFindings(cluster)).toMatchObject([{ kind: "node-demoted", severity: "warning" }]);
+    await world.run(varve.admin.setDemoted(server.nodeId, false));
+    await world.runUntil(() => seatsOf(cluster, server.nodeId) === 3, 1_000);
+  }));
+
+test("below feature level 8, health names a slow node that nothing can demote", () =>
+  inHangCluster({ config: { "feature.level.max": 7 } }, async (cluster) => {
+    degrade(cluster, cluster.bystander, slowDisk);
+    await cluster.writeFor(12_000);
+    expect(await nodeFindings(cluster)).toMatchObject([{ what: expect.stringContaining("need feature level 8") }]);
+    await expect(cluster.world.run(cluster.varve.admin.setDemoted(1, true))).rejects.toMatchObject({
+      code: "UNSUPPORTED_VERSION",
+    });
+  }));
