@@ -43,7 +43,8 @@ export class Canary {
   readonly failures: string[] = [];
   readonly #world: World;
   readonly #varve: Varve;
-  #readers: readonly AsyncDisposable[] = [];
+  #readers: readonly { close(): void }[] = [];
+  #readersEnded: Promise<unknown> | undefined;
   #isSending = true;
 
   constructor(world: World, varve: Varve) {
@@ -62,7 +63,9 @@ export class Canary {
     const options = { group: queue, concurrency: 64, onError() {} };
     const worker = varve.work(canaryTopic, options, (job) => this.#reach("job", job.text()));
     this.#readers = [consumer, worker];
-    Promise.all([consume(), worker]).catch((error: unknown) => this.failures.push(`a reader ended: ${error}`));
+    this.#readersEnded = Promise.all([consume(), worker]).catch((error: unknown) =>
+      this.failures.push(`a reader ended: ${error}`),
+    );
     void this.#send(assignments.length, valueBytes);
   }
 
@@ -106,7 +109,8 @@ export class Canary {
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.#readers.map((reader) => reader[Symbol.asyncDispose]()));
+    for (const reader of this.#readers) reader.close();
+    await this.#readersEnded;
   }
 
   async #send(partitionCount: number, valueBytes: number): Promise<void> {

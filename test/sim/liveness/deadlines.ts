@@ -46,7 +46,9 @@ export async function setDeadlines(
   return async () => {
     const lateWorker = work(waiting);
     await sleep(varve.raw.ports.clock, drainMs);
-    await Promise.all([worker, lateWorker].map((one) => one[Symbol.asyncDispose]()));
+    worker.close();
+    lateWorker.close();
+    await Promise.all([worker, lateWorker]);
     const offsets = await Promise.all(names.map((name) => admin.groups.offsets(name)));
     const [end] = await admin.listOffsets(ticks, "latest");
     for (const name of names) await admin.schedules.delete(name);
