@@ -193,7 +193,10 @@ export class Dispatch {
     this.#chosenMs = this.#clock.monotonicMs();
     budget.acquired = 0;
     budget.acquiredBytes = 0;
-    if (this.#isCancelled || !this.#acquires.some(mayYield)) return this.#respondOrWait();
+    // A holder's new subscription ends its old one, but a worker's does not.
+    const isGivenUp = this.#creditSource.holderId === undefined && this.#acquires.some(isAbandoned);
+    this.#isInterrupted ||= isGivenUp;
+    if (isGivenUp || this.#isCancelled || !this.#acquires.some(mayYield)) return this.#respondOrWait();
     const limit = rateLimitOf(this.#acquires);
     budget.records = Math.min(request.maxRecords, acquireRecordsMax, limit < 0 ? acquireRecordsMax : limit);
     budget.bytes = Math.min(request.maxBytes, request.bytesMaxNow?.() ?? acquireBytesMax, acquireBytesMax);
@@ -333,6 +336,10 @@ function hasErrorOrSuspects(part: RequestedPartition): boolean {
 
 function hasJobsOrError({ acquired, error }: PartitionAcquire): boolean {
   return acquired.length > 0 || error !== undefined;
+}
+
+function isAbandoned(acquire: PartitionAcquire): boolean {
+  return acquire.isAbandoned;
 }
 
 function hasStaleQueue({ error }: RequestedPartition): boolean {

@@ -92,6 +92,8 @@ export class PartitionAcquire {
    * requeued again.
    */
   #listings = 0;
+  /** The same count when this request arrived. */
+  readonly #listingsAtStart: number;
   #isClosed = false;
   /**
    * The pooled buffers with the acquired records. This request keeps a reference to each, because the
@@ -129,6 +131,15 @@ export class PartitionAcquire {
           .map(({ offset }) => offset),
       },
     };
+    this.#listingsAtStart = queue.listings.of(request.memberId);
+  }
+
+  /**
+   * Whether the worker has reported its jobs since this request arrived, which it does only after giving the
+   * request up. The request's connection may be dead, so jobs sent there would wait for their locks to expire.
+   */
+  get isAbandoned(): boolean {
+    return this.queue.listings.of(this.#request.memberId) > this.#listingsAtStart;
   }
 
   get hasWork(): boolean {
