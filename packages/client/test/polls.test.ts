@@ -7,7 +7,6 @@ import { compression } from "./broker-fixture.ts";
 
 const never = () => new Promise<never>(() => {});
 
-/** The first connection is half-open; later ones respond. */
 function startPool() {
   const world = createWorld({
     seed: 1,
@@ -18,13 +17,8 @@ function startPool() {
   const dialled: { isData: boolean; isClosed: boolean }[] = [];
   const dial = (address: string, isData: boolean) => {
     const state = { isData, isClosed: false };
-    const admin = { describeCluster: dialled.push(state) === 1 ? never : async () => ({}) };
-    return {
-      address,
-      admin,
-      receivedBytes: () => 0,
-      close: async () => Object.assign(state, { isClosed: true }),
-    } as unknown as Connection;
+    dialled.push(state);
+    return { address, close: async () => Object.assign(state, { isClosed: true }) } as unknown as Connection;
   };
   return {
     world,
@@ -36,18 +30,9 @@ function startPool() {
 test("polls share a data connection that other calls do not use", async () => {
   const { world, dialled, pool } = startPool();
   for (let polls = 0; polls < 3; polls += 1) {
-    void pool.poll("broker:1", 20_000, never);
+    void pool.poll("broker:1", never);
     await world.runFor(5_000);
   }
   await pool.call("broker:1", async () => {});
   expect(dialled).toEqual([true, false].map((isData) => ({ isData, isClosed: false })));
-});
-
-test("a half-open connection is closed soon after its poll is overdue", async () => {
-  const { world, dialled, pool } = startPool();
-  void pool.poll("broker:1", 20_000, never);
-  await world.runFor(22_000);
-  expect(dialled).toMatchObject([{ isClosed: false }]);
-  await world.runFor(3_000);
-  expect(dialled[0]).toMatchObject({ isClosed: true });
 });

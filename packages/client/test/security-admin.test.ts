@@ -45,7 +45,7 @@ function fixture(hashing: Hashing | null = blockingHashing) {
   const dial = (address: string) => {
     const security = { ...api, syncAccess: (signal: AbortSignal) => sync(address, signal) };
     const admin = { describeCluster: async () => cluster };
-    return { address, admin, security, receivedBytes: () => 0, close: async () => {} } as unknown as Connection;
+    return { address, admin, security, close: async () => {} } as unknown as Connection;
   };
   const timing = { requestTimeoutMs: 30_000, retryBackoffMs: 10, retryBackoffMsMax: 100 };
   const brokers = new Brokers({

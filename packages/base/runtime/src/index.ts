@@ -1,6 +1,7 @@
 // Ports: the interfaces for all I/O, implemented in `@varve/runtime/node` and `@varve/sim`.
 
 export { formatAddress, splitAddress } from "./address.ts";
+export * from "./address-cache.ts";
 export * from "./backoff.ts";
 export * from "./bulk-copy.ts";
 export * from "./clock.ts";

@@ -193,6 +193,11 @@ export interface MessageConnection {
    * @param authorization the request's `authorization` header, in printable ASCII.
    */
   open(method: string, events: StreamEvents, authorization?: string): OutgoingStream;
+  /**
+   * Makes a live peer send something, which changes `receivedBytes`. It never dials.
+   * @returns false if no input is due, because the connection is neither open nor being dialled.
+   */
+  ping?(): boolean;
   /** Cancels its streams. */
   close(): Promise<void>;
 }

@@ -1,7 +1,7 @@
 // `connect`: parses bootstrap addresses, builds the client and waits for a broker to respond.
 
 import { ClusterError, type Failure, toFailure } from "@varve/model";
-import { grpcCaller, loadGrpcNetwork, secureNetwork } from "@varve/transport-grpc";
+import { callerQuietMs, grpcCaller, loadGrpcNetwork, secureNetwork, watchedNetwork } from "@varve/transport-grpc";
 import { describeValue } from "../base/errors/describe-value.ts";
 import { ConnectError } from "../base/errors/errors.ts";
 import { connectBounds, withDefaults } from "../base/options/options.ts";
@@ -67,8 +67,8 @@ export async function connect(bootstrap: string | readonly string[], options: Co
     throw new ClusterError("INVALID_CONFIG", "auth: the ports given to connect() lack hashing");
   tracing.start(ports.openTelemetry);
   const login = credentials && hashing && { clock, entropy, hashing, credentials };
-  const network =
-    tls === undefined && login === undefined ? ports.network : secureNetwork(ports.network, { clock, tls, login });
+  const watched = watchedNetwork(ports.network, clock, callerQuietMs);
+  const network = tls === undefined && login === undefined ? watched : secureNetwork(watched, { clock, tls, login });
   const { requestTimeoutMs, retryBackoffMs, retryBackoffMsMax } = settings;
   const waits = new WaitWarnings(clock, (message, code) => warn(message, { event: "waiting", code }));
   const brokers = new Brokers({

@@ -3,7 +3,14 @@
 import type { ClusterDescription, FetchRequest, FetchResult, SourceAccess } from "@varve/api";
 import { ClusterError, failureOf, type NodeId, replaceWildcard } from "@varve/model";
 import { type MessageNetwork, retainAll, untilAborted } from "@varve/runtime";
-import { type FetchCall, type GrpcCaller, grpcCaller, secureNetwork } from "@varve/transport-grpc";
+import {
+  callerQuietMs,
+  type FetchCall,
+  type GrpcCaller,
+  grpcCaller,
+  secureNetwork,
+  watchedNetwork,
+} from "@varve/transport-grpc";
 import type { MirrorPorts } from "../context.ts";
 
 const callTimeoutMs = 10_000;
@@ -29,7 +36,7 @@ export class VarveBrokers {
     this.#ports = ports;
     this.#access = access;
     this.#preferred = addresses[0]!;
-    this.#network = secureNetwork(network, {
+    this.#network = secureNetwork(watchedNetwork(network, ports.clock, callerQuietMs), {
       clock,
       tls: tls && { material: () => tls, serverName },
       login: login && {

@@ -12,7 +12,7 @@ import type {
   StreamStatus,
 } from "@varve/runtime";
 import type { Principal } from "@varve/security";
-import { lacksMethod } from "@varve/transport-grpc";
+import { callerQuietMs, lacksMethod, watchedNetwork } from "@varve/transport-grpc";
 import type { RelayEndpoint } from "./endpoint.ts";
 import { encodeRelayHeader, relayMethod } from "./header.ts";
 import { LocalConnection } from "./local-connection.ts";
@@ -37,7 +37,7 @@ export class RelayDialler {
   #localConnections = 0;
 
   constructor(options: RelayDiallerOptions) {
-    this.#options = options;
+    this.#options = { ...options, network: watchedNetwork(options.network, options.clock, callerQuietMs) };
   }
 
   /** Its addresses are those of `relayAddress`. */

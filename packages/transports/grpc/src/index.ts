@@ -4,6 +4,7 @@ import type { MessageNetwork } from "@varve/runtime";
 
 export { type GrpcCaller, type GrpcCallerOptions, grpcCaller } from "./client/caller.ts";
 export type { DataCallEvents } from "./client/data-call.ts";
+export { watchedNetwork } from "./dead-connections/watched-network.ts";
 export type { FetchCall, FetchDone } from "./fetch/fetch-call.ts";
 export * from "./limits.ts";
 export { type ConnectPeersOptions, connectPeers, type Peers } from "./peers/connect-peers.ts";

@@ -151,6 +151,8 @@ export const callerProduceInFlightMax = 512;
 export const callerResponseGraceMs = 10_000;
 /** Timeouts allow for a link as slow as this (200 kbit/s) while a request is uploaded. */
 export const uploadBytesPerMsMin = 25;
+/** A client pings a connection after this long without input, and probes its broker after as long again. */
+export const callerQuietMs = 1_750;
 /** How long past its timeout a response is awaited while data keeps arriving on its connection. */
 export const callerDownloadMsMax = 600_000;
 /** Default timeout of a unary call. */
@@ -187,6 +189,8 @@ export const controllerRequestBytesMax = 2_097_152;
  * which matches broker.session.timeout.ms.
  */
 export const peerSilenceMsMax = 12_000;
+/** A node pings a connection after this long without input, and probes its peer after as long again. */
+export const peerQuietMs = 750;
 /** Deadline for the `Hello` on a new stream. */
 export const handshakeMsMax = 10_000;
 /** How long a locally closed stream may take to flush and end before it is cancelled. */

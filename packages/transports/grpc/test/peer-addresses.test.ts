@@ -84,3 +84,26 @@ test.runIf(process.platform === "linux")(
   },
   60_000,
 );
+
+test.each(["fails", "hangs"])("new connections use a peer's last known address while DNS %s", async (fault) => {
+  mockDns(() => "127.0.0.1");
+  const listener = await serve("127.0.0.1:0", "running");
+  onTestFinished(() => listener.close(0));
+  const reach = async () => {
+    const peers = connectPeers({ ...ports, identity: identityOf(1) });
+    const peer = peers.connect(listener.address.replace("127.0.0.1", `${fault}.test`), 2);
+    const { phase } = await peer.node.describeNode(new AbortController().signal);
+    const error = await new Promise((closed) => peer.openReplication({ message() {}, drained() {}, closed }));
+    await peers.close();
+    return { phase, error };
+  };
+  await reach();
+  let lookups = 0;
+  vi.mocked(dns.lookup).mockImplementation(((_host: string, _options: object, done: (error: Error) => void) => {
+    lookups += 1;
+    if (fault === "fails") done(Object.assign(new Error("getaddrinfo EAI_AGAIN"), { code: "EAI_AGAIN" }));
+  }) as never);
+  expect(await reach()).toMatchObject({ phase: "running", error: { code: "INVALID_REQUEST" } });
+  // A lookup that hangs holds a thread, so the second connection shares it.
+  expect(lookups).toBe(fault === "hangs" ? 1 : 2);
+});

@@ -35,6 +35,11 @@ export class Relay {
     this.#upBytesLeft = Number.POSITIVE_INFINITY;
   }
 
+  /** Stops forwarding on the open connections, without closing them. */
+  silence(): void {
+    for (const socket of this.#sockets) socket.unpipe().pause();
+  }
+
   cutAfter(bytes: number): void {
     this.#upBytesLeft = bytes;
   }

@@ -12,6 +12,7 @@ export { blockingHashing, nodeHashing } from "./hashing.ts";
 export { nodeHeap } from "./heap.ts";
 export { tuneHeapGrowth } from "./heap-growth.ts";
 export { retryWhileHeld } from "./held-files.ts";
+export { hostAddresses, lookUpHost } from "./host-lookup.ts";
 export { nodeHttpPost } from "./http-post.ts";
 export { type HttpSockets, interceptHttpSockets } from "./http-sockets.ts";
 export { loadLevel } from "./level.ts";

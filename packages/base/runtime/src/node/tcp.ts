@@ -5,6 +5,7 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { formatAddress, splitAddress } from "../address.ts";
 import type { TcpEvents, TcpNetwork, TcpSocket } from "../tcp.ts";
 import { type ConnectionSecurity, plaintextConnection, type ServerTls } from "../tls.ts";
+import { lookUpHost } from "./host-lookup.ts";
 import { clientSockets, setSocketIdle } from "./socket-budget.ts";
 import { SocketReader } from "./socket-reader.ts";
 import { SocketWriter } from "./socket-writer.ts";
@@ -54,7 +55,7 @@ export const nodeTcp: TcpNetwork = {
   async connect(address, events, signal, tls) {
     signal.throwIfAborted();
     const { host, port } = splitAddress(address);
-    const raw = connect({ host, port, ...socketOptions });
+    const raw = connect({ host, port, lookup: lookUpHost, ...socketOptions });
     const connected = tls ? startTls(raw, tls, { host, signal }) : once(raw, "connect", { signal }).then(() => raw);
     const socket = await connected.then(
       (stream) => new NodeSocket(stream, { isTls: tls !== undefined, certificate: undefined }),

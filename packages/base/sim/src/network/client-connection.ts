@@ -3,6 +3,7 @@
 
 import type { ConnectOptions, MessageConnection, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
 import { type Incarnation, never } from "../incarnation.ts";
+import { frameHeaderBytes } from "./frame.ts";
 import type { Side, SideOwner } from "./side.ts";
 import { SimStream } from "./stream.ts";
 
@@ -39,6 +40,12 @@ export class ClientConnection implements MessageConnection, SideOwner {
 
   get receivedBytes(): number {
     return this.#current?.receivedBytes ?? 0;
+  }
+
+  ping(): boolean {
+    if (!this.#incarnation.alive) return false;
+    this.#current?.send({ kind: "ping", bytes: frameHeaderBytes });
+    return this.#current !== undefined || this.#isDialling;
   }
 
   open(method: string, events: StreamEvents, authorization?: string): OutgoingStream {

@@ -39,6 +39,8 @@ class SimHost implements Host {
   readonly name: string;
   isPowered = true;
   hasDns = true;
+  /** The names that the running process has resolved. As with `AddressCache`, they work without DNS. */
+  readonly knownNames = new Set<string>();
   readonly listeners = new Map<number, Listener | TcpBinding>();
   readonly sides = new Set<Side>();
   readonly sockets = new Set<SimSocket>();
@@ -100,6 +102,7 @@ export class SimNetwork {
     const host = this.#host(node);
     host.isPowered = death !== "power";
     host.listeners.clear();
+    host.knownNames.clear();
     for (const side of [...host.sides, ...host.sockets]) side.died(death);
     host.sides.clear();
   }
@@ -126,7 +129,7 @@ export class SimNetwork {
     this.links.healAll();
   }
 
-  /** Without DNS, the node's look-ups of other hosts get no response. Its open connections keep working. */
+  /** Without DNS, the node reaches only the hosts that its process has resolved before. */
   setDns(node: string, state: "up" | "down"): void {
     this.#host(node).hasDns = state === "up";
   }
@@ -311,7 +314,8 @@ export class SimNetwork {
     };
     const attempt = (): unknown => {
       if (isSettled || !incarnation.alive) return quiet;
-      const isResolved = host.hasDns || target === host;
+      if (host.hasDns) host.knownNames.add(parsed.host);
+      const isResolved = host.knownNames.has(parsed.host) || target === host;
       if (scheduler.nowMs - startMs >= dialMsMax)
         return fail(isResolved ? "no answer" : `getaddrinfo EAI_AGAIN ${parsed.host}`);
       if (isResolved) this.links.send(host.name, target?.name ?? parsed.host, handshakeBytes, receiveSyn, parsed.port);

@@ -143,11 +143,6 @@ export class Brokers {
     this.#connections.onResponse(stream);
   }
 
-  /** Reports that `stream` has been waiting for a response since `sinceMs`. */
-  onOverdue(stream: object, sinceMs: number): void {
-    this.#connections.onOverdue(stream, sinceMs);
-  }
-
   /**
    * Calls one broker without retrying.
    * @throws the call's error; INVALID_REQUEST when closed.
@@ -156,12 +151,9 @@ export class Brokers {
     return this.#observe(address, this.#connections.call(address, work));
   }
 
-  /**
-   * As `call`, on the connections of queue workers.
-   * @param waitMs how long the broker may hold the request.
-   */
-  poll<T>(address: string, waitMs: number, work: (connection: Connection) => Promise<T>): Promise<T> {
-    return this.#observe(address, this.#connections.poll(address, waitMs, work));
+  /** As `call`, on the connections of queue workers, for a request that the broker may hold. */
+  poll<T>(address: string, work: (connection: Connection) => Promise<T>): Promise<T> {
+    return this.#observe(address, this.#connections.poll(address, work));
   }
 
   async #observe<T>(address: string, call: Promise<T>): Promise<T> {

@@ -1,10 +1,9 @@
 // The connection pool: per broker, one connection for produce streams and one for fetch streams, and
 // more when they are full or stalled. A call uses any of them, or dials a control connection. Queue
-// workers have connections of their own. Detects and closes half-open connections.
+// workers have connections of their own.
 
 import type { JobSubscription, SubscriptionEnded } from "@varve/api";
-import { ClusterError } from "@varve/model";
-import { type Clock, sleep } from "@varve/runtime";
+import type { Clock } from "@varve/runtime";
 import {
   type DataCallEvents,
   defaultGrpcLimits,
@@ -12,25 +11,14 @@ import {
   type GrpcCaller,
   type ProduceCall,
 } from "@varve/transport-grpc";
-import { withDeadline } from "../../base/retries/deadline.ts";
 
 /** Produce and fetch streams per connection. Older servers reject more. */
 export const streamsPerConnectionMax: number = 16;
 
 const pollsPerConnectionMax = defaultGrpcLimits.streamsPerConnectionMax - 10;
 
-/** A connection that is silent this long with a request outstanding is probed. */
-const overdueMs = 3_000;
-const probeTimeoutMs = 1_000;
-/** A broker that resumes after a stall responds on all its connections within this time. */
-const resumeGraceMs = 200;
-/**
- * A connection that has received nothing for this long is dormant. A NAT gateway may have forgotten it,
- * as happens while a serverless function is frozen, so its first silence is probed without the usual waits.
- */
-const dormantMs = 60_000;
-/** A call on a dormant connection is overdue after this time. */
-const dormantOverdueMs = 500;
+/** New calls avoid a connection whose calls have had no response for this long. */
+const stalledMs = 1_000;
 
 export type Connection = Pick<
   GrpcCaller,
@@ -45,7 +33,6 @@ export type Connection = Pick<
   | "connections"
   | "exchanges"
   | "schemas"
-  | "receivedBytes"
   | "openProduce"
   | "openFetch"
   | "subscribe"
@@ -68,9 +55,6 @@ interface PooledConnection {
   busySinceMs: number;
   /** When data last arrived (monotonic). */
   receivedMs: number;
-  /** When the connection becomes dormant. This is wall time, since a freeze can stop the monotonic clock. */
-  dormantAtMs: number;
-  isProbing: boolean;
 }
 
 export class Connections {
@@ -78,7 +62,7 @@ export class Connections {
   readonly #dial: (address: string, isData: boolean) => Connection;
   readonly #pools = new Map<string, PooledConnection[]>();
   /** The connection of each open stream. */
-  readonly #byStream = new Map<object & Partial<Pick<ProduceCall, "uploadMsMax">>, PooledConnection>();
+  readonly #byStream = new Map<object, PooledConnection>();
   readonly #closing: AbortSignal;
 
   /** @param closing aborts before `close` is called. Later calls throw its reason. */
@@ -94,19 +78,18 @@ export class Connections {
     const pooled = this.#acquire(
       address,
       "control",
-      ({ busySinceMs, calls, receivedMs }) =>
-        calls === 0 || sinceMs - Math.max(busySinceMs, receivedMs) < probeTimeoutMs,
+      ({ busySinceMs, calls, receivedMs }) => calls === 0 || sinceMs - Math.max(busySinceMs, receivedMs) < stalledMs,
     );
-    return this.#run(pooled, 0, work);
+    return this.#run(pooled, work);
   }
 
-  /** As `call`, for a request that the broker may hold for `waitMs`. Its silence is no sign of a stall. */
-  async poll<T>(address: string, waitMs: number, work: (connection: Connection) => Promise<T>): Promise<T> {
+  /** As `call`, for a request that the broker may hold. Its silence is no sign of a stall. */
+  async poll<T>(address: string, work: (connection: Connection) => Promise<T>): Promise<T> {
     const pooled = this.#acquire(address, "poll", hasRoomToPoll);
-    return this.#run(pooled, waitMs, work);
+    return this.#run(pooled, work);
   }
 
-  /** On the connections of `poll`. `onOverdue` takes the subscription as its stream. */
+  /** On the connections of `poll`. `onResponse` takes the subscription as its stream. */
   subscribe(address: string, ended: SubscriptionEnded): JobSubscription {
     const pooled = this.#acquire(address, "poll", hasRoomToPoll);
     const forget = () => {
@@ -133,22 +116,14 @@ export class Connections {
     return subscription;
   }
 
-  async #run<T>(pooled: PooledConnection, waitMs: number, work: (connection: Connection) => Promise<T>): Promise<T> {
-    const sinceMs = this.#clock.monotonicMs();
-    // The early probe may come before the network is back, so it does not replace the usual one.
-    const earlyTimer = this.#isDormant(pooled)
-      ? this.#clock.setTimer(waitMs + dormantOverdueMs, () => this.#probeIfSilent(pooled, sinceMs))
-      : undefined;
-    const overdueTimer = this.#clock.setTimer(waitMs + overdueMs, () => this.#probeIfSilent(pooled, sinceMs));
-    if (pooled.calls === 0) pooled.busySinceMs = sinceMs;
+  async #run<T>(pooled: PooledConnection, work: (connection: Connection) => Promise<T>): Promise<T> {
+    if (pooled.calls === 0) pooled.busySinceMs = this.#clock.monotonicMs();
     pooled.calls += 1;
     try {
       const response = await work(pooled.connection);
       this.#onReceived(pooled);
       return response;
     } finally {
-      earlyTimer?.cancel();
-      overdueTimer.cancel();
       pooled.calls -= 1;
       this.#closeIfSpare(pooled);
     }
@@ -176,12 +151,6 @@ export class Connections {
     if (pooled !== undefined) this.#onReceived(pooled);
   }
 
-  /** Reports that `stream` has been waiting for a response since `sinceMs`. */
-  onOverdue(stream: object, sinceMs: number): void {
-    const pooled = this.#byStream.get(stream);
-    if (pooled !== undefined) this.#probeIfSilent(pooled, sinceMs);
-  }
-
   /**
    * Closes idle connections after a failure. The next use then resolves the host name again and
    * dials without the old connection's reconnect backoff.
@@ -202,80 +171,8 @@ export class Connections {
     await Promise.all(pool.map(({ connection }) => connection.close()));
   }
 
-  #probeIfSilent(pooled: PooledConnection, sinceMs: number): void {
-    const quietMs = this.#clock.monotonicMs() - Math.max(sinceMs, pooled.receivedMs);
-    if (quietMs < this.#overdueMsOf(pooled) || pooled.isProbing || this.#closing.aborted) return;
-    if (this.#isUploading(pooled, quietMs)) return;
-    void this.#probe(pooled);
-    if (!this.#isDormant(pooled)) return;
-    // The other dormant connections have probably gone too, and the caller would wait for each in turn.
-    for (const other of [...this.#pools.values()].flat())
-      if (this.#isDormant(other) && !other.isProbing && !this.#isUploading(other, quietMs)) void this.#probe(other);
-  }
-
-  /** Whether a large request explains `quietMs` of silence. A broker is silent while it receives one. */
-  #isUploading(pooled: PooledConnection, quietMs: number): boolean {
-    return [...this.#byStream].some(([{ uploadMsMax = 0 }, carrier]) => carrier === pooled && quietMs < uploadMsMax);
-  }
-
-  #isDormant({ dormantAtMs }: PooledConnection): boolean {
-    return this.#clock.wallMs() >= dormantAtMs;
-  }
-
-  #overdueMsOf(pooled: PooledConnection): number {
-    return this.#isDormant(pooled) ? dormantOverdueMs : overdueMs;
-  }
-
   #onReceived(pooled: PooledConnection): void {
     pooled.receivedMs = this.#clock.monotonicMs();
-    pooled.dormantAtMs = this.#clock.wallMs() + dormantMs;
-  }
-
-  /**
-   * Closes a silent connection as half-open if the broker responds on a new one. If the broker
-   * responds on neither, the connection stays open, since a stalled broker may resume.
-   */
-  async #probe(pooled: PooledConnection): Promise<void> {
-    const { address } = pooled.connection;
-    const sinceMs = this.#clock.monotonicMs();
-    const receivedBytes = pooled.connection.receivedBytes();
-    const finished = new AbortController();
-    const signal = AbortSignal.any([finished.signal, this.#closing]);
-    const response = pooled.connection.admin.describeCluster(signal).then(
-      () => this.#onReceived(pooled),
-      () => {},
-    );
-    const isSilent = async (waitMs: number) => {
-      await Promise.race([response, sleep(this.#clock, waitMs, signal)]);
-      if (pooled.connection.receivedBytes() > receivedBytes) this.#onReceived(pooled);
-      return pooled.receivedMs < sinceMs;
-    };
-    const firstWaitMs = this.#isDormant(pooled) ? 0 : probeTimeoutMs;
-    pooled.isProbing = true;
-    try {
-      if ((await isSilent(firstWaitMs)) && (await this.#isReachable(address)) && (await isSilent(resumeGraceMs)))
-        this.#keep(address, (other) => other !== pooled);
-    } catch (error) {
-      if (!this.#closing.aborted) throw error;
-    } finally {
-      pooled.isProbing = false;
-      finished.abort();
-    }
-  }
-
-  /** Whether the broker responds on a new connection. */
-  async #isReachable(address: string): Promise<boolean> {
-    const connection = this.#dial(address, false);
-    const ping = (signal: AbortSignal) => connection.admin.describeCluster(signal);
-    try {
-      await withDeadline(this.#clock, probeTimeoutMs, `probing ${address}`, this.#closing, ping);
-      return true;
-    } catch (error) {
-      if (error instanceof ClusterError) return false;
-      throw error;
-    } finally {
-      await connection.close();
-    }
   }
 
   #keep(address: string, isWanted: (pooled: PooledConnection) => boolean): void {
@@ -300,8 +197,6 @@ export class Connections {
       calls: 0,
       busySinceMs: 0,
       receivedMs: 0,
-      dormantAtMs: this.#clock.wallMs() + dormantMs,
-      isProbing: false,
     };
     this.#pools.set(address, [...pool, pooled]);
     return pooled;

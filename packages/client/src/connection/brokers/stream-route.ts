@@ -81,11 +81,6 @@ export class StreamRoute<Call extends { cancel(): void }> {
     if (this.#call !== undefined) this.#options.brokers.onResponse(this.#call, this.address);
   }
 
-  /** Reports that the stream has been waiting for a response since `sinceMs`. */
-  onOverdue(sinceMs: number): void {
-    if (this.#call !== undefined) this.#options.brokers.onOverdue(this.#call, sinceMs);
-  }
-
   /** Called when metadata suggests that the broker is back. */
   skipBackoff(): void {
     this.#retryAtMs = Number.NEGATIVE_INFINITY;

@@ -163,7 +163,7 @@ export class JobWatcher {
     const attempt = async () => {
       const [nodeId, address] = await this.#findCoordinator(what, signal);
       const response = await withDeadline(ports.clock, awaitJobsMsMax + overdueMs, what, signal, (within) =>
-        brokers.poll(address, awaitJobsMsMax, (connection) => connection.jobs.awaitJobs(request, within)),
+        brokers.poll(address, (connection) => connection.jobs.awaitJobs(request, within)),
       );
       if (response.coordinatorId !== nodeId)
         throw new ClusterError("NOT_COORDINATOR", `broker ${nodeId} no longer coordinates the queue`);

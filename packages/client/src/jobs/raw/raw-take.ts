@@ -328,7 +328,7 @@ async function acquire(
       signal,
       (within) =>
         whileLeaderUnchanged(context, partitions, within, (unchanged) =>
-          brokers.poll(address, waitMs, ({ queues }) => queues.acquire(request, unchanged)),
+          brokers.poll(address, ({ queues }) => queues.acquire(request, unchanged)),
         ),
     );
   } catch (error) {

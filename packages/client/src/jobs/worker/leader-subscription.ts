@@ -148,7 +148,6 @@ export class LeaderSubscription {
         return this.close(
           new ClusterError("NOT_LEADER_OR_FOLLOWER", `${moved.topic}-${moved.partition} has a new leader`),
         );
-      if (silentMs > 0 && this.#open !== undefined) brokers.onOverdue(this.#open.subscription, dueMs);
       if (moved !== undefined || nowMs - sentMs >= waitMsMax) this.interrupt();
       for (const { topic } of request.partitions) void metadata.refresh(topic, silentMs > 0 ? silentMs : idleWaitedMs);
       this.#alarm.at(nowMs + (silentMs > 0 ? overdueCheckMs : silentMsMax));

@@ -117,7 +117,7 @@ export class QueuePartitions {
       this.#ended.signal,
       (within) =>
         whileLeaderUnchanged(context, routed, within, (signal) =>
-          brokers.poll(address, waitMs, ({ queues }) => send(queues, signal)),
+          brokers.poll(address, ({ queues }) => send(queues, signal)),
         ),
     );
   }

@@ -27,7 +27,7 @@ export class BackupCalls {
     if (address === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", `${what}: broker ${id} is down`);
     return withDeadline(ports.clock, requestTimeoutMs, what, signal, (within) =>
       // Polls use data connections, which move batches with fewer copies than grpc-js does.
-      brokers.poll(address, 0, ({ admin }) => call(admin, within)),
+      brokers.poll(address, ({ admin }) => call(admin, within)),
     );
   }
 

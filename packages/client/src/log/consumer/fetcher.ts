@@ -180,7 +180,6 @@ export class Fetcher {
     const route = this.#routeOf(position);
     if (route === undefined || this.#isBackpressured(route)) return;
     if (!this.#leaveFollower(position)) position.retry.suspectLeader(nowMs);
-    route.stream.onOverdue(dueMs);
   }
 
   #armOverdueCheck(sentMs: number, nowMs: number): void {

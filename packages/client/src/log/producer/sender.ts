@@ -179,7 +179,6 @@ export class Sender {
     void this.#options.metadata.refresh(queue.topic, nowMs - sinceMs);
     const { inFlightSinceMs } = queue;
     if (leader === undefined || inFlightSinceMs === undefined) return;
-    this.#routes.get(leader)?.stream.onOverdue(inFlightSinceMs);
     if (nowMs - inFlightSinceMs >= silentMsMax) this.#options.brokers.onSilent(leader);
   }
 

@@ -74,8 +74,6 @@ export interface GrpcCaller {
   /** Rejects as `admin` does. */
   readonly exchanges: ExchangeApi;
   readonly schemas: SchemaServiceApi;
-  /** See `MessageConnection`. */
-  receivedBytes(): number;
   /** Its requests reject as `admin` does, but have no timeout. */
   subscribe(ended: SubscriptionEnded): JobSubscription;
   openProduce(events: DataCallEvents): ProduceCall;
@@ -118,7 +116,6 @@ export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
     connections: callerOf(connectionOperations, call),
     exchanges: callerOf(exchangeOperations, call),
     schemas: callerOf(schemaOperations, call),
-    receivedBytes: () => connection.receivedBytes ?? 0,
     openProduce: (events) => openProduceCall(connection, clock, topicIds, events),
     openFetch: (events, windowBytes = fetchWindowBytesDefault) =>
       openFetchCall(connection, clock, topicIds, windowBytes, events),

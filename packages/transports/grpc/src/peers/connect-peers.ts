@@ -17,7 +17,8 @@ import type {
 import { ClusterError, type NodeId } from "@varve/model";
 import { callerMessage } from "@varve/proto";
 import type { ClientTls, Clock, ConnectOptions, Logger, MessageConnection, MessageNetwork } from "@varve/runtime";
-import { peerMessageBytesMax, peerSilenceMsMax } from "../limits.ts";
+import { watchedNetwork } from "../dead-connections/watched-network.ts";
+import { peerMessageBytesMax, peerQuietMs, peerSilenceMsMax } from "../limits.ts";
 import { helloTo } from "./handshake.ts";
 import { OpenedStream } from "./opened-stream.ts";
 import { type CallConnections, peerCalls } from "./peer-calls.ts";
@@ -71,7 +72,7 @@ class ConnectedPeers implements Peers {
   #isClosed = false;
 
   constructor(options: ConnectPeersOptions) {
-    this.#options = options;
+    this.#options = { ...options, network: watchedNetwork(options.network, options.clock, peerQuietMs) };
     this.#failures = new TlsFailureLog(options.logger, options.clock);
   }
 

@@ -15,8 +15,6 @@ const reconnectMsMax = 500;
  * stream is never. Each small message pins a block of Node's buffer pool.
  */
 const retainedBytesMax = 1_024;
-/** Minimum interval between DNS lookups of one name. */
-const nameLookupMs = 1_000;
 
 /**
  * @param receiveWindowBytes applies to the connection and each stream; grpc-js has one option for
@@ -33,7 +31,6 @@ export function channelOptions(options: ConnectOptions, receiveWindowBytes: numb
     "grpc.keepalive_timeout_ms": Math.max(silenceMsMax, pingAckMsMax),
     "grpc.initial_reconnect_backoff_ms": reconnectMs,
     "grpc.max_reconnect_backoff_ms": reconnectMsMax,
-    "grpc.dns_min_time_between_resolutions_ms": nameLookupMs,
     // Otherwise grpc-js shares a connection between channels with the same address and options.
     "grpc.use_local_subchannel_pool": 1,
     "grpc.service_config_disable_resolution": 1,

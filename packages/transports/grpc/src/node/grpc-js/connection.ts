@@ -9,14 +9,16 @@ import {
   Metadata,
 } from "@grpc/grpc-js";
 import type { ClientTls, ConnectOptions, MessageConnection, OutgoingStream, StreamEvents } from "@varve/runtime";
-import { TlsHandshakeError } from "@varve/runtime/node";
+import { TlsHandshakeError, tcpSocketOf } from "@varve/runtime/node";
 import { failedStream } from "../failed-stream.ts";
 import { watchLiveness } from "../liveness.ts";
-import { silenceMsMaxDefault } from "../settings.ts";
+import { lingerMsMax, silenceMsMaxDefault } from "../settings.ts";
 import { secureSocket } from "../tls-dial.ts";
 import { channelOptions } from "./channel-options.ts";
+import { sessionOf } from "./channel-session.ts";
 import { toBuffer, toBytes } from "./codec.ts";
 import { GrpcOutgoingStream } from "./outgoing-stream.ts";
+import { namedTarget } from "./resolver.ts";
 
 /**
  * Builds a grpc-js target that skips DNS for IP addresses.
@@ -25,7 +27,7 @@ import { GrpcOutgoingStream } from "./outgoing-stream.ts";
 function target(address: string): string {
   const host = address.slice(0, address.lastIndexOf(":"));
   if (isIP(host) === 4) return `ipv4:${address}`;
-  return host.startsWith("[") ? `ipv6:${address}` : `dns:${address}`;
+  return host.startsWith("[") ? `ipv6:${address}` : namedTarget(address);
 }
 
 /**
@@ -53,6 +55,8 @@ export class GrpcConnection implements MessageConnection {
   #client: Client;
   #socket: Socket | undefined;
   #isConnecting = false;
+  /** The sessions with a pending ping. */
+  readonly #pinged = new WeakSet<object>();
   readonly #open = new Set<GrpcOutgoingStream>();
   readonly #closing = new AbortController();
   #lastTlsFailure: TlsHandshakeError | undefined;
@@ -78,7 +82,17 @@ export class GrpcConnection implements MessageConnection {
   }
 
   get receivedBytes(): number {
-    return this.#socket?.bytesRead ?? 0;
+    return this.#socket === undefined ? 0 : tcpSocketOf(this.#socket).bytesRead;
+  }
+
+  ping(): boolean {
+    const session = sessionOf(this.#client.getChannel());
+    if (session === undefined) return this.#isConnecting;
+    // node:http2 allows ten pending pings, and grpc-js disconnects if its own is rejected.
+    if (this.#pinged.has(session)) return true;
+    this.#pinged.add(session);
+    session.ping(() => this.#pinged.delete(session));
+    return true;
   }
 
   open(method: string, events: StreamEvents, authorization?: string): OutgoingStream {
@@ -104,6 +118,8 @@ export class GrpcConnection implements MessageConnection {
     this.#closing.abort();
     await empty;
     this.#client.close();
+    // grpc-js waits for the server to close its end, which a dead connection never does.
+    setTimeout(() => this.#socket?.destroy(), lingerMsMax).unref();
   }
 
   async #secure(raw: Socket, tls: ClientTls): Promise<Socket> {

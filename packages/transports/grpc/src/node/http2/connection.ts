@@ -11,7 +11,7 @@ import type {
   StreamStatus,
 } from "@varve/runtime";
 import { splitAddress } from "@varve/runtime";
-import { TlsHandshakeError } from "@varve/runtime/node";
+import { lookUpHost, TlsHandshakeError, tcpSocketOf } from "@varve/runtime/node";
 import { failedStream } from "../failed-stream.ts";
 import { FramedClientSession } from "../framing/client-session.ts";
 import { watchLiveness } from "../liveness.ts";
@@ -49,7 +49,15 @@ export class Http2Connection implements MessageConnection {
   }
 
   get receivedBytes(): number {
-    return this.#current?.socket.bytesRead ?? 0;
+    // A TLS socket's counter moves only by whole records.
+    return this.#current === undefined ? 0 : tcpSocketOf(this.#current.socket).bytesRead;
+  }
+
+  ping(): boolean {
+    const link = this.#current;
+    if (link === undefined || link.socket.destroyed) return this.#waiting !== undefined;
+    link.session.ping();
+    return true;
   }
 
   open(method: string, events: StreamEvents, authorization?: string): OutgoingStream {
@@ -145,6 +153,7 @@ export class Http2Connection implements MessageConnection {
     return connectTcp({
       ...splitAddress(this.address),
       noDelay: true,
+      lookup: lookUpHost,
       autoSelectFamilyAttemptTimeout: addressAttemptMs,
     });
   }

@@ -1,0 +1,122 @@
+// A connection that measures its server's silence, and whose socket can be replaced under its users.
+
+import type { MessageConnection, OutgoingStream, StreamEvents } from "@varve/runtime";
+import { uploadBytesPerMsMin } from "../limits.ts";
+import { WatchedStream } from "./watched-stream.ts";
+
+/** Silence is counted in ticks, not in elapsed time, so that a blocked event loop blames no server. */
+export const tickMs = 250;
+
+export interface WatchedConnectionOptions {
+  readonly dial: () => MessageConnection;
+  /** See `watchedNetwork`. */
+  readonly quietMs: number;
+  /** Called for each new stream. */
+  readonly onOpen: () => void;
+  readonly onClose: (connection: WatchedConnection) => void;
+}
+
+export class WatchedConnection implements MessageConnection {
+  readonly address: string;
+  readonly #options: WatchedConnectionOptions;
+  readonly #streams = new Set<WatchedStream>();
+  #current: MessageConnection;
+  #sampledBytes = 0;
+  /** The time with open streams since the last input. */
+  #quietMs = 0;
+  /** A ping after which no byte has arrived. Any byte counts, since an ack queues behind a download. */
+  #ping: { ageMs: number; readonly dueMs: number } | undefined;
+
+  constructor(first: MessageConnection, options: WatchedConnectionOptions) {
+    this.address = first.address;
+    this.#current = first;
+    this.#options = options;
+  }
+
+  get receivedBytes(): number {
+    return this.#current.receivedBytes ?? 0;
+  }
+
+  get isInUse(): boolean {
+    return this.#streams.size > 0;
+  }
+
+  /** Whether streams are waiting and a ping has just missed its first tick. */
+  get isSlow(): boolean {
+    return this.isInUse && this.pingAgeMs === tickMs;
+  }
+
+  /** 0 without a pending ping. */
+  get pingAgeMs(): number {
+    return this.#ping?.ageMs ?? 0;
+  }
+
+  get isOverdue(): boolean {
+    return this.#ping !== undefined && this.#ping.ageMs >= this.#ping.dueMs;
+  }
+
+  open(method: string, events: StreamEvents, authorization?: string): OutgoingStream {
+    // Replacing an idle connection fails no stream, so it needs no probe.
+    if (!this.isInUse && this.isOverdue && !this.#sampleInput()) this.replace();
+    const stream = new WatchedStream(this.#current, method, events, authorization, this.#onStreamClosed);
+    this.#streams.add(stream);
+    this.#options.onOpen();
+    return stream;
+  }
+
+  close(): Promise<void> {
+    this.#endSilence();
+    this.#options.onClose(this);
+    return this.#current.close();
+  }
+
+  /** @param wasDormant skips the usual waits. */
+  tick(wasDormant: boolean): void {
+    const uploads = [...this.#streams].filter(({ uploadBytes }) => uploadBytes > 0);
+    for (const stream of uploads) stream.uploaded((tickMs * uploadBytesPerMsMin) / uploads.length);
+    if (!this.#sampleInput() && this.isInUse) this.#quietMs += tickMs;
+    if (this.#ping !== undefined) this.#ping.ageMs += tickMs;
+    if (wasDormant) this.#sendPing(tickMs);
+    else if (this.#quietMs >= this.#options.quietMs) this.suspect();
+  }
+
+  /** Pings the server, unless a ping is pending. */
+  suspect(): void {
+    if (this.#ping === undefined) this.#sendPing(this.#options.quietMs);
+  }
+
+  /** Fails the open streams. The next stream dials again. */
+  replace(): void {
+    const dead = this.#current;
+    for (const stream of this.#streams) stream.isOnDeadConnection = true;
+    this.#streams.clear();
+    this.#current = this.#options.dial();
+    this.#sampledBytes = 0;
+    this.#endSilence();
+    void dead.close();
+  }
+
+  #sendPing(waitMs: number): void {
+    if (!this.#current.ping?.()) return this.#endSilence();
+    // The ping queues behind earlier requests, and a server is silent while it receives a large one.
+    const uploadBytes = [...this.#streams].reduce((sum, stream) => sum + stream.uploadBytes, 0);
+    this.#ping = { ageMs: 0, dueMs: waitMs + uploadBytes / uploadBytesPerMsMin };
+  }
+
+  /** @returns whether input has arrived since the last call. */
+  #sampleInput(): boolean {
+    if (this.receivedBytes === this.#sampledBytes) return false;
+    this.#sampledBytes = this.receivedBytes;
+    this.#endSilence();
+    return true;
+  }
+
+  #endSilence(): void {
+    this.#quietMs = 0;
+    this.#ping = undefined;
+  }
+
+  readonly #onStreamClosed = (stream: WatchedStream, isConnectionLost: boolean): void => {
+    if (this.#streams.delete(stream) && isConnectionLost) this.#endSilence();
+  };
+}

@@ -1,0 +1,101 @@
+// A stream of a watched connection. It estimates how much of its output a slow link may still be carrying.
+
+import {
+  byteLengthOf,
+  type MessageConnection,
+  type OutgoingMessage,
+  type OutgoingStream,
+  type StreamEvents,
+  type StreamStatus,
+} from "@varve/runtime";
+
+const deadStatus: StreamStatus = {
+  status: "UNAVAILABLE",
+  message: "the connection went silent, although the server responds on a new one",
+};
+
+type OnClosed = (stream: WatchedStream, isConnectionLost: boolean) => void;
+
+export class WatchedStream implements OutgoingStream, StreamEvents {
+  /** Makes the cancellation that follows a retriable failure. */
+  isOnDeadConnection = false;
+  readonly #stream: OutgoingStream;
+  readonly #events: StreamEvents;
+  readonly #onClosed: OnClosed;
+  /** The output that the slowest supported link has not carried yet. */
+  #backlogBytes = 0;
+  /** The largest message since the backlog was last empty. */
+  #largestBytes = 0;
+  /** The output that the server may need before its next response. */
+  #awaitedBytes = 0;
+
+  constructor(
+    connection: MessageConnection,
+    method: string,
+    events: StreamEvents,
+    authorization: string | undefined,
+    onClosed: OnClosed,
+  ) {
+    this.#events = events;
+    this.#onClosed = onClosed;
+    this.#stream = connection.open(method, this, authorization);
+  }
+
+  /** The output that can explain the server's silence. */
+  get uploadBytes(): number {
+    return Math.min(this.#backlogBytes, this.#awaitedBytes);
+  }
+
+  /** Records that even the slowest link has carried `bytes` more. */
+  uploaded(bytes: number): void {
+    this.#backlogBytes = Math.max(0, this.#backlogBytes - bytes);
+    if (this.#backlogBytes === 0) this.#largestBytes = 0;
+  }
+
+  write(message: OutgoingMessage): boolean {
+    const bytes = byteLengthOf(message);
+    this.#backlogBytes += bytes;
+    this.#awaitedBytes += bytes;
+    if (bytes > this.#largestBytes) this.#largestBytes = bytes;
+    return this.#stream.write(message);
+  }
+
+  pause(): void {
+    this.#stream.pause();
+  }
+
+  resume(): void {
+    this.#stream.resume();
+  }
+
+  end(): void {
+    this.#stream.end();
+  }
+
+  cancel(): void {
+    this.#stream.cancel();
+  }
+
+  get borrowsMessages(): boolean | undefined {
+    return this.#events.borrowsMessages;
+  }
+
+  message(bytes: Uint8Array): void {
+    // The server responds request by request, so the next response waits for one more at most.
+    this.#awaitedBytes = this.#largestBytes;
+    this.#events.message(bytes);
+  }
+
+  room(): void {
+    this.#events.room();
+  }
+
+  ended(): void {
+    this.#events.ended();
+  }
+
+  closed(status: StreamStatus): void {
+    this.#onClosed(this, status.status === "UNAVAILABLE");
+    this.#events.closed(this.isOnDeadConnection && status.status === "CANCELLED" ? deadStatus : status);
+  }
+}
