@@ -28,6 +28,7 @@ export const longTests: RegExp = matching([
 export const longScenarios: RegExp = matching([
   "test/sim/scenarios/balancing",
   "test/sim/scenarios/dead-letter-crashes",
+  "test/sim/scenarios/demotions",
   "test/sim/scenarios/hung-node",
   "test/sim/scenarios/queue-deploys",
   "test/sim/scenarios/safe-restarts",

@@ -75,6 +75,22 @@ groups:
           summary: A balance or decommission of {{ $labels.job }} has made no progress for {{ $value | humanizeDuration }}
           description: Run `varve cluster balance --status`.
 
+      - alert: VarveNodeDegraded
+        expr: max by (job, broker, cause) (varve_cluster_broker_degraded) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: Broker {{ $labels.broker }} of {{ $labels.job }} is degraded ({{ $labels.cause }})
+          description: Run `varve cluster health` for the evidence, and to see whether acks still wait for the broker.
+
+      - alert: VarveNodeDemoted
+        expr: max by (job, broker) (varve_cluster_broker_demoted) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Broker {{ $labels.broker }} of {{ $labels.job }} has been demoted for 10 minutes
+          description: New records have one copy fewer when they are acked. Run `varve cluster health`.
+
       - alert: VarveNodeOftenSilent
         expr: sum by (job) (increase(varve_silent_follower_removals_total[10m])) > 0
         for: 30m

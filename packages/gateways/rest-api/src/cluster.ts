@@ -22,6 +22,7 @@ export const nodeFields = {
   isController: boolean(),
   isActiveController: boolean(),
   isDraining: boolean(),
+  demotedFor: nullable(text("Why a broker is demoted: silent, stall, link, disk, cpu, clock or operator.")),
   address: nullable(text("A broker's gRPC address.")),
   rack: text(),
   host: text(),

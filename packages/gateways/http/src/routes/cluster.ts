@@ -142,6 +142,7 @@ export function nodesOf({ brokers, controllers, controllerId }: ClusterHealth): 
       isController: controller !== undefined,
       isActiveController: nodeId === controllerId,
       isDraining: broker?.isDraining ?? false,
+      demotedFor: broker?.demotedFor ?? null,
       address: broker?.address ?? null,
       rack: broker?.rack ?? "",
       host: broker?.host ?? "",
