@@ -279,6 +279,8 @@ test("metrics report queue length, cluster size and commit time", () =>
     expect([...gauges].map(([name, read]) => [name, read()])).toEqual([
       ["varve_controller_waiting_requests", 0],
       ["varve_cluster_brokers_fenced", 0],
+      ["varve_cluster_broker_degraded", 0],
+      ["varve_cluster_broker_demoted", 0],
       ["varve_cluster_topics", 2],
       ["varve_cluster_partitions", 2],
       ["varve_cluster_partitions_leaderless", 0],

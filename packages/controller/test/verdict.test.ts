@@ -94,8 +94,15 @@ describe("a verdict", () => {
     ["the late event loop does more work", { 2: { loopDelay: steady(30), commit: steady(90), cpuPercent: 40 } }],
     ["the other disks are idle", { 1: { commit: undefined }, 2: { commit: steady(200) }, 3: { commit: undefined } }],
     ["a single link has only just timed out", { 2: cannotReach(4_000, 3) }],
-  ])("names no broker if %s", (_, changes) => {
-    expect(verdictOn(changes).suspects).toEqual([]);
+  ])("finds nothing conclusive if %s", (_, changes) => {
+    expect(verdictOn(changes).suspects.filter(({ obstacle }) => obstacle !== "inconclusive")).toEqual([]);
+  });
+
+  test("leaves two slow disks of three to the operator", () => {
+    expect(verdictOn({ 2: { commit: steady(200) }, 3: { commit: steady(200) } }).suspects).toMatchObject([
+      { brokerId: 2, cause: "disk", obstacle: "inconclusive" },
+      { brokerId: 3, cause: "disk", obstacle: "inconclusive" },
+    ]);
   });
 
   test("counts the nodes that are about to report the same fault as troubled", () => {

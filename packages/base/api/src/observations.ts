@@ -55,7 +55,7 @@ export type DemotionObstacle =
   | "feature-level"
   /** With this broker, the troubled nodes are no minority. */
   | "no-minority"
-  /** Distance or load may explain the evidence, so an operator decides. */
+  /** Load, distance or a common cause may explain the evidence, so an operator decides. */
   | "inconclusive";
 
 /** A broker that the latest observations show to be degraded. */

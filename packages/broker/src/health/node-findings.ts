@@ -35,7 +35,7 @@ const obstacles: Readonly<Record<DemotionObstacle, string>> = {
   disabled: "auto.demotion.enable is false",
   "feature-level": `demotions need feature level ${featureLevels.demotions}`,
   "no-minority": "only a minority of the nodes can be demoted automatically",
-  inconclusive: "distance or load may be the cause",
+  inconclusive: "the cause may lie in its load or its surroundings",
 };
 
 export async function nodeFindings(
@@ -66,7 +66,10 @@ function suspectFinding({ brokerId, cause, evidence, obstacle }: Suspect): Healt
   const { kind, state, advice } = texts[cause];
   const action = obstacle === undefined ? "It is being demoted" : `It is not demoted, since ${obstacles[obstacle]}`;
   const command = `; \`varve cluster demote ${nodeOfBroker(brokerId)}\` stops acks from waiting for it`;
-  const check = isInconclusive ? "check the latency, bandwidth and packet loss of its network, and its load" : advice;
+  const check =
+    isInconclusive && cause === "link"
+      ? "check the latency, bandwidth and packet loss of its network, and its load"
+      : advice;
   return {
     kind,
     severity: isInconclusive ? "warning" : "problem",

@@ -14,6 +14,10 @@ const recoveredFraction = 0.6;
 const workFactor = 1.5;
 /** A follower that confirms sooner is never named. */
 const slowConfirmMsMin = 500;
+/** A disk whose commits take this long is named even if its peers are as slow, or its work explains it. */
+const notableCommitMs = 1_000;
+/** The same for a disk that is `slowFactor` times as slow as the fastest. */
+const unevenCommitMs = 100;
 
 interface Resource {
   readonly latency: (observed: NodeObservations) => RecentLatency | undefined;
@@ -69,6 +73,19 @@ export function slownessEvidence(
   // A demoted broker that lags does extra work to catch up, which is no sign of recovery.
   if (demotedFor !== cause && work(observations) > workMax) return undefined;
   return `${describe(duration(ownMs))}, against ${duration(peersMs)} on its peers`;
+}
+
+/** The evidence of a disk that delays acks, although it may be no worse than most others. */
+export function slowCommitEvidence(
+  { observations }: ObservedBroker,
+  brokers: readonly ObservedBroker[],
+): string | undefined {
+  const ownMs = observations?.commit?.sustainedMs ?? 0;
+  if (ownMs < unevenCommitMs) return undefined;
+  const own = resources.disk.describe(duration(ownMs));
+  const fastestMs = Math.min(...brokers.flatMap((peer) => peer.observations?.commit?.peakMs ?? []));
+  if (ownMs >= slowFactor * fastestMs) return `${own}, against ${duration(fastestMs)} on the fastest broker`;
+  return ownMs >= notableCommitMs ? own : undefined;
 }
 
 /** The evidence against each follower that confirms far later than the other followers of a leader. */

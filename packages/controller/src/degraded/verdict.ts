@@ -6,7 +6,7 @@ import { type DemotionCause, evidenceLengthMax, isBlockingCause, type NodeId } f
 import { duration, namedNodes } from "./evidence-text.ts";
 import { blameLinks } from "./link-blame.ts";
 import type { ObservedBroker } from "./observed-broker.ts";
-import { slowFollowerEvidence, slownessEvidence } from "./slowness.ts";
+import { slowCommitEvidence, slowFollowerEvidence, slownessEvidence } from "./slowness.ts";
 
 /** A disk with a commit this old may be about to report a stall. */
 const doubtfulCommitMs = 1_000;
@@ -40,6 +40,7 @@ export function judgeBrokers(brokers: readonly ObservedBroker[], controllerId: N
   name("cpu", (broker) => slownessEvidence("cpu", broker, brokers));
   name("disk", (broker) => slownessEvidence("disk", broker, brokers));
   name("clock", ({ observations }) => clockEvidence(observations?.clockErrorMs));
+  name("disk", (broker) => slowCommitEvidence(broker, brokers), { obstacle: "inconclusive" });
   const slowFollowers = slowFollowerEvidence(brokers);
   name("link", ({ id }) => slowFollowers.get(id), { obstacle: "inconclusive" });
 
