@@ -34,4 +34,5 @@ export const longScenarios: RegExp = matching([
   "test/sim/scenarios/safe-restarts",
   "test/sim/scenarios/tiered-backups",
   "test/sim/scenarios/transient-disk-errors",
+  "test/sim/scenarios/wrong-clocks",
 ]);

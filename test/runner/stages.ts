@@ -309,6 +309,7 @@ export const parts: readonly Part[] = [
     paths: [
       "packages/broker/src/membership/",
       "packages/controller/src/",
+      "packages/server/src/clocks/",
       "test/system/cycles/",
       "test/system/gray-failures/",
     ],

@@ -114,6 +114,22 @@ groups:
           summary: The event loop of {{ $labels.instance }} stalls for over a second
           description: Every client of this node waits meanwhile. Check for CPU throttling and swapping.
 
+      - alert: VarveClockOffset
+        expr: varve_clock_offset_seconds > 2 or varve_clock_offset_seconds < -2
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The clock of {{ $labels.instance }} is {{ $value }} s off the cluster's
+          description: Fix its time synchronization. Beyond 5 s, the node uses the majority's time and is demoted.
+
+      - alert: VarveClockUnconfirmed
+        expr: varve_clock_deletion_delay_seconds > 300
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: No majority of nodes confirms the clock of {{ $labels.instance }}
+          description: Check its time now. Retention waits for only an hour, and then goes by that clock.
+
   - name: varve-storage
     rules:
       - alert: VarveDiskFilling

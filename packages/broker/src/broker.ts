@@ -36,6 +36,7 @@ import { DuplicateFindings } from "./health/duplicate-findings.ts";
 import { HealthSources } from "./health/health-sources.ts";
 import { stallFindings } from "./health/node-findings.ts";
 import { leftoverThrottleFindings } from "./health/throttle-findings.ts";
+import { holdUntil } from "./hold-until.ts";
 import { type DrainingOptions, drain, waitForRelease } from "./membership/draining.ts";
 import { Membership } from "./membership/membership.ts";
 import { AppliedMetadata } from "./metadata/applied-metadata.ts";
@@ -329,6 +330,7 @@ export function createBroker(
       const signal = AbortSignal.any([startSignal, lifetime.signal]);
       let isKnown = false;
       let latestIndex = 0;
+      const commit = holdUntil(() => options.checkClock?.(), metadata.commit.bind(metadata), lifetime.signal);
       follow((image, index) => {
         if (quorum?.accepts(image) === false) return;
         // A lagging controller sends older images, which would bring back removed users and ACLs.
@@ -339,7 +341,7 @@ export function createBroker(
         // Skip images from before this incarnation registered. The first one after that may have retired it already.
         isKnown ||= image.brokers.get(nodeId)?.incarnation === incarnation;
         isKnown ||= image.retiredBrokers.get(nodeId) === incarnation;
-        if (isKnown) metadata.commit(image, index);
+        if (isKnown) commit(image, index);
         publisher.follow(image);
       });
       const { identity, generations } = logs;

@@ -61,6 +61,8 @@ export interface BrokerOptions {
   readonly checkpoint?: Pick<HighWatermarkCheckpoint, "restore"> | undefined;
   /** This node's wall clock minus the majority's. Undefined while it is within tolerance, or unknown. */
   readonly clockErrorMs?: (() => number | undefined) | undefined;
+  /** The broker takes on no partition until this resolves. It returns undefined if the clock is known to be right. */
+  readonly checkClock?: (() => Promise<void> | undefined) | undefined;
   /** Absent where the process is not the broker's own. */
   readonly processUsage?: (() => ProcessUsage) | undefined;
   /** Whether the node has been told to stop. */

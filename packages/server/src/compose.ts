@@ -5,13 +5,15 @@ import type { NodeDescription, PeerApi, PeerIdentity } from "@varve/api";
 import { type Broker, type BrokerOptions, createBroker } from "@varve/broker";
 import { type Controller, openQuorum, startController } from "@varve/controller";
 import { DataDirectoryError, HighWatermarkCheckpoint, type LogStoreOptions, openLogStore } from "@varve/log";
-import type { MetadataImage } from "@varve/metadata";
+import { emptyImage, type MetadataImage } from "@varve/metadata";
 import { featureLevels, type ServerConfig, uuidToText } from "@varve/model";
 import { DiskError } from "@varve/runtime";
 import { connectPeers, Health, type PeerListener, type Peers, servePeers } from "@varve/transport-grpc";
 import { createAccessControl, followAccess } from "./access.ts";
 import { advertisedAddresses } from "./advertised.ts";
 import { listenForClients } from "./client-listeners.ts";
+import { ClockWatch } from "./clocks/clock-watch.ts";
+import { startComparingClocks } from "./clocks/start-comparing.ts";
 import { votersOf } from "./config/voters.ts";
 import { descriptorBudget } from "./connection-limits.ts";
 import { parseCron } from "./cron/cron.ts";
@@ -57,6 +59,8 @@ export interface ServerHooks extends ProbeHooks {
   readonly journalTuning?: LogStoreOptions["tuning"];
   /** Lets the simulator reach the paths for many logs with a few. */
   readonly writeFilesMax?: number | undefined;
+  /** Follows every leap of the wall clock unchecked, for a test cluster that skips time. */
+  readonly trustsClock?: boolean;
   readonly siblings?: Siblings | undefined;
 }
 
@@ -117,7 +121,10 @@ export async function startServer(
 ): Promise<RunningServer> {
   const components = new Components();
   try {
-    return await start(config, ports, hooks, signal, components);
+    const clocks = hooks.trustsClock
+      ? undefined
+      : new ClockWatch(ports.clock, ports.logger, votersOf(config).length === 0);
+    return await start(config, { ...ports, clock: clocks?.clock ?? ports.clock }, hooks, signal, components, clocks);
   } catch (error) {
     await components.close();
     throw error;
@@ -130,6 +137,7 @@ async function start(
   hooks: ServerHooks,
   signal: AbortSignal,
   components: Components,
+  clocks: ClockWatch | undefined,
 ): Promise<RunningServer> {
   const { logger, entropy, clock } = ports;
   const onStorageFailure = (error: Error) =>
@@ -212,7 +220,9 @@ async function start(
     followAccess(access),
     followLogLevel(config, logger, hooks.setLogLevel),
   ];
+  let latestImage = emptyImage;
   const onImage = (image: MetadataImage) => {
+    latestImage = image;
     for (const listener of imageListeners) listener(image);
   };
   // Only members of the quorum get its log, so until then the broker follows remote controllers.
@@ -229,6 +239,8 @@ async function start(
           processUsage: hooks.processUsage,
           isStopping: () => status.phase === "waiting" || status.phase === "leaving",
           onImage,
+          clockErrorMs: () => clocks?.errorMs,
+          checkClock: () => clocks?.compare(),
           startMirrors: (host) => startMirrors(host, ports, () => gateways!.protocolContext()),
           schedules: {
             parseCron,
@@ -244,6 +256,7 @@ async function start(
     incarnation: identity.incarnation,
     featureLevels: reportedFeatureLevels(config),
     phase: status.phase,
+    machineTimeMs: clocks?.clock.machineMs(),
   });
   const { version = "" } = hooks;
   let protocolAddresses: RunningServer["protocolAddresses"] = {};
@@ -257,6 +270,8 @@ async function start(
   const known = controller?.image.clusterId;
   if (known !== undefined && known !== clusterId) throw foreignMetadata(clusterId, known);
   if (metadataSource !== undefined) probes.admitScrapes();
+  const clockWiring = { nodeId, voters, connect: peers?.connect, broker, image: () => latestImage };
+  if (clocks) startComparingClocks(components.add(clocks, closeComponent), ports.metrics, clockWiring);
 
   const health = new Health();
   const loadGateway = async () => (await gateways!.loadGrpc()).route;

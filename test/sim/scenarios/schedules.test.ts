@@ -121,14 +121,23 @@ test("a schedule that is created again through a broker whose clock is behind re
     expect(ticksMs).toEqual(Array.from({ length: 7 }, (_, at) => ticksMs[0]! + at * everyMs));
   }));
 
-test("a clock that was far ahead is reported, and creating the schedule again ends the wait", () =>
-  inCluster({}, async ({ world, roles: [scheduler], varve: { admin } }) => {
+test("one clock that is far ahead fires no tick early, and blocks no schedule", () =>
+  inCluster({}, async ({ world, roles: [scheduler], expectExact }) => {
+    scheduler.node.clock.jump(1_800_000);
+    await world.runFor(3_000);
+    scheduler.node.clock.jump(-1_800_000);
+    await expectExact();
+  }));
+
+test("clocks that were all far ahead are reported, and creating the schedule again ends the wait", () =>
+  inCluster({}, async ({ world, servers, varve: { admin } }) => {
     await world.run(
       admin.schedules.upsert("s", { ...definition, missed: "skip", catchUpMax: undefined, graceMs: 1_000 }),
     );
-    scheduler.node.clock.jump(3_600_000);
+    for (const { node } of servers) node.clock.jump(3_600_000);
     await world.runFor(2_000);
-    scheduler.node.clock.jump(-3_600_000);
+    for (const { node } of servers) node.clock.jump(-3_600_000);
+    await world.runFor(1_000);
     const stuck = await world.run(admin.schedules.describe("s"));
     expect(stuck).toMatchObject({ state: "blocked", problem: expect.stringMatching(/clock was far ahead/) });
     expect(stuck.missedTicks).toBeGreaterThan(7_190);
@@ -189,14 +198,15 @@ test("ticks that have begun are rebuilt if they grow too old, and count as misse
   inCluster({}, async ({ world, roles: [scheduler, leader], varve: { admin }, expectExact }) => {
     const counted = (result: string) => scheduler.ports!.metrics.value("varve_schedule_ticks_total", { result });
     await world.run(admin.alterConfigs("t", { set: { "message.timestamp.before.max.ms": 2_000 } }));
-    leader.node.clock.jump(60_000);
+    // The leader would correct a larger step.
+    leader.node.clock.jump(4_000);
     await world.runFor(4_000);
     expect((await world.run(admin.schedules.describe("a"))).problem).toMatch(/^writing to t-0 fails, and is retried/);
-    leader.node.clock.jump(-60_000);
+    leader.node.clock.jump(-4_000);
     await expectExact();
     expect(await world.run(admin.schedules.describe("a"))).toMatchObject({ state: "active", missedTicks: 0 });
 
-    leader.node.clock.jump(60_000);
+    leader.node.clock.jump(4_000);
     await world.runFor(1_000);
     await world.run(admin.deleteTopic("t"));
     await world.runFor(3_000);

@@ -61,6 +61,8 @@ export interface NodeDescription {
   readonly featureLevels: FeatureLevelRange;
   /** Older releases omit it. */
   readonly phase?: NodePhase | undefined;
+  /** The wall clock of the node's machine, without the node's correction. Older releases omit it. */
+  readonly machineTimeMs?: number | undefined;
 }
 
 export interface LogBounds {

@@ -3163,6 +3163,11 @@ export interface DescribeNodeResponseInput {
    */
   featureLevels?: FeatureLevelRangeInput | null | undefined;
   phase?: NodePhaseInput | undefined;
+  /**
+   * The wall clock of the node's machine, without the node's correction. An older release omits it.
+   */
+  machineTimeMs?: number | undefined;
+  _machineTimeMs?: "machineTimeMs" | undefined;
 }
 
 export interface DescribeNodeResponse {
@@ -3172,6 +3177,11 @@ export interface DescribeNodeResponse {
    */
   featureLevels: FeatureLevelRange | null;
   phase: NodePhase;
+  /**
+   * The wall clock of the node's machine, without the node's correction. An older release omits it.
+   */
+  machineTimeMs?: number | undefined;
+  _machineTimeMs?: "machineTimeMs" | undefined;
 }
 
 export interface DescribeQuorumRequestInput {

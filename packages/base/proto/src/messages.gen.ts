@@ -17353,6 +17353,13 @@ this[ks[i]] = p[ks[i]];
 DescribeNodeResponse.prototype.incarnation = $util.newBuffer([]);
 DescribeNodeResponse.prototype.featureLevels = null;
 DescribeNodeResponse.prototype.phase = 0;
+DescribeNodeResponse.prototype.machineTimeMs = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(DescribeNodeResponse.prototype, "_machineTimeMs", {
+get: $util.oneOfGetter($oneOfFields = ["machineTimeMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 DescribeNodeResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -17366,6 +17373,8 @@ if (m.featureLevels != null && Object.hasOwnProperty.call(m, "featureLevels"))
 $root.varve.v1.FeatureLevelRange.encode(m.featureLevels, w.uint32(18).fork(), q + 1).ldelim();
 if (m.phase != null && Object.hasOwnProperty.call(m, "phase"))
 w.uint32(24).int32(m.phase);
+if (m.machineTimeMs != null && Object.hasOwnProperty.call(m, "machineTimeMs"))
+w.uint32(80).int64(m.machineTimeMs);
 return w;
 };
 DescribeNodeResponse.decode = function decode(r, l, e, n) {
@@ -17391,6 +17400,10 @@ break;
 }
 case 3: {
 m.phase = r.int32();
+break;
+}
+case 10: {
+m.machineTimeMs = r.int64();
 break;
 }
 default:
@@ -17427,6 +17440,16 @@ d.featureLevels = $root.varve.v1.FeatureLevelRange.toObject(m.featureLevels, o, 
 }
 if (m.phase != null && Object.hasOwnProperty.call(m, "phase")) {
 d.phase = o.enums === String ? $root.varve.v1.NodePhase[m.phase] === undefined ? m.phase : $root.varve.v1.NodePhase[m.phase] : m.phase;
+}
+if (m.machineTimeMs != null && Object.hasOwnProperty.call(m, "machineTimeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.machineTimeMs = typeof m.machineTimeMs === "number" ? BigInt(m.machineTimeMs) : $util.Long.fromBits(m.machineTimeMs.low >>> 0, m.machineTimeMs.high >>> 0, false).toBigInt();
+else if (typeof m.machineTimeMs === "number")
+d.machineTimeMs = o.longs === String ? String(m.machineTimeMs) : m.machineTimeMs;
+else
+d.machineTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.machineTimeMs) : o.longs === Number ? new $util.LongBits(m.machineTimeMs.low >>> 0, m.machineTimeMs.high >>> 0).toNumber() : m.machineTimeMs;
+if (o.oneofs)
+d._machineTimeMs = "machineTimeMs";
 }
 return d;
 };

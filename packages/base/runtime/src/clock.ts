@@ -14,6 +14,22 @@ export interface Clock {
   setTimer(delayMs: number, callback: () => void): Timer;
   /** Runs `callback` after ready I/O has been handled, like `setImmediate`. */
   defer(callback: () => void): void;
+  /** Only a server's clock has this and the next two, since it checks its machine's. See `machineTimeMs`. */
+  machineMs?(): number;
+  /** See `deletionTimeMs`. */
+  deletionMs?(): number;
+  /** Whether the machine's clock has just leapt, and `wallMs` ignores that until other nodes have been asked. */
+  readonly hasPendingLeap?: boolean;
+}
+
+/** The machine's own wall time, as in the modification times of files. A server's `wallMs` differs if it is wrong. */
+export function machineTimeMs(clock: Clock): number {
+  return clock.machineMs?.() ?? clock.wallMs();
+}
+
+/** The wall time by which to delete data for its age. It is earlier than `wallMs` while that may be ahead. */
+export function deletionTimeMs(clock: Clock): number {
+  return clock.deletionMs?.() ?? clock.wallMs();
 }
 
 /** Resolves after `delayMs`. @throws the signal's reason, at once when it aborts. */

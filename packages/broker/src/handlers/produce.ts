@@ -284,6 +284,12 @@ function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Fail
     if (rejection !== undefined) return { ...rejection, details: { reason: "disk-full" } };
     return context.backlogRejection(target.partition) ?? target;
   }
+  // When a laptop wakes, the producer's clock has leapt too. Its retry comes after the nodes have confirmed that.
+  if (failure.code === "INVALID_TIMESTAMP" && context.clock.hasPendingLeap)
+    return {
+      code: "NOT_LEADER_OR_FOLLOWER",
+      message: "the broker's clock has leapt, and is being compared with its peers'",
+    };
   if (
     failure.details?.reason !== "max.message.bytes" ||
     context.metadata.image.featureLevel < featureLevels.anyCompressionRatio

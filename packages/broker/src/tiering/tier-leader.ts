@@ -4,6 +4,7 @@
 import type { TierSizes } from "@varve/api";
 import { ClusterError, type Offset, type TopicId } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
+import { deletionTimeMs } from "@varve/runtime";
 import {
   bytesOf,
   indexAfter,
@@ -127,7 +128,7 @@ export class TierLeader {
   get #retentionInput(): RetentionInput {
     const { log, manifest, clock } = this.#tier;
     const tailBytes = this.pendingBytes + log.tiering.activeBytes;
-    return { manifest: manifest.current, config: this.#partition.config, nowMs: clock.wallMs(), tailBytes };
+    return { manifest: manifest.current, config: this.#partition.config, nowMs: deletionTimeMs(clock), tailBytes };
   }
 
   /** Only time clears the report of a corrupt object. */

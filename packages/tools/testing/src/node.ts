@@ -141,7 +141,7 @@ export class TestNode {
       protocols: this.#options.protocols,
     };
     incarnation.running = await Promise.race([
-      startServer(config, serverPorts, hooks, signal),
+      startServer(config, serverPorts, { ...hooks, trustsClock: true }, signal),
       incarnation.ended.promise,
     ]);
     for (const name of grpcProtocols) this.#grpcAddresses.set(name, incarnation.running.protocolAddresses[name]!);

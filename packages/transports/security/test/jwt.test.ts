@@ -122,3 +122,9 @@ test("a provider with a private CA needs that CA, and the log names the setting"
   await expect(blind(await sign())).rejects.toMatchObject({ code: "BROKER_NOT_AVAILABLE" });
   expect(warnings.at(-1)).toContain("sasl.oauthbearer.jwks.endpoint.ca.file");
 });
+
+test("a token is judged at the given time, whatever the machine's clock says", async () => {
+  const yesterday = exp - 86_400;
+  expect(await verify(await sign({ exp: yesterday }), (yesterday - 60) * 1_000)).toMatchObject({ user: "alice" });
+  await expect(verify(await sign(), (exp + 60) * 1_000)).rejects.toThrow("has expired");
+});

@@ -8,6 +8,7 @@ import { tornRangeOf } from "@varve/metadata";
 import { type Failure, failureOf, featureLevels, type Offset, offsetZero, type PartitionId } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { baseOffsetOf } from "@varve/record";
+import { deletionTimeMs } from "@varve/runtime";
 import type { BrokerContext } from "../../context.ts";
 import { isInternal } from "../../coordinators/internal-topic.ts";
 import type { QueueRouter } from "../queue-router.ts";
@@ -227,7 +228,7 @@ export class RetentionGates {
   async #expiredEnd({ config, history }: Partition, end: Offset): Promise<number> {
     if (config["retention.ms"] < 0) return 0;
     try {
-      const kept = await history.findByTime(this.#broker.clock.wallMs() - config["retention.ms"], end);
+      const kept = await history.findByTime(deletionTimeMs(this.#broker.clock) - config["retention.ms"], end);
       if (kept === undefined) return end;
       return kept.kind === "batches" ? baseOffsetOf(kept.chunks[0]!, 0) : history.logStart;
     } catch (error) {

@@ -27,7 +27,7 @@ import type {
   TopicPartitions,
 } from "@varve/api";
 import { ClusterError, failureOf } from "@varve/model";
-import { sleep, TimeSlicer } from "@varve/runtime";
+import { deletionTimeMs, sleep, TimeSlicer } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, type Decision, ReplicatedState } from "../shard/index.ts";
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic/classic-membership.ts";
 import { describeAsClassic, describeAsConsumer, listingOf, summaryOf } from "./classic/views.ts";
@@ -351,7 +351,8 @@ export class GroupShard {
   async #expirePeriodically(): Promise<void> {
     for (;;) {
       await sleep(this.#options.clock, this.#options.expiryIntervalMs, this.signal);
-      await this.#forEachGroup((group) => this.#store.accept(expireOffsets(group, this.#context()), true));
+      const context = () => ({ ...this.#context(), nowMs: deletionTimeMs(this.#options.clock) });
+      await this.#forEachGroup((group) => this.#store.accept(expireOffsets(group, context()), true));
     }
   }
 

@@ -14,7 +14,7 @@ import type {
   VerifyRequest,
 } from "@varve/api";
 import { ClusterError, failureOf, invariant, type PartitionId, type TopicId } from "@varve/model";
-import { sleep, TimeSlicer } from "@varve/runtime";
+import { deletionTimeMs, sleep, TimeSlicer } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../shard/index.ts";
 import { decode, encode } from "./codec.ts";
 import { addPartitions, verify } from "./decide/add-partitions.ts";
@@ -255,7 +255,8 @@ export class TransactionShard {
       const slicer = new TimeSlicer(clock);
       try {
         for (const [transactionalId, entry] of this.#store.state.entries) {
-          const isExpired = activeOf(entry) === undefined && clock.wallMs() - entry.updateTimeMs >= idExpirationMs;
+          const isExpired =
+            activeOf(entry) === undefined && deletionTimeMs(clock) - entry.updateTimeMs >= idExpirationMs;
           if (isExpired) this.#store.accept([{ transactionalId, value: undefined }]);
           if (slicer.shouldYield) await slicer.yieldNow();
         }

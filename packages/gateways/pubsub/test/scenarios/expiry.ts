@@ -9,6 +9,8 @@ export function expiryScenarios(scene: Scene): void {
   const minutes = (count: number) => ({ messageRetentionDuration: { seconds: 60 * count } });
   const jump = (count: number) => {
     for (const node of ["n1", "n2", "n3"]) stage.world.node(node).clock.jump(60_000 * count);
+    // The nodes follow a leap once they have compared their clocks.
+    return scene.pass(2_000);
   };
 
   test("unacked messages expire after the longer of the subscription's and the topic's retention", async () => {
@@ -22,10 +24,10 @@ export function expiryScenarios(scene: Scene): void {
     const patient = await scene.subscribe(topic);
     for (const to of [topic, lasting, adopted]) await scene.publish(to, ["old", "older"]);
     expect(textsOf(await scene.pull(abandoned, 1))).toEqual(["old"]);
-    jump(6);
+    await jump(6);
     await scene.publish(topic, ["young"]);
     await scene.call("Seek", { subscription: sought, time: { seconds: 1 } });
-    jump(5);
+    await jump(5);
     await scene.pass(65_000);
     expect(await scene.take(abandoned)).toEqual(["young"]);
     expect((await stage.run(stage.varve.admin.queues.describe(`pubsub.test.${idOf(abandoned)}`))).counts.depth).toBe(0);

@@ -14,7 +14,7 @@ import {
   RecordReader,
   redriveMarkOf,
 } from "@varve/record";
-import { runInSteps, TimeSlicer } from "@varve/runtime";
+import { deletionTimeMs, runInSteps, TimeSlicer } from "@varve/runtime";
 import { createOrEmpty, temporarySuffix, unlinkIfExists } from "../io/files.ts";
 import { epochProblem } from "../segments/epoch-audit.ts";
 import { readStored } from "../segments/read.ts";
@@ -98,7 +98,10 @@ class Pass {
     const state = this.#state;
     const host = this.#host;
     const { clock, compression } = state.context.ports;
-    const nowMs = clock.wallMs();
+    const wallMs = clock.wallMs();
+    const nowMs = deletionTimeMs(clock);
+    // A new tombstone must still get its full time once deletions catch up with the wall clock.
+    const delayMs = Math.max(0, wallMs - nowMs);
     if (needsRoll(state, nowMs, host.highWatermark())) await host.roll();
     const { generation } = state;
     const target = await this.#plan(nowMs);
@@ -108,7 +111,7 @@ class Pass {
       ...(await this.#pinned(() => this.#mapKeys(target))),
       carriesProducerState: await this.#pinned(() => this.#producerRule()),
       nowMs,
-      deleteRetentionMs: state.config["delete.retention.ms"],
+      deleteRetentionMs: state.config["delete.retention.ms"] + delayMs,
       expireBelow: isCompacted(state.config) ? state.cleaner.cleanedByAll : 0,
     };
     const batches = new BatchCleaner(rules, compression);

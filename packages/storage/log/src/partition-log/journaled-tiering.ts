@@ -1,7 +1,7 @@
 // Implements `LogTiering` under the locks of a journaled log.
 
 import type { Offset } from "@varve/model";
-import type { Clock } from "@varve/runtime";
+import { type Clock, deletionTimeMs } from "@varve/runtime";
 import type { Pins } from "../io/pins.ts";
 import type { ExportedSegment, LogTiering } from "../log-tiering.ts";
 import type { EpochStart } from "../segments/epochs.ts";
@@ -47,7 +47,7 @@ export class JournaledTiering implements LogTiering {
     const { segments, changes, pins, clock } = this.#options;
     changes.checkOnline();
     const closedEnd = Math.min(below, segments.activeBase) as Offset;
-    const find = () => segments.expiredEnd(clock.wallMs(), closedEnd, keepFrom);
+    const find = () => segments.expiredEnd(deletionTimeMs(clock), closedEnd, keepFrom);
     return changes.handleDiskErrors(() => pins.hold(find), "allow-appends");
   }
 

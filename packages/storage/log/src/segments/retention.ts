@@ -3,7 +3,7 @@
 
 import type { Offset } from "@varve/model";
 import { batchHeaderBytes } from "@varve/record";
-import { DiskError } from "@varve/runtime";
+import { DiskError, machineTimeMs } from "@varve/runtime";
 import { rebuildsDone } from "./rebuild-indexes.ts";
 import type { ClosedSegment } from "./segment.ts";
 import { dropSnapshots } from "./side-files.ts";
@@ -115,10 +115,12 @@ async function isTooOld(state: LogState, segment: ClosedSegment, nowMs: number, 
 
 /** 0 for a segment whose file is gone. */
 async function lastWriteMs(state: LogState, segment: ClosedSegment): Promise<number> {
+  const { clock, disk } = state.context.ports;
   // A deferred append has yet to create the file, or to change its time.
-  if (segment.path === state.file.path && state.file.isDeferred) return state.context.ports.clock.wallMs();
+  if (segment.path === state.file.path && state.file.isDeferred) return clock.wallMs();
   try {
-    return await state.context.ports.disk.modifiedMs(segment.path);
+    // A machine whose clock is behind makes its files look older than they are.
+    return (await disk.modifiedMs(segment.path)) + Math.max(0, clock.wallMs() - machineTimeMs(clock));
   } catch (error) {
     if (error instanceof DiskError && error.kind === "not-found") return 0;
     throw error;

@@ -4,7 +4,7 @@
 // are dropped, as far ahead as readahead reaches.
 
 import { baseOffsetOf, batchSize, lastOffsetOf, recordCountOf } from "@varve/record";
-import type { CachedPages, Clock } from "@varve/runtime";
+import { type CachedPages, type Clock, machineTimeMs } from "@varve/runtime";
 
 /** A span is either one batch, or several of at most this size together. */
 const spanBytesMax = 131_072;
@@ -51,7 +51,7 @@ export class VerifiedRanges {
 
   beforeWrite(path: string, target: Pick<CachedPages, "modifiedMs">): void {
     const file = this.#files.get(path);
-    if (file !== undefined && this.#clock.wallMs() - file.writtenMs >= appendPauseMs)
+    if (file !== undefined && machineTimeMs(this.#clock) - file.writtenMs >= appendPauseMs)
       this.#dropIfModified(file, target);
   }
 
@@ -59,7 +59,7 @@ export class VerifiedRanges {
   noteWritten(path: string, position: number, batches: Uint8Array): void {
     const file = this.#files.get(path) ?? this.#addFile(path);
     // The clock rounds down.
-    file.writtenMs = this.#clock.wallMs() + 1;
+    file.writtenMs = machineTimeMs(this.#clock) + 1;
     this.#add(path, file, position, batches);
   }
 

@@ -2,7 +2,7 @@
 // files, one log at a time.
 
 import { ClusterError, type PartitionId } from "@varve/model";
-import { type Clock, type Logger, stepBudgetMs, type Timer, turn } from "@varve/runtime";
+import { type Clock, deletionTimeMs, type Logger, stepBudgetMs, type Timer, turn } from "@varve/runtime";
 import type { LogCleaner } from "../compaction/log-cleaner.ts";
 import { isTransient } from "../io/disk-errors.ts";
 import { isUnreadable } from "../io/read-retries.ts";
@@ -83,7 +83,7 @@ export class Maintenance {
     if (log === undefined || excessBytes < earlyExcessBytesMin) return;
     if (this.#options.retentionCheckMs > earlyCheckIntervalMsMax) return;
     this.#after(0, async () => {
-      if (this.#mayRetain(log)) await this.#retainLog(log, this.#options.clock.wallMs());
+      if (this.#mayRetain(log)) await this.#retainLog(log, deletionTimeMs(this.#options.clock));
     });
   }
 
@@ -108,7 +108,7 @@ export class Maintenance {
   async #retain(): Promise<void> {
     const { clock } = this.#options;
     this.#options.checkSpace();
-    const nowMs = clock.wallMs();
+    const nowMs = deletionTimeMs(clock);
     let budgetEndsMs = clock.monotonicMs() + stepBudgetMs;
     for (const log of [...this.#options.logs()]) {
       if (this.#isClosed) return;

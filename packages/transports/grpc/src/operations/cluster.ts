@@ -106,6 +106,7 @@ export const nodeOperations: Operations<OwnNodeApi> = defineOperations<OwnNodeAp
     result: {
       decode: (node) => ({
         incarnation: node.incarnation,
+        machineTimeMs: node.machineTimeMs,
         featureLevels: node.featureLevels ?? baseFeatureLevels,
         ...(node.phase === 0 ? {} : { phase: nodePhases[node.phase] }),
       }),

@@ -10046,17 +10046,20 @@ export type DescribeNodeResponse = {
   readonly incarnation: string;
   readonly featureLevels: FeatureLevelRange | undefined;
   readonly phase: contract.NodePhase;
+  readonly machineTimeMs: number | undefined;
 };
 export type DescribeNodeResponseInput = {
   readonly incarnation?: string | undefined;
   readonly featureLevels?: FeatureLevelRangeInput | undefined;
   readonly phase?: contract.NodePhase | undefined;
+  readonly machineTimeMs?: number | undefined;
 };
 export function toDescribeNodeResponse(message: contract.DescribeNodeResponse, bounds: Bounds): DescribeNodeResponse {
 return {
   incarnation: toUuid(message.incarnation, "incarnation"),
   featureLevels: message.featureLevels != null ? toFeatureLevelRange(message.featureLevels, bounds) : undefined,
   phase: message.phase,
+  machineTimeMs: message.machineTimeMs != null ? toSafeInteger(message.machineTimeMs, "machine_time_ms") : undefined,
 };
 }
 export function fromDescribeNodeResponse(value: DescribeNodeResponseInput): contract.DescribeNodeResponseInput {
@@ -10064,6 +10067,7 @@ return {
   incarnation: value.incarnation === undefined ? undefined : uuidFromText(value.incarnation),
   featureLevels: value.featureLevels === undefined ? undefined : fromFeatureLevelRange(value.featureLevels),
   phase: value.phase,
+  machineTimeMs: value.machineTimeMs,
 };
 }
 

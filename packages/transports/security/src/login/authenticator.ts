@@ -216,11 +216,11 @@ export class Authenticator {
   }
 
   async #verifyToken(attempt: Attempt, token: string, verify = this.#options.verifyToken!): Promise<Verified> {
-    const { user, person, expiresMs } = await attempt.throttled(token, () => verify(token));
+    const { clock } = this.#options;
+    const { user, person, expiresMs } = await attempt.throttled(token, () => verify(token, clock.wallMs()));
     attempt.user = user;
     const problem = userNameProblem(user);
     if (problem !== undefined) throw loginFailure(`the token is not acceptable: ${problem}`);
-    const { clock } = this.#options;
     const untilMs = clock.monotonicMs() + Math.min(verifiedTokenMs, expiresMs - clock.wallMs());
     return {
       identity: { user, person, mechanism: "OAUTHBEARER", expiresMs },

@@ -33,9 +33,10 @@ export interface TokenClaims extends Pick<Identity, "user" | "person"> {
 
 /**
  * Checks a JWT's signature and claims.
+ * @param nowMs the wall time at which the token must be valid; by default the machine's.
  * @throws {ClusterError} SASL_AUTHENTICATION_FAILED, naming the cause but never the token.
  */
-export type VerifyToken = (token: string) => Promise<TokenClaims>;
+export type VerifyToken = (token: string, nowMs?: number) => Promise<TokenClaims>;
 
 /** One login attempt, for the audit log and the throttle. */
 export interface Attempt {

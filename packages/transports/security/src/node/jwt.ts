@@ -49,13 +49,15 @@ export async function jwtVerifier(options: JwtOptions): Promise<VerifyToken> {
   const keys = new SigningKeys({ ...options, load }, url.protocol === "file:" ? await load() : undefined);
   const checks = { algorithms, issuer, clockTolerance: clockSkewSeconds, requiredClaims: ["exp"] };
 
-  return async (token) => {
-    const { payload } = await jwtVerify(token, keys.find, checks).catch((error: Error) => {
-      if (error instanceof ClusterError) throw error;
-      throw error instanceof errors.JWTExpired
-        ? loginFailure("the token has expired")
-        : invalidToken(error.message.slice(0, 200));
-    });
+  return async (token, nowMs = Date.now()) => {
+    const { payload } = await jwtVerify(token, keys.find, { ...checks, currentDate: new Date(nowMs) }).catch(
+      (error: Error) => {
+        if (error instanceof ClusterError) throw error;
+        throw error instanceof errors.JWTExpired
+          ? loginFailure("the token has expired")
+          : invalidToken(error.message.slice(0, 200));
+      },
+    );
     const { [audienceClaim]: intended, [userClaim]: user } = payload;
     if (intended === undefined) {
       throw invalidToken(

@@ -1,0 +1,101 @@
+// The clock that a server's components get. Its wall time is the machine's plus a correction, and it
+// ignores a leap of the machine's clock until `ClockWatch` has judged it. majority.ts explains origins.
+
+import type { Clock, Timer } from "@varve/runtime";
+import { toleranceMs } from "./majority.ts";
+
+/** A wall time this soon after the last checked one is no leap, so most reads skip the monotonic clock. */
+const uncheckedMsMax = 100;
+
+export interface ClockListener {
+  /** Runs inside the read that finds the leap, which returns the time as this call leaves it. */
+  onLeap(): void;
+  /** The latest time that deletions may assume; infinite if there is no doubt. */
+  deletionLimitMs(): number;
+}
+
+export class CheckedClock implements Clock {
+  readonly #machine: Clock;
+  readonly #listener: ClockListener;
+  #checkedAtMs: number;
+  #machineOriginMs: number;
+  #correctionMs = 0;
+  #hasPendingLeap = false;
+
+  constructor(machine: Clock, listener: ClockListener) {
+    this.#machine = machine;
+    this.#listener = listener;
+    this.#checkedAtMs = machine.wallMs();
+    this.#machineOriginMs = this.#checkedAtMs - machine.monotonicMs();
+  }
+
+  /** The origin of the machine's clock, as of the last check. */
+  get machineOriginMs(): number {
+    return this.#machineOriginMs;
+  }
+
+  /** The origin of `wallMs`, as of the last check. */
+  get originMs(): number {
+    return this.#machineOriginMs + this.#correctionMs;
+  }
+
+  /** What `wallMs` adds to the machine's time; an integer. */
+  get correctionMs(): number {
+    return this.#correctionMs;
+  }
+
+  get hasPendingLeap(): boolean {
+    return this.#hasPendingLeap;
+  }
+
+  wallMs(): number {
+    const machineMs = this.machineMs();
+    return machineMs + this.#correctionMs;
+  }
+
+  machineMs(): number {
+    const machineMs = this.#machine.wallMs();
+    const elapsedMs = machineMs - this.#checkedAtMs;
+    return elapsedMs >= 0 && elapsedMs < uncheckedMsMax ? machineMs : this.check();
+  }
+
+  deletionMs(): number {
+    return Math.min(this.wallMs(), this.#listener.deletionLimitMs());
+  }
+
+  monotonicMs(): number {
+    return this.#machine.monotonicMs();
+  }
+
+  setTimer(delayMs: number, callback: () => void): Timer {
+    return this.#machine.setTimer(delayMs, callback);
+  }
+
+  defer(callback: () => void): void {
+    this.#machine.defer(callback);
+  }
+
+  /** Sets the correction, which settles a pending leap. */
+  correct(byMs: number): void {
+    this.#correctionMs = Math.round(byMs);
+    this.#hasPendingLeap = false;
+  }
+
+  /** Compares the machine's wall clock with its monotonic clock. @returns the machine's time. */
+  check(): number {
+    const beforeMs = this.#machineOriginMs;
+    const readLeapMs = () => {
+      this.#checkedAtMs = this.#machine.wallMs();
+      this.#machineOriginMs = this.#checkedAtMs - this.#machine.monotonicMs();
+      return Math.round(this.#machineOriginMs - beforeMs);
+    };
+    // A pause of the process between the two reads looks like a leap, but does not repeat.
+    const leapMs = Math.abs(readLeapMs()) > uncheckedMsMax ? readLeapMs() : 0;
+    if (Math.abs(leapMs) > toleranceMs) {
+      this.#correctionMs -= leapMs;
+      this.#hasPendingLeap = true;
+      this.#listener.onLeap();
+    }
+    return this.#checkedAtMs;
+  }
+}

@@ -1,0 +1,248 @@
+// Compares this node's wall clock with those of the reference nodes, and keeps the server's clock on the
+// majority's time. docs/decisions/0065-clocks.md has the reasons.
+
+import type { NodeId } from "@varve/model";
+import type { Clock, Logger, Timer } from "@varve/runtime";
+import type { Voter } from "../config/voters.ts";
+import type { PeerResponse } from "../lifecycle/peer-calls.ts";
+import { CheckedClock } from "./checked-clock.ts";
+import { Doubts } from "./doubts.ts";
+import { judge, majorityOf, type Readings, toleranceMs } from "./majority.ts";
+
+const intervalMs = 5_000;
+/** Replaces `intervalMs` while a leap is pending, or the clock has yet to be compared. */
+const retryMs = 500;
+/** A reading is off by up to half of its round trip, so a slower one is dropped. */
+export const roundTripMsMax = 2_000;
+/** How long a leap waits for reference nodes that do not respond. */
+const pendingMsMax = 10_000;
+/** A correction changes by at least this much, so that the noise of readings does not shake the time. */
+const stepMsMin = 100;
+
+export interface ClockPeers {
+  readonly nodeId: NodeId;
+  /** The current reference nodes, which may include this one. */
+  references(): readonly Voter[];
+  /** Reads the clock of a node's machine. An older release reports none. */
+  read(node: Voter): Promise<PeerResponse<number | undefined>>;
+}
+
+/** One reading of all reference nodes. */
+interface Comparison extends Omit<Readings, "originsMs"> {
+  readonly origins: Map<NodeId, number>;
+  /** How many of the other reference nodes have not responded. */
+  silentCount: number;
+  longestTripMs: number;
+}
+
+export interface ClockStatus {
+  readonly isConfirmed: boolean;
+  /** How far the machine's clock of each reference node is ahead of this machine's. */
+  readonly offsetsMs: ReadonlyMap<NodeId, number>;
+  readonly voteCount: number;
+  /** The sum of the leaps that the node follows unconfirmed, and how much longer it doubts them. */
+  readonly leap: { readonly byMs: number; readonly leftMs: number } | undefined;
+}
+
+export class ClockWatch {
+  readonly clock: CheckedClock;
+  readonly #logger: Pick<Logger, "info" | "warn">;
+  readonly #isAlone: boolean;
+  readonly #doubts = new Doubts();
+  #peers: ClockPeers | undefined;
+  #timer: Timer | undefined;
+  /** Responses to any other comparison are ignored. */
+  #running: Comparison | undefined;
+  #latest: Comparison | undefined;
+  /** The callers of `compare`. */
+  readonly #waiting: (() => void)[] = [];
+  /** Whether a majority agrees with the server's clock, as it is corrected. */
+  #isConfirmed = false;
+  /** Whether a majority has ever responded. */
+  #hasCompared = false;
+  /** Whether the correction comes from a majority, and not just from a pending leap. */
+  #isWrong = false;
+  #leapAtMs = 0;
+
+  /** @param isAlone whether the node is a cluster by itself. Any other deletes nothing by age before it has compared clocks. */
+  constructor(machine: Clock, logger: Pick<Logger, "info" | "warn">, isAlone: boolean) {
+    this.#logger = logger;
+    this.#isAlone = isAlone;
+    this.clock = new CheckedClock(machine, {
+      onLeap: () => this.#onLeap(),
+      deletionLimitMs: () => this.#doubts.earliestMs(machine.monotonicMs()),
+    });
+    if (!isAlone) this.#doubts.notePeers(Number.NEGATIVE_INFINITY, machine.monotonicMs());
+  }
+
+  /** The machine's clock minus the majority's. Undefined while it is within the tolerance, or unknown. */
+  get errorMs(): number | undefined {
+    this.clock.machineMs();
+    return this.#isConfirmed && this.clock.correctionMs !== 0 ? -this.clock.correctionMs : undefined;
+  }
+
+  get status(): ClockStatus {
+    const { clock } = this;
+    clock.check();
+    const nowMs = clock.monotonicMs();
+    const { origins = [], hasVote, voteCount = 0 } = this.#latest ?? {};
+    const offsetsMs = new Map([...origins].map(([nodeId, originMs]) => [nodeId, originMs - clock.machineOriginMs]));
+    if (hasVote && this.#peers) offsetsMs.set(this.#peers.nodeId, 0);
+    const leaps = this.#doubts.leaps(nowMs);
+    const leap = leaps[0] && { byMs: clock.originMs - leaps[0].originMs, leftMs: leaps.at(-1)!.untilMs - nowMs };
+    return { isConfirmed: this.#isConfirmed, offsetsMs, voteCount, leap };
+  }
+
+  /** Compares the clocks from now on. */
+  start(peers: ClockPeers): void {
+    this.#peers = peers;
+    void this.#run();
+  }
+
+  /**
+   * Resolves once a majority confirms the server's clock, or the current reference nodes have all responded or timed out.
+   * @returns undefined if the clock is confirmed already, or has no peers.
+   */
+  compare(): Promise<void> | undefined {
+    if (this.#peers === undefined || this.#isConfirmed) return undefined;
+    return new Promise((resolve) => {
+      this.#waiting.push(resolve);
+      void this.#run();
+    });
+  }
+
+  close(): void {
+    this.#peers = undefined;
+    this.#running = undefined;
+    this.#timer?.cancel();
+    this.#wake();
+  }
+
+  #onLeap(): void {
+    const { clock } = this;
+    this.#isConfirmed = false;
+    this.#leapAtMs = clock.monotonicMs();
+    // The other clocks may have leapt too, so earlier readings say nothing about this leap.
+    this.#running = undefined;
+    this.#latest = undefined;
+    if (Math.abs(clock.correctionMs) <= toleranceMs) this.#correct(0);
+    else if (this.#isAlone) this.#followLeap();
+    this.#schedule(0);
+  }
+
+  #schedule(delayMs: number): void {
+    this.#timer?.cancel();
+    if (this.#peers !== undefined) this.#timer = this.clock.setTimer(delayMs, () => void this.#run());
+  }
+
+  async #run(): Promise<void> {
+    const { clock } = this;
+    const peers = this.#peers!;
+    clock.check();
+    this.#timer?.cancel();
+    const references = peers.references();
+    const others = references.filter(({ nodeId }) => nodeId !== peers.nodeId);
+    const comparison: Comparison = {
+      origins: new Map(),
+      hasVote: others.length < references.length,
+      voteCount: references.length,
+      silentCount: others.length,
+      longestTripMs: 0,
+    };
+    this.#running = comparison;
+    let isDecided = false;
+    const read = async (node: Voter) => {
+      const sentMs = clock.monotonicMs();
+      const response = await peers.read(node);
+      const tripMs = clock.monotonicMs() - sentMs;
+      clock.check();
+      if (this.#running !== comparison || response.kind === "failed" || tripMs > roundTripMsMax) return;
+      comparison.silentCount -= 1;
+      if (response.value === undefined) return;
+      comparison.origins.set(node.nodeId, response.value - (sentMs + tripMs / 2));
+      comparison.longestTripMs = Math.max(comparison.longestTripMs, tripMs);
+      isDecided ||= this.#followMajority(comparison);
+    };
+    await Promise.all(others.map(read));
+    if (this.#running !== comparison) return;
+    this.#running = undefined;
+    this.#latest = comparison;
+    if (!isDecided) this.#decideWithoutMajority(comparison);
+    this.#wake();
+    this.#schedule(clock.hasPendingLeap || !this.#hasCompared ? retryMs : intervalMs);
+  }
+
+  /** @returns whether the machines' clocks have a majority. */
+  #followMajority(comparison: Comparison): boolean {
+    const { machineOriginMs, originMs, correctionMs } = this.clock;
+    // A wrong clock must come well within the tolerance, so that one at its edge does not come and go.
+    const verdict = judge(machineOriginMs, readingsOf(comparison), this.#isWrong ? toleranceMs / 2 : toleranceMs);
+    if (verdict.kind === "no-majority") return false;
+    if (verdict.kind === "agrees") this.#confirm(0);
+    else {
+      const stepMs = verdict.majorityOriginMs - originMs;
+      this.#confirm(correctionMs + (Math.abs(stepMs) > stepMsMin + comparison.longestTripMs / 2 ? stepMs : 0));
+    }
+    return true;
+  }
+
+  #decideWithoutMajority(comparison: Comparison): void {
+    const { clock } = this;
+    const { silentCount, voteCount } = comparison;
+    const readings = readingsOf(comparison);
+    // The time from before a leap still has this node's vote. So one good peer of two is enough to reject the leap.
+    const agreedMs = [0, clock.correctionMs].find(
+      (byMs) => judge(clock.machineOriginMs + byMs, readings).kind === "agrees",
+    );
+    if (agreedMs !== undefined) {
+      this.#confirm(agreedMs);
+      return;
+    }
+    this.#isConfirmed = false;
+    const nowMs = clock.monotonicMs();
+    // A confirmed correction outlasts the silence of the peers. A pending leap does not.
+    const isWaitOver = silentCount === 0 || (clock.hasPendingLeap && nowMs - this.#leapAtMs >= pendingMsMax);
+    if (isWaitOver && clock.correctionMs !== 0) this.#followLeap();
+    if (silentCount > 0 && voteCount - silentCount < majorityOf(voteCount)) return;
+    this.#hasCompared = true;
+    const earliestMs = Math.min(...readings.originsMs);
+    this.#doubts.notePeers(earliestMs < clock.originMs - toleranceMs ? earliestMs : undefined, nowMs);
+  }
+
+  #confirm(correctionMs: number): void {
+    this.#correct(correctionMs);
+    this.#isConfirmed = true;
+    this.#hasCompared = true;
+    this.#doubts.clear();
+    this.#wake();
+  }
+
+  #correct(byMs: number): void {
+    this.clock.correct(byMs);
+    if (this.#isWrong === (byMs !== 0)) return;
+    this.#isWrong = byMs !== 0;
+    if (byMs === 0) this.#logger.info("the machine's clock agrees with the cluster again");
+    else
+      this.#logger.warn("the machine's clock is wrong; using the majority's time", {
+        aheadMs: -this.clock.correctionMs,
+      });
+  }
+
+  /** Goes on with the machine's time, since a laptop that wakes looks just like a wrong clock. */
+  #followLeap(): void {
+    const { clock } = this;
+    const byMs = -clock.correctionMs;
+    this.#doubts.noteLeap(clock.originMs, clock.machineOriginMs, clock.monotonicMs());
+    clock.correct(0);
+    this.#isWrong = false;
+    this.#logger.warn("the machine's clock has leapt, and no majority confirms it", { byMs });
+  }
+
+  #wake(): void {
+    for (const resolve of this.#waiting.splice(0)) resolve();
+  }
+}
+
+function readingsOf({ origins, hasVote, voteCount }: Comparison): Readings {
+  return { originsMs: [...origins.values()], hasVote, voteCount };
+}

@@ -1,0 +1,48 @@
+// The other times that may be the true one while no majority confirms this node's clock. Deletions go by
+// the earliest of them. Each doubt ends after an hour, or a laptop that wakes would never delete again.
+
+import { toleranceMs } from "./majority.ts";
+
+export const doubtMs = 3_600_000;
+const leapsMax = 16;
+
+interface Doubt {
+  /** The origin of the other time; see majority.ts. */
+  readonly originMs: number;
+  /** In monotonic time, like every `nowMs` below. */
+  readonly untilMs: number;
+}
+
+export class Doubts {
+  /** The times from before each unconfirmed leap, oldest first. */
+  #leaps: readonly Doubt[] = [];
+  #peers: Doubt | undefined;
+
+  /** A leap back to the time from before an earlier leap ends the doubts since then. */
+  noteLeap(fromOriginMs: number, toOriginMs: number, nowMs: number): void {
+    const leaps = this.leaps(nowMs);
+    const undone = leaps.findIndex(({ originMs }) => Math.abs(originMs - toOriginMs) <= toleranceMs);
+    const leap = { originMs: fromOriginMs, untilMs: nowMs + doubtMs };
+    this.#leaps = undone >= 0 ? leaps.slice(0, undone) : [...leaps.slice(0, leapsMax - 1), leap];
+  }
+
+  /** Sets the earliest origin that a peer may have, or undefined if no peer disagrees. A repeat does not extend the doubt. */
+  notePeers(originMs: number | undefined, nowMs: number): void {
+    this.#peers = originMs === undefined ? undefined : { originMs, untilMs: this.#peers?.untilMs ?? nowMs + doubtMs };
+  }
+
+  clear(): void {
+    this.#leaps = [];
+    this.#peers = undefined;
+  }
+
+  leaps(nowMs: number): readonly Doubt[] {
+    return this.#leaps.filter(({ untilMs }) => nowMs < untilMs);
+  }
+
+  /** The earliest wall time that may be true; infinite without a doubt. */
+  earliestMs(nowMs: number): number {
+    const doubts = this.#leaps.concat(this.#peers ?? []).filter(({ untilMs }) => nowMs < untilMs);
+    return Math.max(0, Math.floor(nowMs + Math.min(...doubts.map(({ originMs }) => originMs))));
+  }
+}

@@ -1,0 +1,59 @@
+// Connects a node's `ClockWatch` to its peers, its health findings and its metrics.
+
+import type { ConnectPeer } from "@varve/api";
+import type { Broker } from "@varve/broker";
+import type { MetadataImage } from "@varve/metadata";
+import type { NodeId } from "@varve/model";
+import type { Metrics } from "@varve/runtime";
+import type { Voter } from "../config/voters.ts";
+import { PeerCalls } from "../lifecycle/peer-calls.ts";
+import { clockFindings } from "./clock-findings.ts";
+import { type ClockWatch, roundTripMsMax } from "./clock-watch.ts";
+import { referenceNodes } from "./majority.ts";
+
+export interface ClockWiring {
+  readonly nodeId: NodeId;
+  /** The configured controllers, which count until the metadata lists them. */
+  readonly voters: readonly Voter[];
+  /** Undefined on a node that is a cluster by itself. */
+  readonly connect: ConnectPeer | undefined;
+  readonly broker: Broker | undefined;
+  readonly image: () => MetadataImage;
+}
+
+export function startComparingClocks(watch: ClockWatch, metrics: Metrics, wiring: ClockWiring): void {
+  const { nodeId, voters, connect, broker, image } = wiring;
+  const { clock } = watch;
+  broker?.addHealthSource(() => clockFindings(watch.status, nodeId, image()));
+  metrics.gauge(
+    {
+      name: "varve_clock_offset_seconds",
+      help: "The machine's clock minus the cluster's time; negative if it is behind.",
+    },
+    () => {
+      const offsetsMs = [...watch.status.offsetsMs.values()].sort((a, b) => a - b);
+      const middle = [offsetsMs[(offsetsMs.length - 1) >> 1] ?? 0, offsetsMs[offsetsMs.length >> 1] ?? 0];
+      // Of two middle clocks the nearer one counts, so that a wrong peer does not show as this node's offset.
+      const [medianMs] = middle.sort((a, b) => Math.abs(a) - Math.abs(b));
+      return (0 - Math.round(clock.correctionMs || medianMs!)) / 1_000;
+    },
+  );
+  metrics.gauge(
+    {
+      name: "varve_clock_deletion_delay_seconds",
+      help: "How far retention lags the clock, because no majority of nodes confirms its time.",
+    },
+    () => Math.max(0, clock.wallMs() - clock.deletionMs()) / 1_000,
+  );
+  if (connect === undefined) return;
+  const calls = new PeerCalls(clock, connect);
+  watch.start({
+    nodeId,
+    references() {
+      const { controllers, brokers } = image();
+      return referenceNodes(controllers.length > 0 ? controllers : voters, brokers.values());
+    },
+    read: (peer) =>
+      calls.call(peer, roundTripMsMax, async ({ node }, signal) => (await node.describeNode(signal)).machineTimeMs),
+  });
+}
