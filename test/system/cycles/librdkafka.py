@@ -6,9 +6,9 @@ import threading
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer, TopicPartition
 
-role, bootstrap, topic, argument = sys.argv[1:]
+role, bootstrap, topic, argument, settings = sys.argv[1:]
 # Connection failures are expected, so only critical messages are logged.
-common = {"bootstrap.servers": bootstrap, "reconnect.backoff.max.ms": 1000, "log_level": 2}
+common = {"bootstrap.servers": bootstrap, "reconnect.backoff.max.ms": 1000, "log_level": 2, **json.loads(settings)}
 
 
 def emit(message):

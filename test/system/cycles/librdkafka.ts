@@ -24,10 +24,13 @@ export function whyNoLibrdkafka(): string | undefined {
     : `${python} lacks the confluent-kafka package`;
 }
 
-export function librdkafkaClients(bootstrap: string): LoadClients {
+/** @param settings more of librdkafka's properties, for every client. */
+export function librdkafkaClients(bootstrap: string, settings: Readonly<Record<string, number>> = {}): LoadClients {
+  const json = JSON.stringify(settings);
   return {
-    producer: async (topic) => producerOf(start("produce", bootstrap, topic, String(timeoutMs))),
-    consumer: async (topic, partitionCount) => consumerOf(start("consume", bootstrap, topic, String(partitionCount))),
+    producer: async (topic) => producerOf(start("produce", bootstrap, topic, String(timeoutMs), json)),
+    consumer: async (topic, partitionCount) =>
+      consumerOf(start("consume", bootstrap, topic, String(partitionCount), json)),
   };
 }
 

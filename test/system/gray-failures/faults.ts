@@ -47,6 +47,8 @@ export interface Fault {
 
   readonly recordBytes?: number;
   readonly queueCount?: number;
+  /** Whether clients lose connections without an error. */
+  readonly silencesClients?: boolean;
   readonly usesHostNames?: boolean;
   /** Whether the SDK connects while the nodes start, so that its first attempts fail. */
   readonly connectsEarly?: boolean;
@@ -135,7 +137,13 @@ export const faults: readonly Fault[] = [
     findings: ["address-unreachable"],
     mayStall: true,
   },
-  { name: "cut-off", about: "the node reaches neither peers nor clients", inject: unplug, ...badLink },
+  {
+    name: "cut-off",
+    about: "the node reaches neither peers nor clients",
+    inject: unplug,
+    silencesClients: true,
+    ...badLink,
+  },
   {
     name: "new-address",
     about: "the node vanishes, and returns with another address under its name",
@@ -147,6 +155,7 @@ export const faults: readonly Fault[] = [
       scene.machines.network.move(scene.sick);
       restart(scene);
     },
+    silencesClients: true,
     usesHostNames: true,
     ...badLink,
   },
@@ -184,6 +193,7 @@ export const faults: readonly Fault[] = [
     inject({ machines: { network } }) {
       for (const nodeId of brokers) network.dropConnections(nodeId, [clientAddress]);
     },
+    silencesClients: true,
   },
   {
     name: "isolated",

@@ -54,7 +54,7 @@ export async function startVarve(
   const { admin } = observer;
   await admin.createTopic({ name: topic, partitions: partitionCount, replicationFactor: brokers.length });
   if (needs.readsBacklog) await writeBacklog(observer);
-  const load = starting.use(new SteadyLoad(cluster.kafkaBootstrap, needs.recordBytes));
+  const load = starting.use(new SteadyLoad(cluster.kafkaBootstrap, needs));
   const checkPlantedState = await startSdkLoad(varve, load, needs.queueCount);
   await load.startKafkaClients();
 

@@ -4,6 +4,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { librdkafkaClients } from "../../cycles/librdkafka.ts";
 import type { LoadClients, LoadConsumer } from "../../load-clients.ts";
+import type { Fault } from "../faults.ts";
 import { Flow } from "./flow.ts";
 
 export const topic = "load";
@@ -11,6 +12,7 @@ export const partitionCount = 6;
 const recordsPerSecond = 60;
 /** The audit ends once no record has arrived for this long. */
 const auditIdleMs = 10_000;
+const shortTimeouts = { "socket.timeout.ms": 5_000, "socket.connection.setup.timeout.ms": 5_000 };
 
 type Send = (record: { partition: number; key: string; value: string }) => Promise<unknown>;
 
@@ -29,8 +31,9 @@ export class SteadyLoad implements AsyncDisposable {
   readonly #kafka: LoadClients;
   readonly #value: string;
 
-  constructor(kafkaBootstrap: string, recordBytes = 100) {
-    this.#kafka = librdkafkaClients(kafkaBootstrap);
+  constructor(kafkaBootstrap: string, { recordBytes = 100, silencesClients }: Partial<Fault>) {
+    // By default librdkafka waits 60 s on a silent connection, whatever the cluster does.
+    this.#kafka = librdkafkaClients(kafkaBootstrap, silencesClients ? shortTimeouts : {});
     this.#value = "x".repeat(recordBytes);
   }
 
