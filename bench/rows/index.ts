@@ -10,6 +10,7 @@ import { compaction } from "./compaction.ts";
 import { gapHang, gapKill, gapStop } from "./failover.ts";
 import { fetch1m } from "./fetch.ts";
 import { restProduce, subscribers } from "./gateway.ts";
+import { grayFailures } from "./gray-failures.ts";
 import { groupConsume, groupTakeover, idleGroups } from "./groups.ts";
 import { jobRows } from "./jobs.ts";
 import { limitedKeys } from "./limited-keys.ts";
@@ -79,6 +80,7 @@ export const rows: readonly Row[] = [
   scale,
   scaleVersusRelease,
   scaleVersusKafka,
+  grayFailures,
   groupConsume,
   groupTakeover,
   idleGroups,

@@ -15,7 +15,7 @@ import { cipherSuite, type TlsFiles } from "./tls.ts";
 export type System = "Varve" | "Kafka";
 
 /** The heap and collector settings of kafka-server-start.sh. */
-const kafkaJvmOptions = [
+export const kafkaJvmOptions = [
   "-Xms1g",
   "-Xmx1g",
   "-XX:+UseG1GC",
