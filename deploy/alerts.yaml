@@ -91,6 +91,22 @@ groups:
           summary: Broker {{ $labels.broker }} of {{ $labels.job }} has been demoted for 10 minutes
           description: New records have one copy fewer when they are acked. Run `varve cluster health`.
 
+      - alert: VarveStaleView
+        expr: varve_view_stale > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} gets no new cluster metadata, and sends its clients elsewhere"
+          description: Its `/readyz` gives the evidence. Check its disk and its network to the other nodes.
+
+      - alert: VarveAddressUnreachable
+        expr: varve_unreachable_addresses > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} no longer reaches another broker's client address"
+          description: Run `varve cluster health` on a client's machine. It names the broker and the address.
+
       - alert: VarveNodeOftenSilent
         expr: sum by (job) (increase(varve_silent_follower_removals_total[10m])) > 0
         for: 30m

@@ -32,6 +32,7 @@ export const longScenarios: RegExp = matching([
   "test/sim/scenarios/hung-node",
   "test/sim/scenarios/queue-deploys",
   "test/sim/scenarios/safe-restarts",
+  "test/sim/scenarios/stale-view",
   "test/sim/scenarios/tiered-backups",
   "test/sim/scenarios/transient-disk-errors",
   "test/sim/scenarios/wrong-clocks",

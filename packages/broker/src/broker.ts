@@ -1,7 +1,7 @@
 // Wires a broker's components together and manages their start and shutdown.
 
 import type { LogStore } from "@varve/log";
-import { ClusterError, InvariantError, type PartitionId, supportedFeatureLevels, type TopicId } from "@varve/model";
+import { ClusterError, type PartitionId, supportedFeatureLevels, type TopicId } from "@varve/model";
 import type { ObjectStore, Ports } from "@varve/runtime";
 import { BucketArchive } from "@varve/tiered";
 import { stateOf } from "./appliers/affected-partitions.ts";
@@ -12,7 +12,7 @@ import { monitorBackupAge } from "./backup/backup-age.ts";
 import { restoreFindings } from "./backup/backup-api.ts";
 import { createCatalog } from "./catalog/catalog.ts";
 import { clientApi } from "./client-api.ts";
-import type { BrokerCluster, MetadataListener } from "./cluster.ts";
+import type { BrokerCluster } from "./cluster.ts";
 import { type BrokerContext, brokerMetrics } from "./context.ts";
 import type { Broker, BrokerOptions } from "./contract.ts";
 import { controllerLink } from "./controller-link/controller-link.ts";
@@ -40,7 +40,7 @@ import { holdUntil } from "./hold-until.ts";
 import { type DrainingOptions, drain, waitForRelease } from "./membership/draining.ts";
 import { Membership } from "./membership/membership.ts";
 import { AppliedMetadata } from "./metadata/applied-metadata.ts";
-import { followMetadata } from "./metadata/metadata-follower.ts";
+import { brokerView } from "./metadata/broker-view.ts";
 import { QuorumWatch } from "./metadata/quorum-watch.ts";
 import { type BrokerMirrors, hostMirrors } from "./mirror/mirror-host.ts";
 import { observeNode } from "./observations/observe-node.ts";
@@ -126,6 +126,7 @@ export function createBroker(
       observations: observeNode(observers),
       ...(options.isStopping?.() && { isStopping: true }),
     }),
+    onResponse: (index) => view.onHeartbeat(index),
     heartbeatIntervalMs,
     closeSignal: lifetime.signal,
   });
@@ -178,10 +179,12 @@ export function createBroker(
     removed,
   });
   const deadlines = new RequestDeadlines(clock);
+  const { clusterId } = logs.identity;
+  const local = { nodeId, clock, entropy, logger, metrics, heartbeatIntervalMs, closeSignal: lifetime.signal };
+  const remote = { clusterId, cluster, controllers, link, peerMonitor };
+  const { feed, view, redirects } = brokerView({ ...local, ...remote, metadata, deadlines });
   const { objectStore } = ports;
-  const archive =
-    objectStore &&
-    new BucketArchive({ ...ports, objectStore }, { clusterId: logs.identity.clusterId, closed: lifetime.signal });
+  const archive = objectStore && new BucketArchive({ ...ports, objectStore }, { clusterId, closed: lifetime.signal });
   const context: BrokerContext = {
     nodeId,
     clock,
@@ -197,6 +200,8 @@ export function createBroker(
     peers,
     repairs,
     deadlines,
+    view,
+    redirects,
     fetchBudget: new FetchBudget(clock),
     rackReaders: { lastFetchMs: Number.NEGATIVE_INFINITY },
     producerIds: new ProducerIds(link, lifetime.signal, () => metadata.image.nextProducerId),
@@ -215,6 +220,7 @@ export function createBroker(
     metrics: brokerMetrics(metrics, metadata),
   };
   const duplicates = new DuplicateFindings(nodeId, clock);
+  context.health.add(() => view.findings());
   context.health.add(() => duplicates.findings());
   context.health.add(() => diskFindings(context));
   context.health.add(() => stallFindings(nodeId, observeNode(observers).stall));
@@ -267,23 +273,6 @@ export function createBroker(
   );
   metrics.gauge({ name: "varve_waiting_writes", help: "Produce requests awaiting a commit." }, () => deadlines.count);
 
-  function follow(listener: MetadataListener): void {
-    const { metadata: local, connect } = cluster;
-    if (local !== undefined) {
-      const stop = local(listener);
-      lifetime.signal.addEventListener("abort", stop, { once: true });
-      return;
-    }
-    if (connect === undefined) throw new InvariantError("a broker without a local controller needs peer connections");
-    const { clusterId } = logs.identity;
-    const { committedIndex } = link;
-    void followMetadata(
-      { clock, entropy, logger, connect, controllers, clusterId, committedIndex, peerMonitor },
-      listener,
-      lifetime.signal,
-    );
-  }
-
   /** Waits for the first image's logs, with a timeout so that one stuck log cannot block the rest. */
   async function firstLogs(signal: AbortSignal): Promise<void> {
     try {
@@ -309,6 +298,8 @@ export function createBroker(
     queuePeerApi: queues.peerApi,
     mirrorPeerApi: mirrors.peerApi,
     security: securityStore(context),
+    view,
+    redirects,
     get orphaned() {
       return link.orphaned;
     },
@@ -331,10 +322,10 @@ export function createBroker(
       let isKnown = false;
       let latestIndex = 0;
       const commit = holdUntil(() => options.checkClock?.(), metadata.commit.bind(metadata), lifetime.signal);
-      follow((image, index) => {
+      feed.start((image, index) => {
         if (quorum?.accepts(image) === false) return;
         // A lagging controller sends older images, which would bring back removed users and ACLs.
-        if (index >= latestIndex) options.onImage?.(image);
+        if (index >= latestIndex) options.onImage?.(image, index);
         latestIndex = Math.max(latestIndex, index);
         controllers.follow(image, index);
         membership.setFeatureLevel(image.featureLevel);
@@ -345,7 +336,7 @@ export function createBroker(
         publisher.follow(image);
       });
       const { identity, generations } = logs;
-      const { clusterId, directoryId } = identity;
+      const { directoryId } = identity;
       const place = { ...advertised, rack, host };
       const known = { directoryId, startedClean: !logs.mayLackUnsynced, lostPartitions: logs.lostLogs, generations };
       await membership.join(
@@ -356,6 +347,7 @@ export function createBroker(
       await metadata.waitImage(1, signal);
       // A single node has no broker to hand leadership to.
       if (cluster.connect !== undefined && !lifetime.signal.aborted) for (const monitor of monitors) monitor.start();
+      view.start();
       await firstLogs(signal);
       await publisher.whenOffered(signal);
       repairs?.start();
@@ -394,6 +386,7 @@ export function createBroker(
       for (const coordinator of coordinators) coordinator.close();
       membership.close();
       for (const monitor of monitors) monitor.close();
+      view.close();
       topics.close();
       tiering.close();
       replication.close();

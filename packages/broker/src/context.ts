@@ -11,6 +11,8 @@ import type { FetchBudget } from "./fetch-budget.ts";
 import type { HealthSources } from "./health/health-sources.ts";
 import type { Membership } from "./membership/membership.ts";
 import type { AppliedMetadata } from "./metadata/applied-metadata.ts";
+import type { ClientRedirects } from "./metadata/client-redirects.ts";
+import type { ViewMonitor } from "./metadata/view-monitor.ts";
 import type { Partitions } from "./partitions.ts";
 import type { ProducerIds } from "./producer-ids.ts";
 import type { Repairs } from "./repair/repairs.ts";
@@ -74,6 +76,8 @@ export interface BrokerContext {
   readonly mirrors: MirrorApi;
   readonly health: HealthSources;
   readonly metrics: BrokerMetrics;
+  readonly view: Pick<ViewMonitor, "ageMs" | "findings" | "staleness">;
+  readonly redirects: Pick<ClientRedirects, "failure" | "whileCoordinating">;
 }
 
 export function brokerMetrics(metrics: Metrics, metadata: BrokerContext["metadata"]): BrokerMetrics {

@@ -38,6 +38,8 @@ import type { Failure, ListenerId, NodeId, PartitionId, ServerConfig, TopicId } 
 import type { Partition } from "@varve/partition";
 import type { GroupOptions } from "./groups/group-coordinator.ts";
 import type { HealthSource } from "./health/health-sources.ts";
+import type { ClientRedirects } from "./metadata/client-redirects.ts";
+import type { ViewMonitor } from "./metadata/view-monitor.ts";
 import type { StartMirrors } from "./mirror/mirror-host.ts";
 import type { ProcessUsage } from "./observations/resource-monitor.ts";
 import type { ScheduleOptions } from "./schedules/context.ts";
@@ -68,7 +70,7 @@ export interface BrokerOptions {
   /** Whether the node has been told to stop. */
   readonly isStopping?: (() => boolean) | undefined;
   /** Called with each committed image, in order, before it is applied. */
-  readonly onImage?: (image: MetadataImage) => void;
+  readonly onImage?: (image: MetadataImage, index: number) => void;
 }
 
 export type AdvertisedAddresses = Pick<BrokerRegistration, "addresses" | "listeners" | "clusterAddress">;
@@ -141,4 +143,6 @@ export interface Broker {
   readonly imageIndex: number;
   /** Resolves when `image` is next replaced. @throws the signal's reason. */
   nextImage(signal: AbortSignal): Promise<void>;
+  readonly view: Pick<ViewMonitor, "confirmedIndex" | "staleness">;
+  readonly redirects: Pick<ClientRedirects, "rejectionOf" | "onRejection">;
 }

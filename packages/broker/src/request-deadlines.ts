@@ -1,13 +1,14 @@
 // Expires pending requests in one periodic sweep. Most writes finish in about a millisecond, so a
 // timer per request would be wasteful.
 
-import { renewedSet } from "@varve/model";
+import { type Failure, renewedSet } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 
 export interface PendingRequest {
+  readonly startedMs: number;
   readonly deadlineMs: number;
-  /** Called once if the request is still pending after its deadline. */
-  expire(): void;
+  /** Called once if the request is still pending after its deadline, or with the `failure` that ends it sooner. */
+  expire(failure?: Failure): void;
 }
 
 /** A request may expire up to this much late. */
@@ -34,6 +35,13 @@ export class RequestDeadlines {
   remove(request: PendingRequest): void {
     this.#pending.delete(request);
     this.#pending = renewedSet(this.#pending);
+  }
+
+  /** Fails the requests that have been pending for `ageMs`. */
+  failOverdue(ageMs: number, failure: Failure): void {
+    const nowMs = this.#clock.monotonicMs();
+    for (const request of [...this.#pending])
+      if (nowMs - request.startedMs >= ageMs && this.#pending.delete(request)) request.expire(failure);
   }
 
   /** Expires all pending requests. */

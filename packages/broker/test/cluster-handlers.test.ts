@@ -184,7 +184,13 @@ test("only a Kafka listener omits a silent broker, and only once it leads nothin
     const listeners = [{ name: "kafka", protocol: "kafka", security: "plaintext", address: "host:9092" }];
     for (const id of [2, 3]) await commit({ ...brokerRecord(id, { epoch: id }), listeners });
     const listed = (listener: number | string, silent: number[]) => {
-      const context = { link: {}, metadata: broker, silentBrokers: () => silent } as unknown as BrokerContext;
+      const context = {
+        link: {},
+        nodeId: 1,
+        view: {},
+        metadata: broker,
+        silentBrokers: () => silent,
+      } as unknown as BrokerContext;
       return describeCluster(context, listener).brokers.map(({ id }) => id);
     };
     expect(listed("kafka", [])).toEqual([2, 3]);

@@ -71,11 +71,15 @@ export function controllerApi(
         successors = await surveys.successors(registration, result, signal);
       }
     },
-    heartbeat(request, signal) {
+    async heartbeat(request, signal) {
       const { brokerId, brokerEpoch } = request;
       sessions.recordHeartbeat(brokerId, brokerEpoch);
       judge.observe(request);
-      return loop.readOrSubmit((image) => heartbeat(image, request, sessions.isReachable(brokerId)), signal);
+      const result = await loop.readOrSubmit(
+        (image) => heartbeat(image, request, sessions.isReachable(brokerId)),
+        signal,
+      );
+      return { ...result, metadataIndex: loop.committedIndex };
     },
     removeBroker: (brokerId, signal) => loop.submit((image) => removeBroker(image, brokerId), signal),
     setDemoted: (nodeId, isDemoted, signal) => loop.submit((image) => setDemoted(image, nodeId, isDemoted), signal),

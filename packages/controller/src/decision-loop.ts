@@ -73,6 +73,10 @@ export class DecisionLoop implements MetadataLogListener {
     return this.current;
   }
 
+  get committedIndex(): number {
+    return this.state.committedIndex;
+  }
+
   get waitingCount(): number {
     return this.waiting.length;
   }

@@ -87,7 +87,7 @@ async function listenForKafka(
 ): Promise<KafkaListener> {
   const { broker, health } = served;
   const { serveKafka } = ports.kafkaTransport ?? (await import("@varve/transport-kafka"));
-  return serveKafka({
+  const listener = await serveKafka({
     ...ports,
     hashing: hashingOf(ports),
     endpoints: config["kafka.listener"].map((address, at) => endpointOf(address, kafkaListenerName(at), ports, served)),
@@ -98,8 +98,13 @@ async function listenForKafka(
     },
     autoCreateTopics: () => effectiveSetting(broker.image, config, "auto.create.topics.enable", config["node.id"]),
     listsInternalTopics: () => settingAcrossUpgrade(broker.image, config, "kafka.list.internal.topics"),
-    isServing: () => health.isServing && canServeKafka(broker.image, config["node.id"]),
+    isServing: () =>
+      health.isServing &&
+      canServeKafka(broker.image, config["node.id"]) &&
+      broker.redirects.rejectionOf("kafka") === undefined,
   });
+  broker.redirects.onRejection("kafka", () => listener.disconnectAll());
+  return listener;
 }
 
 /**

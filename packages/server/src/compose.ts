@@ -27,6 +27,7 @@ import { followLogLevel } from "./log-level.ts";
 import { MetricTap } from "./monitoring/metric-tap.ts";
 import { nodeFigures } from "./monitoring/node-figures.ts";
 import { peerApi } from "./peer-api.ts";
+import { AddressMonitor } from "./peers/address-monitor.ts";
 import { PeerLinks } from "./peers/peer-links.ts";
 import { type ProbeHooks, Probes } from "./probes.ts";
 import type { ProtocolAddresses } from "./protocol-listeners.ts";
@@ -221,7 +222,11 @@ async function start(
     followLogLevel(config, logger, hooks.setLogLevel),
   ];
   let latestImage = emptyImage;
-  const onImage = (image: MetadataImage) => {
+  let imageIndex = 0;
+  const onImage = (image: MetadataImage, index: number) => {
+    // The local controller can lag behind the broker, and its images would bring back removed users and ACLs.
+    if (index < imageIndex) return;
+    imageIndex = index;
     latestImage = image;
     for (const listener of imageListeners) listener(image);
   };
@@ -257,6 +262,7 @@ async function start(
     featureLevels: reportedFeatureLevels(config),
     phase: status.phase,
     machineTimeMs: clocks?.clock.machineMs(),
+    metadataIndex: broker?.view.confirmedIndex,
   });
   const { version = "" } = hooks;
   let protocolAddresses: RunningServer["protocolAddresses"] = {};
@@ -326,6 +332,7 @@ async function start(
   protocolAddresses = gateways?.protocolAddresses ?? {};
   if (hooks.serveGateway !== undefined) await gateways?.listen(hooks.serveGateway);
   status.acceptRequests();
+  if (broker && peers) components.add(new AddressMonitor(nodeId, ports, broker), closeComponent);
   if (broker !== undefined && kafkaAddresses.length > 0 && broker.image.featureLevel < featureLevels.namedListeners) {
     logger.info(
       `Kafka clients are served once all nodes are up and the cluster reaches feature level ${featureLevels.namedListeners}`,

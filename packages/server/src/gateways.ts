@@ -86,6 +86,7 @@ export class Gateways {
       pool,
       gatekeeper: access.bareGatekeeper(),
       image: () => broker.image,
+      redirects: broker.redirects,
     });
   }
 

@@ -9,7 +9,7 @@ export interface ReadinessCheck {
   readonly problem: string | undefined;
   /** What the caller should know although the check passes. */
   readonly note?: string | undefined;
-  /** The check only waits for a restarted node to catch up. `/healthz` omits it. */
+  /** The check only waits for the node to catch up with the cluster. `/healthz` omits it. */
   readonly isCatchUp?: boolean;
 }
 

@@ -1,5 +1,6 @@
 // Opens the listeners of the enabled protocol gateways: on one connection host, or as gRPC servers.
 
+import type { Broker } from "@varve/broker";
 import type { ProtocolContext } from "@varve/gateway";
 import type { ConnectionHost } from "@varve/listener";
 import { type MetadataImage, mirrorsOf } from "@varve/metadata";
@@ -25,6 +26,7 @@ export interface ProtocolListeners {
 interface Served {
   readonly pool: MemoryPool;
   readonly gatekeeper: Gatekeeper<unknown>;
+  readonly redirects: Broker["redirects"];
   readonly image: () => MetadataImage;
 }
 
@@ -35,17 +37,18 @@ const belowLevel = `the protocol gateways are served once all nodes are up and t
 export async function listenForProtocols(
   context: ProtocolContext,
   ports: ServerPorts,
-  { pool, gatekeeper, image }: Served,
+  { pool, gatekeeper, image, redirects }: Served,
 ): Promise<ProtocolListeners> {
   const { config } = context;
   const names = enabledProtocols(config);
   const { ConnectionHost, gateways } = ports.protocols ?? (await loadProtocolModules(names, config));
   const connectionsMax = connectionLimits(config, ports).gateways;
-  const unavailable = () => unavailableCause(image());
+  const unavailable = () => unavailableCause(image()) ?? redirects.rejectionOf("gateway");
   const tls = ports.security?.tls?.clients;
   const warning = new ConnectionLimitWarning(context, connectionsMax);
   const onFull = (): void => warning.log(host);
   const host = new ConnectionHost({ ...ports, pool, gatekeeper, tls, connectionsMax, onFull, unavailable });
+  redirects.onRejection("gateway", (reason) => host.disconnectAll(reason));
   context.broker.addHealthSource(() => warning.findings(host));
   const addresses: { [Name in ProtocolName]?: string } = {};
   const listeners: Pick<ProtocolListeners, "drain">[] = [host];

@@ -16,6 +16,8 @@ export interface ClusterDescription {
   readonly clusterId: string;
   readonly controllerId: NodeId;
   readonly brokers: readonly BrokerDescription[];
+  /** Set if the responding broker is demoted or has a stale view. The SDK then prefers another broker. */
+  readonly isDegraded?: boolean | undefined;
 }
 
 /** A broker as an operator sees it. */
@@ -36,6 +38,8 @@ export interface BrokerHealth extends BrokerDescription {
    * unless it is demoted.
    */
   readonly demotedFor?: DemotionCause | undefined;
+  /** The advertised `host:port` of each of the broker's Kafka listeners. */
+  readonly kafkaAddresses?: readonly string[];
 }
 
 /** Partitions that fail one health check. */
@@ -98,6 +102,11 @@ export interface ClusterHealth {
    * is down, slow or of an older release reports none.
    */
   readonly findings?: readonly HealthFinding[] | undefined;
+  /**
+   * The responding broker, and the time since its metadata was last known to be current. A report from a stale
+   * view says nothing reliable about other nodes. Older brokers omit this field.
+   */
+  readonly view?: { readonly brokerId: NodeId; readonly ageMs: number; readonly isStale: boolean } | undefined;
 }
 
 /** One broker's produce and fetch totals since it started. Replication is not counted. */

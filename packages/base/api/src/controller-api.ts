@@ -76,6 +76,8 @@ export interface BrokerHeartbeatResult {
   readonly isFenced: boolean;
   /** The number of partitions the broker still leads. */
   readonly leaderCount: number;
+  /** The index of the last committed metadata entry. Older controllers omit it. */
+  readonly metadataIndex?: number | undefined;
 }
 
 /** A replica with missing or corrupt records. */

@@ -63,6 +63,8 @@ export interface NodeDescription {
   readonly phase?: NodePhase | undefined;
   /** The wall clock of the node's machine, without the node's correction. Older releases omit it. */
   readonly machineTimeMs?: number | undefined;
+  /** The index of a broker's metadata, while an active controller responds to its heartbeats. */
+  readonly metadataIndex?: number | undefined;
 }
 
 export interface LogBounds {

@@ -417,6 +417,10 @@ export interface BrokerHealthInput {
    * The cause of its demotion: "silent", "stall", "link", "disk", "cpu", "clock" or "operator".
    */
   demotedFor?: string | undefined;
+  /**
+   * host:port of each of its Kafka listeners.
+   */
+  kafkaAddresses?: readonly string[] | undefined;
   _demotedFor?: "demotedFor" | undefined;
 }
 
@@ -435,6 +439,10 @@ export interface BrokerHealth {
    * The cause of its demotion: "silent", "stall", "link", "disk", "cpu", "clock" or "operator".
    */
   demotedFor?: string | undefined;
+  /**
+   * host:port of each of its Kafka listeners.
+   */
+  kafkaAddresses: readonly string[];
   _demotedFor?: "demotedFor" | undefined;
 }
 
@@ -838,12 +846,22 @@ export interface DescribeClusterResponseInput {
   clusterId?: string | undefined;
   controllerId?: number | undefined;
   brokers?: readonly BrokerInput[] | undefined;
+  /**
+   * Set if the responding broker is demoted or has a stale view. Clients should ask another.
+   */
+  isDegraded?: boolean | undefined;
+  _isDegraded?: "isDegraded" | undefined;
 }
 
 export interface DescribeClusterResponse {
   clusterId: string;
   controllerId: number;
   brokers: readonly Broker[];
+  /**
+   * Set if the responding broker is demoted or has a stale view. Clients should ask another.
+   */
+  isDegraded?: boolean | undefined;
+  _isDegraded?: "isDegraded" | undefined;
 }
 
 export interface DescribeConfigsRequestInput {
@@ -944,6 +962,10 @@ export interface DescribeHealthResponseInput {
    * What the live brokers report, problems first. At most 100.
    */
   findings?: readonly HealthFindingInput[] | undefined;
+  /**
+   * Older brokers omit it.
+   */
+  view?: HealthViewInput | null | undefined;
   _controllerId?: "controllerId" | undefined;
   _featureLevel?: "featureLevel" | undefined;
 }
@@ -980,6 +1002,10 @@ export interface DescribeHealthResponse {
    * What the live brokers report, problems first. At most 100.
    */
   findings: readonly HealthFinding[];
+  /**
+   * Older brokers omit it.
+   */
+  view: HealthView | null;
   _controllerId?: "controllerId" | undefined;
   _featureLevel?: "featureLevel" | undefined;
 }
@@ -1396,6 +1422,42 @@ export interface HealthFinding {
   topicNames: readonly string[];
   groupIds: readonly string[];
   transactionalIds: readonly string[];
+}
+
+/**
+ * The metadata from which a health report was made.
+ */
+export interface HealthViewInput {
+  /**
+   * The responding broker.
+   */
+  brokerId?: number | undefined;
+  /**
+   * The time since its metadata was last known to be current.
+   */
+  ageMs?: number | undefined;
+  /**
+   * If set, the report says nothing reliable about other nodes.
+   */
+  isStale?: boolean | undefined;
+}
+
+/**
+ * The metadata from which a health report was made.
+ */
+export interface HealthView {
+  /**
+   * The responding broker.
+   */
+  brokerId: number;
+  /**
+   * The time since its metadata was last known to be current.
+   */
+  ageMs: number;
+  /**
+   * If set, the report says nothing reliable about other nodes.
+   */
+  isStale: boolean;
 }
 
 /**
@@ -3167,7 +3229,12 @@ export interface DescribeNodeResponseInput {
    * The wall clock of the node's machine, without the node's correction. An older release omits it.
    */
   machineTimeMs?: number | undefined;
+  /**
+   * The index of a broker's metadata, while an active controller responds to its heartbeats.
+   */
+  metadataIndex?: number | undefined;
   _machineTimeMs?: "machineTimeMs" | undefined;
+  _metadataIndex?: "metadataIndex" | undefined;
 }
 
 export interface DescribeNodeResponse {
@@ -3181,7 +3248,12 @@ export interface DescribeNodeResponse {
    * The wall clock of the node's machine, without the node's correction. An older release omits it.
    */
   machineTimeMs?: number | undefined;
+  /**
+   * The index of a broker's metadata, while an active controller responds to its heartbeats.
+   */
+  metadataIndex?: number | undefined;
   _machineTimeMs?: "machineTimeMs" | undefined;
+  _metadataIndex?: "metadataIndex" | undefined;
 }
 
 export interface DescribeQuorumRequestInput {
@@ -3416,6 +3488,11 @@ export interface HeartbeatResponseInput {
    * Number of partitions that the broker still leads.
    */
   leaderCount?: number | undefined;
+  /**
+   * The index of the last committed metadata entry. Older controllers omit it.
+   */
+  metadataIndex?: number | undefined;
+  _metadataIndex?: "metadataIndex" | undefined;
 }
 
 export interface HeartbeatResponse {
@@ -3424,6 +3501,11 @@ export interface HeartbeatResponse {
    * Number of partitions that the broker still leads.
    */
   leaderCount: number;
+  /**
+   * The index of the last committed metadata entry. Older controllers omit it.
+   */
+  metadataIndex?: number | undefined;
+  _metadataIndex?: "metadataIndex" | undefined;
 }
 
 /**

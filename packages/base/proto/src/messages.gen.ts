@@ -133,6 +133,13 @@ this[ks[i]] = p[ks[i]];
 DescribeClusterResponse.prototype.clusterId = "";
 DescribeClusterResponse.prototype.controllerId = 0;
 DescribeClusterResponse.prototype.brokers = $util.emptyArray;
+DescribeClusterResponse.prototype.isDegraded = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(DescribeClusterResponse.prototype, "_isDegraded", {
+get: $util.oneOfGetter($oneOfFields = ["isDegraded"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 DescribeClusterResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -148,6 +155,8 @@ if (m.brokers != null && m.brokers.length) {
 for (var i = 0; i < m.brokers.length; ++i)
 $root.varve.v1.Broker.encode(m.brokers[i], w.uint32(26).fork(), q + 1).ldelim();
 }
+if (m.isDegraded != null && Object.hasOwnProperty.call(m, "isDegraded"))
+w.uint32(32).bool(m.isDegraded);
 return w;
 };
 DescribeClusterResponse.decode = function decode(r, l, e, n) {
@@ -175,6 +184,10 @@ case 3: {
 if (!(m.brokers && m.brokers.length))
 m.brokers = [];
 m.brokers.push($root.varve.v1.Broker.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 4: {
+m.isDegraded = r.bool();
 break;
 }
 default:
@@ -210,6 +223,11 @@ d.brokers = [];
 for (var j = 0; j < m.brokers.length; ++j) {
 d.brokers[j] = $root.varve.v1.Broker.toObject(m.brokers[j], o, q + 1);
 }
+}
+if (m.isDegraded != null && Object.hasOwnProperty.call(m, "isDegraded")) {
+d.isDegraded = m.isDegraded;
+if (o.oneofs)
+d._isDegraded = "isDegraded";
 }
 return d;
 };
@@ -3905,6 +3923,7 @@ DescribeHealthResponse.prototype.belowMinInSync = null;
 DescribeHealthResponse.prototype.controllers = $util.emptyArray;
 DescribeHealthResponse.prototype.featureLevel = null;
 DescribeHealthResponse.prototype.findings = $util.emptyArray;
+DescribeHealthResponse.prototype.view = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(DescribeHealthResponse.prototype, "_controllerId", {
@@ -3949,6 +3968,8 @@ if (m.findings != null && m.findings.length) {
 for (var i = 0; i < m.findings.length; ++i)
 $root.varve.v1.HealthFinding.encode(m.findings[i], w.uint32(82).fork(), q + 1).ldelim();
 }
+if (m.view != null && Object.hasOwnProperty.call(m, "view"))
+$root.varve.v1.HealthView.encode(m.view, w.uint32(90).fork(), q + 1).ldelim();
 return w;
 };
 DescribeHealthResponse.decode = function decode(r, l, e, n) {
@@ -4010,6 +4031,10 @@ m.findings = [];
 m.findings.push($root.varve.v1.HealthFinding.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
+case 11: {
+m.view = $root.varve.v1.HealthView.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -4036,6 +4061,7 @@ d.partitionCount = 0;
 d.leaderless = null;
 d.underReplicated = null;
 d.belowMinInSync = null;
+d.view = null;
 }
 if (m.clusterId != null && Object.hasOwnProperty.call(m, "clusterId")) {
 d.clusterId = m.clusterId;
@@ -4080,9 +4106,104 @@ for (var j = 0; j < m.findings.length; ++j) {
 d.findings[j] = $root.varve.v1.HealthFinding.toObject(m.findings[j], o, q + 1);
 }
 }
+if (m.view != null && Object.hasOwnProperty.call(m, "view")) {
+d.view = $root.varve.v1.HealthView.toObject(m.view, o, q + 1);
+}
 return d;
 };
 return DescribeHealthResponse;
+})();
+v1.HealthView = (function() {
+function HealthView(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+HealthView.prototype.brokerId = 0;
+HealthView.prototype.ageMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+HealthView.prototype.isStale = false;
+HealthView.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId"))
+w.uint32(8).int32(m.brokerId);
+if (m.ageMs != null && Object.hasOwnProperty.call(m, "ageMs"))
+w.uint32(16).int64(m.ageMs);
+if (m.isStale != null && Object.hasOwnProperty.call(m, "isStale"))
+w.uint32(24).bool(m.isStale);
+return w;
+};
+HealthView.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HealthView();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.brokerId = r.int32();
+break;
+}
+case 2: {
+m.ageMs = r.int64();
+break;
+}
+case 3: {
+m.isStale = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+HealthView.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.brokerId = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.ageMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.ageMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.isStale = false;
+}
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
+d.brokerId = m.brokerId;
+}
+if (m.ageMs != null && Object.hasOwnProperty.call(m, "ageMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.ageMs = typeof m.ageMs === "number" ? BigInt(m.ageMs) : $util.Long.fromBits(m.ageMs.low >>> 0, m.ageMs.high >>> 0, false).toBigInt();
+else if (typeof m.ageMs === "number")
+d.ageMs = o.longs === String ? String(m.ageMs) : m.ageMs;
+else
+d.ageMs = o.longs === String ? $util.Long.prototype.toString.call(m.ageMs) : o.longs === Number ? new $util.LongBits(m.ageMs.low >>> 0, m.ageMs.high >>> 0).toNumber() : m.ageMs;
+}
+if (m.isStale != null && Object.hasOwnProperty.call(m, "isStale")) {
+d.isStale = m.isStale;
+}
+return d;
+};
+return HealthView;
 })();
 v1.HealthFinding = (function() {
 function HealthFinding(p) {
@@ -4322,6 +4443,7 @@ return ControllerHealth;
 })();
 v1.BrokerHealth = (function() {
 function BrokerHealth(p) {
+this.kafkaAddresses = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -4335,6 +4457,7 @@ BrokerHealth.prototype.host = "";
 BrokerHealth.prototype.isFenced = false;
 BrokerHealth.prototype.isDraining = false;
 BrokerHealth.prototype.demotedFor = null;
+BrokerHealth.prototype.kafkaAddresses = $util.emptyArray;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(BrokerHealth.prototype, "_demotedFor", {
@@ -4364,6 +4487,10 @@ if (m.isDraining != null && Object.hasOwnProperty.call(m, "isDraining"))
 w.uint32(56).bool(m.isDraining);
 if (m.demotedFor != null && Object.hasOwnProperty.call(m, "demotedFor"))
 w.uint32(66).string(m.demotedFor);
+if (m.kafkaAddresses != null && m.kafkaAddresses.length) {
+for (var i = 0; i < m.kafkaAddresses.length; ++i)
+w.uint32(98).string(m.kafkaAddresses[i]);
+}
 return w;
 };
 BrokerHealth.decode = function decode(r, l, e, n) {
@@ -4411,6 +4538,12 @@ case 8: {
 m.demotedFor = r.string();
 break;
 }
+case 12: {
+if (!(m.kafkaAddresses && m.kafkaAddresses.length))
+m.kafkaAddresses = [];
+m.kafkaAddresses.push(r.string());
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -4426,6 +4559,9 @@ q = 0;
 if (q > $util.recursionLimit)
 throw Error("max depth exceeded");
 var d = {};
+if (o.arrays || o.defaults) {
+d.kafkaAddresses = [];
+}
 if (o.defaults) {
 d.id = 0;
 d.address = "";
@@ -4469,6 +4605,12 @@ if (m.demotedFor != null && Object.hasOwnProperty.call(m, "demotedFor")) {
 d.demotedFor = m.demotedFor;
 if (o.oneofs)
 d._demotedFor = "demotedFor";
+}
+if (m.kafkaAddresses && m.kafkaAddresses.length) {
+d.kafkaAddresses = [];
+for (var j = 0; j < m.kafkaAddresses.length; ++j) {
+d.kafkaAddresses[j] = m.kafkaAddresses[j];
+}
 }
 return d;
 };
@@ -14808,6 +14950,13 @@ this[ks[i]] = p[ks[i]];
 }
 HeartbeatResponse.prototype.fenced = false;
 HeartbeatResponse.prototype.leaderCount = 0;
+HeartbeatResponse.prototype.metadataIndex = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(HeartbeatResponse.prototype, "_metadataIndex", {
+get: $util.oneOfGetter($oneOfFields = ["metadataIndex"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 HeartbeatResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -14819,6 +14968,8 @@ if (m.fenced != null && Object.hasOwnProperty.call(m, "fenced"))
 w.uint32(8).bool(m.fenced);
 if (m.leaderCount != null && Object.hasOwnProperty.call(m, "leaderCount"))
 w.uint32(16).uint32(m.leaderCount);
+if (m.metadataIndex != null && Object.hasOwnProperty.call(m, "metadataIndex"))
+w.uint32(24).int64(m.metadataIndex);
 return w;
 };
 HeartbeatResponse.decode = function decode(r, l, e, n) {
@@ -14840,6 +14991,10 @@ break;
 }
 case 2: {
 m.leaderCount = r.uint32();
+break;
+}
+case 3: {
+m.metadataIndex = r.int64();
 break;
 }
 default:
@@ -14866,6 +15021,16 @@ d.fenced = m.fenced;
 }
 if (m.leaderCount != null && Object.hasOwnProperty.call(m, "leaderCount")) {
 d.leaderCount = m.leaderCount;
+}
+if (m.metadataIndex != null && Object.hasOwnProperty.call(m, "metadataIndex")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.metadataIndex = typeof m.metadataIndex === "number" ? BigInt(m.metadataIndex) : $util.Long.fromBits(m.metadataIndex.low >>> 0, m.metadataIndex.high >>> 0, false).toBigInt();
+else if (typeof m.metadataIndex === "number")
+d.metadataIndex = o.longs === String ? String(m.metadataIndex) : m.metadataIndex;
+else
+d.metadataIndex = o.longs === String ? $util.Long.prototype.toString.call(m.metadataIndex) : o.longs === Number ? new $util.LongBits(m.metadataIndex.low >>> 0, m.metadataIndex.high >>> 0).toNumber() : m.metadataIndex;
+if (o.oneofs)
+d._metadataIndex = "metadataIndex";
 }
 return d;
 };
@@ -17354,10 +17519,16 @@ DescribeNodeResponse.prototype.incarnation = $util.newBuffer([]);
 DescribeNodeResponse.prototype.featureLevels = null;
 DescribeNodeResponse.prototype.phase = 0;
 DescribeNodeResponse.prototype.machineTimeMs = null;
+DescribeNodeResponse.prototype.metadataIndex = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(DescribeNodeResponse.prototype, "_machineTimeMs", {
 get: $util.oneOfGetter($oneOfFields = ["machineTimeMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(DescribeNodeResponse.prototype, "_metadataIndex", {
+get: $util.oneOfGetter($oneOfFields = ["metadataIndex"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 DescribeNodeResponse.encode = function encode(m, w, q) {
@@ -17375,6 +17546,8 @@ if (m.phase != null && Object.hasOwnProperty.call(m, "phase"))
 w.uint32(24).int32(m.phase);
 if (m.machineTimeMs != null && Object.hasOwnProperty.call(m, "machineTimeMs"))
 w.uint32(80).int64(m.machineTimeMs);
+if (m.metadataIndex != null && Object.hasOwnProperty.call(m, "metadataIndex"))
+w.uint32(160).int64(m.metadataIndex);
 return w;
 };
 DescribeNodeResponse.decode = function decode(r, l, e, n) {
@@ -17404,6 +17577,10 @@ break;
 }
 case 10: {
 m.machineTimeMs = r.int64();
+break;
+}
+case 20: {
+m.metadataIndex = r.int64();
 break;
 }
 default:
@@ -17450,6 +17627,16 @@ else
 d.machineTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.machineTimeMs) : o.longs === Number ? new $util.LongBits(m.machineTimeMs.low >>> 0, m.machineTimeMs.high >>> 0).toNumber() : m.machineTimeMs;
 if (o.oneofs)
 d._machineTimeMs = "machineTimeMs";
+}
+if (m.metadataIndex != null && Object.hasOwnProperty.call(m, "metadataIndex")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.metadataIndex = typeof m.metadataIndex === "number" ? BigInt(m.metadataIndex) : $util.Long.fromBits(m.metadataIndex.low >>> 0, m.metadataIndex.high >>> 0, false).toBigInt();
+else if (typeof m.metadataIndex === "number")
+d.metadataIndex = o.longs === String ? String(m.metadataIndex) : m.metadataIndex;
+else
+d.metadataIndex = o.longs === String ? $util.Long.prototype.toString.call(m.metadataIndex) : o.longs === Number ? new $util.LongBits(m.metadataIndex.low >>> 0, m.metadataIndex.high >>> 0).toNumber() : m.metadataIndex;
+if (o.oneofs)
+d._metadataIndex = "metadataIndex";
 }
 return d;
 };

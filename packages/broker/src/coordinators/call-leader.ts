@@ -34,14 +34,18 @@ export function callLeader<T>(
   });
 }
 
-/** Whether the broker has left the ISR of a partition that it led. An orderly handover keeps it there. */
+/**
+ * Whether the broker has lost a leadership and left that ISR. An orderly handover keeps it there. So may
+ * min ISR after a demotion, which therefore counts too.
+ */
 function wasDeposed(nodeId: NodeId, before: MetadataImage, after: MetadataImage): boolean {
   if (after.topics === before.topics) return false;
+  const isDemoted = after.brokers.get(nodeId)?.demotion !== undefined;
   for (const topic of after.topics.changesSince(before.topics)) {
     if (topic.kind !== "changed") continue;
     for (const change of topic.after.partitions.changesSince(topic.before.partitions)) {
       if (change.kind !== "changed" || change.before.leader !== nodeId) continue;
-      if (!change.after.inSyncReplicas.includes(nodeId)) return true;
+      if (!change.after.inSyncReplicas.includes(nodeId) || (isDemoted && change.after.leader !== nodeId)) return true;
     }
   }
   return false;

@@ -46,7 +46,8 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
       validateGroupId(groupId);
       return coordinator.find(groupId, listener);
     },
-    heartbeat: async (request, signal) => shardOf(request.groupId).heartbeat(request, signal),
+    heartbeat: async (request, signal) =>
+      context.redirects.whileCoordinating(shardOf(request.groupId).heartbeat(request, signal)),
     async commitOffsets(request, signal) {
       const partition = partitionOf(request.groupId);
       const commit = (shard: GroupShard) => shard.commitOffsets(request);
@@ -80,7 +81,7 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
       const commit = (shard: GroupShard) => {
         const replicated = shard.commitNamedOffsets(sender, offsets);
         onOrdered?.();
-        return replicated;
+        return context.redirects.whileCoordinating(replicated);
       };
       // The client may have learned of a new partition before this broker.
       const areKnown = offsets.every(({ topicName, partition }) =>

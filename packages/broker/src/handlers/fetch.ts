@@ -4,6 +4,7 @@ import type { FetchRequest, FetchResult, Isolation } from "@varve/api";
 import type { Failure, ListenerId } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { releaseAll } from "@varve/runtime";
+import { stateOf } from "../appliers/affected-partitions.ts";
 import type { BrokerContext } from "../context.ts";
 import { FetchAttempt } from "./fetch-attempt.ts";
 import { withLeader } from "./read-replica.ts";
@@ -26,10 +27,11 @@ export async function fetch(
   for (;;) {
     if (request.rack !== undefined) context.rackReaders.lastFetchMs = context.clock.monotonicMs();
     const attempt = new FetchAttempt(context, request, client, { untilMs, signal });
-    const results = await attempt.run();
+    let results: readonly FetchResult[] = await attempt.run();
     const { awaitsRemote } = attempt;
     const waitMs = (awaitsRemote ? remoteUntilMs : untilMs) - context.clock.monotonicMs();
     if ((attempt.isEnough && !awaitsRemote) || waitMs <= 0 || signal.aborted) {
+      if (attempt.bytes === 0 && request.maxWaitMs > 0) results = redirected(context, request, results);
       countFetched(context, request, results);
       if (attempt.followerBytes > 0) context.metrics.followerFetchedBytes.add(attempt.followerBytes);
       if (request.rack === undefined) return results;
@@ -39,6 +41,19 @@ export async function fetch(
     const nextAttemptMs = request.rack === undefined ? waitMs : Math.min(waitMs, replicaCheckMs);
     await waitForData(context, request, attempt, nextAttemptMs, signal);
   }
+}
+
+/** A broker with a stale view must not report that there is nothing new, where another replica may lead by now. */
+function redirected(
+  { metadata, redirects: { failure } }: BrokerContext,
+  { entries }: FetchRequest,
+  results: readonly FetchResult[],
+): readonly FetchResult[] {
+  if (failure === undefined) return results;
+  return results.map((result, at) => {
+    const isReplicated = (stateOf(metadata.image, entries[at]!.id)?.replicas.length ?? 0) > 1;
+    return isReplicated && result.kind === "batches" && result.byteLength === 0 ? { kind: "failed", failure } : result;
+  });
 }
 
 function countFetched({ metrics }: BrokerContext, { entries }: FetchRequest, results: readonly FetchResult[]): void {

@@ -2,7 +2,14 @@
 
 import type { AffectedPartitions, ClusterHealth, HealthFinding } from "@varve/api";
 import { brokerAddress, effectiveMinInSync, type PartitionImage, type TopicImage } from "@varve/metadata";
-import { ClusterError, internalTopicNames, type ListenerId, type PartitionId } from "@varve/model";
+import {
+  ClusterError,
+  type Failure,
+  internalTopicNames,
+  type ListenerId,
+  type NodeId,
+  type PartitionId,
+} from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { aliasFindings } from "../health/alias-findings.ts";
@@ -14,7 +21,7 @@ import { placementFindings } from "../health/placement-findings.ts";
 
 /** Partitions listed per category; the rest are only counted. */
 export const namedPartitionsMax = 100;
-/** A broker that responds later contributes no findings. */
+/** A broker that responds later is reported as unresponsive. */
 export const findingsWaitMsMax = 1_000;
 
 export async function describeHealth(
@@ -22,7 +29,7 @@ export async function describeHealth(
   listener: ListenerId,
   signal: AbortSignal,
 ): Promise<ClusterHealth> {
-  const { clock, link, metadata } = context;
+  const { clock, link, metadata, nodeId, view } = context;
   const { clusterId, featureLevel, brokers, topicIds, topics, partitionCount } = metadata.image;
   if (clusterId === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", "cluster metadata has not loaded yet");
   const leaderless = new Affected();
@@ -49,6 +56,8 @@ export async function describeHealth(
     link.probeQuorum(signal),
     clusterFindings(context, signal),
   ]);
+  // The view may have changed while this broker waited for the others.
+  const staleFindings = Array.from(view.findings(), (finding) => ({ ...finding, brokerId: nodeId }));
   return {
     clusterId,
     featureLevel,
@@ -56,9 +65,13 @@ export async function describeHealth(
     controllerId: activeId,
     brokers: [...brokers.values()].map((broker) => {
       const { id, epoch, rack, host, isFenced, isDraining, demotion } = broker;
+      const kafkaAddresses = (broker.listeners ?? [])
+        .filter(({ protocol }) => protocol === "kafka")
+        .map(({ address }) => address);
       return {
         id,
         address: brokerAddress(broker, listener) ?? broker.addresses[0]!,
+        ...(kafkaAddresses.length > 0 && { kafkaAddresses }),
         epoch,
         rack,
         host,
@@ -71,7 +84,11 @@ export async function describeHealth(
     leaderless,
     underReplicated,
     belowMinInSync,
-    findings,
+    findings: mostSevere([
+      ...staleFindings,
+      ...findings.filter(({ kind, brokerId }) => kind !== "stale-view" || brokerId !== nodeId),
+    ]),
+    view: { brokerId: nodeId, ageMs: view.ageMs, isStale: view.staleness !== undefined },
   };
 }
 
@@ -80,8 +97,13 @@ async function clusterFindings(context: BrokerContext, signal: AbortSignal): Pro
   const live = [...metadata.image.brokers.values()].filter(({ id, isFenced }) => id === nodeId || !isFenced);
   const found = await Promise.all([
     nodeFindings(context, signal),
-    gather(clock, findingsWaitMsMax, signal, live, ({ id }, within) =>
-      id === nodeId ? health.findings(within) : peers.node(id).healthFindings(within),
+    gather(
+      clock,
+      findingsWaitMsMax,
+      signal,
+      live,
+      ({ id }, within) => (id === nodeId ? health.findings(within) : peers.node(id).healthFindings(within)),
+      ({ id }, failure) => unresponsiveFindings(context, id, failure),
     ),
     gather(
       clock,
@@ -99,6 +121,19 @@ async function clusterFindings(context: BrokerContext, signal: AbortSignal): Pro
 function subjectOf(finding: HealthFinding): unknown {
   if (finding.kind === "node-disk") return finding.brokerId;
   return finding.kind === "shared-name" ? finding.what : finding;
+}
+
+/** Only a warning, since a busy broker can miss the deadline too. */
+function unresponsiveFindings(
+  { nodeId, view }: BrokerContext,
+  brokerId: NodeId,
+  { details, message }: Failure,
+): readonly HealthFinding[] {
+  // A broker with a stale view cannot tell who is at fault, and an older release has no findings to give.
+  if (view.staleness !== undefined || details?.reason === "unknown-method") return [];
+  const what = `broker ${brokerId} did not respond to broker ${nodeId}, so its own findings are missing: ${message}`;
+  const next = `check the log and the load of broker ${brokerId}, and that other nodes reach its cluster listener`;
+  return [{ kind: "broker-unresponsive", severity: "warning", what, next, brokerId, resources: [] }];
 }
 
 function isBelowMinInSync({ config }: TopicImage, partition: PartitionImage): boolean {

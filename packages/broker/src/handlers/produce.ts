@@ -37,6 +37,10 @@ const beforeFirstBatch: Failure = {
   code: "NOT_LEADER_OR_FOLLOWER",
   message: "the producer's first batch failed and must be retried first",
 };
+const timedOut: Failure = {
+  code: "REQUEST_TIMED_OUT",
+  message: "the write did not complete within the request timeout; it may still be stored",
+};
 const mixedProducers: Failure = {
   code: "INVALID_RECORD",
   message: "a request's transactional batches must share a producer id and epoch",
@@ -167,6 +171,7 @@ function failEntry(
 
 /** Collects a request's per-partition results until all are in or the request times out. */
 class PendingProduce implements PendingRequest {
+  readonly startedMs: number;
   readonly deadlineMs: number;
   readonly #context: BrokerContext;
   readonly #results: Array<ProduceResult | undefined>;
@@ -178,7 +183,8 @@ class PendingProduce implements PendingRequest {
 
   constructor(context: BrokerContext, request: ProduceRequest, resolve: (results: readonly ProduceResult[]) => void) {
     this.#context = context;
-    this.deadlineMs = context.clock.monotonicMs() + request.timeoutMs;
+    this.startedMs = context.clock.monotonicMs();
+    this.deadlineMs = this.startedMs + request.timeoutMs;
     this.#remaining = request.entries.length;
     this.#results = new Array(request.entries.length).fill(undefined);
     this.#resolve = resolve;
@@ -215,12 +221,8 @@ class PendingProduce implements PendingRequest {
     this.#waits = appended(this.#waits, wait);
   }
 
-  expire(): void {
+  expire(failure: Failure = timedOut): void {
     for (const wait of this.#waits) wait.cancel();
-    const failure: Failure = {
-      code: "REQUEST_TIMED_OUT",
-      message: "the write did not complete within the request timeout; it may still be stored",
-    };
     for (let entry = 0; entry < this.#results.length; entry += 1) this.settle(entry, { kind: "failed", failure });
   }
 }

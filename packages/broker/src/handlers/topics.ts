@@ -31,12 +31,18 @@ import { inheritedValues } from "../settings/describe-settings.ts";
 export const topicsPerPageMax = 1000;
 
 /** As in Kafka, omits brokers that are fenced or lack this listener. A Kafka listener also omits hung ones. */
-export function describeCluster({ metadata, link, silentBrokers }: BrokerContext, listener: ListenerId): ClusterLayout {
+export function describeCluster(
+  { metadata, link, nodeId, view, silentBrokers }: BrokerContext,
+  listener: ListenerId,
+): ClusterLayout {
   const { clusterId, brokers } = metadata.image;
   if (clusterId === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", "cluster metadata has not loaded yet");
+  const own = brokers.get(nodeId);
+  const isDegraded = view.staleness !== undefined || own?.demotion !== undefined || own?.isFenced === true;
   return {
     clusterId,
     controllerId: link.likelyId,
+    ...(isDegraded && { isDegraded }),
     brokers: [...brokers.values()].flatMap((broker) => {
       const { id, epoch, rack, isFenced } = broker;
       const address = brokerAddress(broker, listener);

@@ -1,11 +1,12 @@
 // The registry of what this broker can find wrong locally. Sources run only when health is requested.
 
 import type { HealthFinding } from "@varve/api";
-import { failureOf, type NodeId } from "@varve/model";
+import { type Failure, failureOf, type NodeId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { attempt } from "../attempt.ts";
 
-export type LocalFinding = Omit<HealthFinding, "brokerId">;
+/** `brokerId` is set only if the finding is about another broker. */
+export type LocalFinding = Omit<HealthFinding, "brokerId"> & { readonly brokerId?: NodeId };
 
 /** Yields its most urgent findings first. A generator is not run past `findingsPerSourceMax`. */
 export type HealthSource = (signal: AbortSignal) => Iterable<LocalFinding> | Promise<Iterable<LocalFinding>>;
@@ -37,24 +38,24 @@ export class HealthSources {
       return first;
     };
     const found = await gather(this.#clock, sourceMsMax, signal, this.#sources, run);
-    return mostSevere(found.map((finding) => ({ ...finding, brokerId: this.#nodeId })));
+    return mostSevere(found.map((finding) => ({ ...finding, brokerId: finding.brokerId ?? this.#nodeId })));
   }
 }
 
-/** Asks all `origins` at once, and leaves out those that fail or take longer than `timeoutMs`. */
+/** Asks all `origins` at once. One that fails or takes longer than `timeoutMs` contributes the result of `onFailure`. */
 export async function gather<Origin, Finding>(
   clock: Clock,
   timeoutMs: number,
   signal: AbortSignal,
   origins: readonly Origin[],
   ask: (origin: Origin, signal: AbortSignal) => Promise<readonly Finding[]>,
+  onFailure: (origin: Origin, failure: Failure) => readonly Finding[] = () => [],
 ): Promise<readonly Finding[]> {
   const lists = origins.map((origin) =>
     // A derived signal keeps one listener per broker off the request's own.
     attempt(clock, timeoutMs, AbortSignal.any([signal]), (within) => ask(origin, within)).catch((error: unknown) => {
       signal.throwIfAborted();
-      failureOf(error);
-      return [];
+      return onFailure(origin, failureOf(error));
     }),
   );
   return (await Promise.all(lists)).flat();

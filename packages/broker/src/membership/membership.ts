@@ -26,6 +26,8 @@ export interface MembershipOptions {
   readonly stallMonitor: Pick<StallMonitor, "problem" | "onChange">;
   /** What each heartbeat says of this broker and its peers. */
   readonly report?: () => Pick<BrokerHeartbeat, "overdueBrokers" | "silentBrokers" | "observations" | "isStopping">;
+  /** Gets the committed index of each heartbeat's response. */
+  readonly onResponse?: (metadataIndex: number | undefined) => void;
   readonly heartbeatIntervalMs: number;
   /** Aborts when the broker closes. */
   readonly closeSignal: AbortSignal;
@@ -144,11 +146,12 @@ export class Membership {
     const generation = registration.generations?.at(-1);
     const repeated = { listeners, ...(generation === undefined ? {} : { generation }) };
     try {
-      const { isFenced } = await link.heartbeat(
+      const { isFenced, metadataIndex } = await link.heartbeat(
         () => ({ brokerId, brokerEpoch: this.#epoch, ...repeated, ...state() }),
         closeSignal,
       );
       this.#lastResponseMs = clock.monotonicMs();
+      this.#options.onResponse?.(metadataIndex);
       // A draining broker expects to be fenced.
       if (isFenced && !this.#isDraining && this.#loggedProblem !== "fenced")
         logger.warn("broker fenced after missed heartbeats");

@@ -94,7 +94,7 @@ async function followOne(
   peerMonitor?.watchSource({
     ...voter,
     onSilent() {
-      // On a slow link, probes queue behind a snapshot. `detectStall` judges its progress.
+      // On a slow link, a snapshot delays the probes. `detectStall` judges its progress.
       if (replay.received === 0 || replay.index > 0)
         end(new ClusterError("REQUEST_TIMED_OUT", "the controller is silent"));
     },

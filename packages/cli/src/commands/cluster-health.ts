@@ -1,8 +1,11 @@
 // `varve cluster health`: lists problems and warnings with advice, and exits with 7 if there are problems.
 
-import { healthProblems, healthWarnings } from "@varve/client/tooling";
+import type { ClusterHealth } from "@varve/client";
+import { addressFindings, healthProblems, healthWarnings, parseBootstrap } from "@varve/client/tooling";
+import { nodeClock, nodeTcp } from "@varve/runtime/node";
 import { withCluster } from "../cluster/connection.ts";
 import { pollUntil } from "../cluster/polling.ts";
+import { resolveTarget } from "../cluster/target.ts";
 import type { healthFlags } from "../definition/cluster-flags.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
@@ -13,9 +16,9 @@ type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags &
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { flags, output, signal } = invocation;
   const health = await withCluster(invocation, ({ admin }) => {
-    const isDone = (seen: Awaited<ReturnType<typeof admin.describeHealth>>) =>
-      !flags.wait || healthProblems(seen).length === 0;
-    return pollUntil(() => admin.describeHealth({ signal }), isDone, { timeoutMs: flags.timeout, signal });
+    const isDone = (seen: ClusterHealth) => !flags.wait || healthProblems(seen).length === 0;
+    const check = async () => withAddresses(await admin.describeHealth({ signal }), invocation);
+    return pollUntil(check, isDone, { timeoutMs: flags.timeout, signal });
   });
   const problems = healthProblems(health);
   const warnings = healthWarnings(health);
@@ -36,6 +39,17 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     for (const { what, next } of warnings) output.print(`- warning: ${what}\n  ${next}`);
   }
   return problems.length === 0 ? exitCodes.ok.code : exitCodes.conditionNotMet.code;
+}
+
+/** Adds what this command finds by dialling, in place of the brokers' findings about the same broker. */
+async function withAddresses(health: ClusterHealth, invocation: Invocation<Flags>): Promise<ClusterHealth> {
+  const bootstrap = parseBootstrap(resolveTarget(invocation).bootstrap);
+  const own = await addressFindings(health, { clock: nodeClock, tcp: nodeTcp, bootstrap, signal: invocation.signal });
+  const others = (health.findings ?? []).filter(
+    ({ kind, brokerId }) => !own.some((one) => one.kind === kind && one.brokerId === brokerId),
+  );
+  const { problem = [], warning = [] } = Object.groupBy([...others, ...own], ({ severity }) => severity);
+  return { ...health, findings: [...problem, ...warning] };
 }
 
 function counted(count: number, noun: string): string {

@@ -14,6 +14,7 @@ import type { CallOptions } from "../base/options/call-options.ts";
 import type { Connection } from "../connection/brokers/connections.ts";
 import type { ClientContext } from "../connection/client-context.ts";
 import { callBroker } from "../connection/routing/call-broker.ts";
+import { freshHealthWaitMs, isFromDoubtfulView } from "../connection/routing/doubtful-health.ts";
 import type { TopicPartition } from "../connection/routing/leader-calls.ts";
 import { QueueAdmin } from "../jobs/admin/queue-admin.ts";
 import { ScheduleAdmin } from "../jobs/schedules/schedule-admin.ts";
@@ -76,12 +77,16 @@ export class Admin extends TopicAdmin {
     return this.#context.brokers.describeCluster("describing the cluster", options.signal);
   }
 
-  /** Reports broker liveness and unhealthy partitions, as seen by one broker. */
+  /** Reports broker liveness and unhealthy partitions, as seen by one broker: if possible, one with a current view. */
   describeHealth(options: CallOptions = {}): Promise<ClusterHealth> {
     return this.#context.brokers.lookUp(
       "describing cluster health",
       ({ admin }, signal) => admin.describeHealth(signal),
       options.signal,
+      {
+        matches: ({ value }) => isFromDoubtfulView(value),
+        waitMs: Math.min(freshHealthWaitMs, this.#context.brokers.attemptMsMax / 2),
+      },
     );
   }
 

@@ -28,6 +28,8 @@ export interface TopicLeaders {
 export interface ClusterView {
   /** This node's broker. */
   readonly queues: Pick<LocalQueueApi, "subscribe" | "listMember">;
+  /** Why this node sends its clients to other nodes at present, if it does. */
+  unavailable?(): string | undefined;
   /** See `nodeMemberId`. */
   readonly memberId: string;
   /** The same object until the topic changes. */

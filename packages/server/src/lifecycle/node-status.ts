@@ -89,6 +89,12 @@ export class NodeStatus {
     const loopDelayMs = this.#options.loopDelayMs?.();
     const checks = [...readinessChecks({ isServing: this.#isServing, logs, loopDelayMs })];
     if (broker !== undefined && !hasLocalMetadata) checks.push({ name: "metadata", problem: broker.orphaned?.message });
+    if (broker !== undefined && connect !== undefined)
+      checks.push({
+        name: "view",
+        problem: broker.view.staleness?.message ?? broker.redirects.rejectionOf("gateway"),
+        isCatchUp: true,
+      });
     if (rejoin !== undefined) checks.push({ name: "replication", problem: rejoin.problem, isCatchUp: true });
     if (controller !== undefined && connect !== undefined) {
       const problem = this.#isBehindQuorum ? "this controller has yet to catch up with an active one" : undefined;

@@ -36,6 +36,7 @@ export function clusterView(
         yield [...topicsAdded, ...topicsRemoved, ...topicsChanged.map((topic) => topic.after)].map(({ name }) => name);
       }
     },
+    unavailable: () => broker.redirects.rejectionOf("gateway"),
     appender: broker.appender,
     catalog: broker.catalog,
     groupsOn: broker.groupsOn,

@@ -49,6 +49,8 @@ export interface KafkaListenerOptions extends Pick<Ports, "clock" | "entropy" | 
 export interface KafkaListener {
   /** One per endpoint, with the bound port. */
   readonly addresses: readonly string[];
+  /** Closes the open connections, which makes their clients retry and refresh their metadata. */
+  disconnectAll(): void;
   /** Stops accepting, responds to the requests in flight for at most `graceMs`, and closes. Idempotent. */
   drain(graceMs: number): Promise<void>;
 }
@@ -148,6 +150,10 @@ class KafkaServer implements KafkaListener {
     const listener = await tcp.listen(address, (socket) => this.#accept(socket, host), tls, rejectPlaintext);
     this.#listeners.push(listener);
     logger.info("Kafka listener started", { address: listener.address });
+  }
+
+  disconnectAll(): void {
+    for (const connection of this.#connections) connection.destroy();
   }
 
   drain(graceMs: number): Promise<void> {

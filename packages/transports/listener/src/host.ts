@@ -146,6 +146,12 @@ export class ConnectionHost {
     return this.#capacity.addGuest(guest) ?? this.#capacity.reason.message;
   }
 
+  /** Closes the open connections as a shutdown does, which tells their clients to reconnect. */
+  disconnectAll(message: string): void {
+    const reason: CloseReason = { kind: "shutdown", message };
+    void forEachInSlices(this.#options.clock, [...this.#connections], (connection) => connection.fail(reason));
+  }
+
   /** Stops accepting, lets the handlers finish and store their state for at most `graceMs`, and closes. Idempotent. */
   drain(graceMs: number): Promise<void> {
     this.#draining ??= this.#drain(graceMs);

@@ -250,7 +250,6 @@ export class SimNetwork {
         reject(new Error(`cannot connect to ${address}: ${reason}`));
       };
       this.#handshake(host, incarnation, address, failed, (target, listener, clientAddress) => {
-        if (listener instanceof Listener) return undefined;
         return () => {
           if (signal.aborted) return;
           const isListening = () => target.listeners.get(splitAddress(address).port) === listener;
@@ -262,7 +261,10 @@ export class SimNetwork {
             { host: target, incarnation: listener.incarnation, address },
           );
           socket.start(() => events);
-          socket.peer.start((accepted) => (isListening() ? listener.accept(accepted) : void accepted.destroy()));
+          // A message listener accepts a port probe, but cannot read bytes.
+          socket.peer.start((accepted) =>
+            isListening() && !(listener instanceof Listener) ? listener.accept(accepted) : void accepted.destroy(),
+          );
           resolve(socket);
         };
       });

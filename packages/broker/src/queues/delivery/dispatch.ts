@@ -31,6 +31,8 @@ export interface CreditSource {
   readonly isSuperseded: () => boolean;
   /** The id of the member whose locks this subscription keeps from expiring, if any. */
   holderId?: string | undefined;
+  /** Whether this subscription's own report of its member's jobs is still being applied. */
+  isListing?: boolean;
   /**
    * Called just before an acquire request's response resolves or rejects, which can happen inside the
    * `Dispatch` constructor.
@@ -66,6 +68,11 @@ export class Dispatch {
   readonly #request: AcquireRequest;
   readonly #creditSource: CreditSource;
   readonly #result = Promise.withResolvers<readonly Outcome<AcquiredJobs>[]>();
+  /**
+   * Whether the member's next report of its jobs ends this request. A holder's new subscription ends its old one
+   * instead, and a request may be pipelined behind its own subscription's report.
+   */
+  readonly #endsAtListing: boolean;
   readonly #receivedMs: number;
   readonly #remoteWait: RemoteWait = {};
   readonly #budget: AcquireBudget = { records: 0, bytes: 0, acquired: 0, acquiredBytes: 0, reads: 0 };
@@ -102,6 +109,7 @@ export class Dispatch {
     this.#registry = registry;
     this.#request = request;
     this.#creditSource = creditSource;
+    this.#endsAtListing = creditSource.holderId === undefined && !creditSource.isListing;
     this.response = this.#result.promise;
     this.#receivedMs = this.#clock.monotonicMs();
     this.#deadlineMs = this.#receivedMs + request.maxWaitMs;
@@ -193,8 +201,7 @@ export class Dispatch {
     this.#chosenMs = this.#clock.monotonicMs();
     budget.acquired = 0;
     budget.acquiredBytes = 0;
-    // A holder's new subscription ends its old one, but a worker's does not.
-    const isGivenUp = this.#creditSource.holderId === undefined && this.#acquires.some(isAbandoned);
+    const isGivenUp = this.#endsAtListing && this.#acquires.some(isAbandoned);
     this.#isInterrupted ||= isGivenUp;
     if (isGivenUp || this.#isCancelled || !this.#acquires.some(mayYield)) return this.#respondOrWait();
     const limit = rateLimitOf(this.#acquires);

@@ -109,7 +109,9 @@ export class Subscription implements JobSubscription {
       queue.jobs.returnAll(memberId, queue.advance(), (offset, count) => isReceived(ranges, offset, count));
       if (queue.jobs.hasChanges) await queue.commit();
     };
+    this.#creditSource.isListing = true;
     const outcomes = await Promise.all(partitions.map((id, at) => outcomeOf(holdOne(id, received[at]!))));
+    this.#creditSource.isListing = false;
     signal.throwIfAborted();
     return outcomes;
   }

@@ -8,15 +8,16 @@ import { type DataCallEvents, type FetchCall, isAccessError, type ProduceCall } 
 import { ChangeError } from "../../base/errors/errors.ts";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import type { Wait, WaitWarnings } from "../../base/retries/wait-warnings.ts";
+import { BrokerOrder } from "./broker-order.ts";
 import { ClusterView } from "./cluster-view.ts";
 import { type Connection, Connections } from "./connections.ts";
 import { HeartbeatConnections } from "./heartbeat-connections.ts";
-import { type BrokerResponse, hedgedRequest, isBrokerUnavailable } from "./hedged-request.ts";
+import { type BrokerResponse, type Fallback, hedgedRequest, isBrokerUnavailable } from "./hedged-request.ts";
 
 /** An attempt gets 1/n of the request timeout, so that one that hangs leaves time to retry. */
 const attemptsMin = 3;
-/** How long an unresponsive broker is tried last. */
-const unresponsiveMs = 30_000;
+/** How long a lookup waits for a better response than a degraded broker's. */
+const degradedWaitMs = 500;
 
 /** Calls to the broker of this process, which need no connection. */
 export interface LocalCalls {
@@ -52,14 +53,11 @@ export class Brokers {
   readonly #closing = new AbortController();
   readonly #connections: Connections;
   readonly #view = new ClusterView();
-  /** When each unresponsive broker last failed. */
-  readonly #unresponsive = new Map<string, number>();
+  readonly #order: BrokerOrder;
   /** When a request to each broker was last found overdue. */
   readonly #silent = new Map<string, number>();
   /** Reported to `onUnreachable`, and not heard from since. */
   readonly #unreachable = new Set<string>();
-  /** The broker to try first, so that the client reads its own changes. */
-  #preferred: string;
   /** A bootstrap address responded with another cluster id. */
   #sawOtherCluster = false;
 
@@ -69,7 +67,7 @@ export class Brokers {
     this.#backoff = new Backoff(entropy, retryBackoffMs, retryBackoffMsMax);
     this.#connections = new Connections(clock, (address, isData) => this.#dial(address, isData), this.#closing.signal);
     this.heartbeatConnections = new HeartbeatConnections(dial);
-    this.#preferred = bootstrap[entropy.u32() % bootstrap.length]!;
+    this.#order = new BrokerOrder(clock, bootstrap[entropy.u32() % bootstrap.length]!);
   }
 
   /** Aborts when the client is closed. */
@@ -140,6 +138,7 @@ export class Brokers {
   /** Records a response on a stream from `openProduce`, `openFetch` or `subscribe`. */
   onResponse(stream: object, address: string): void {
     this.#unreachable.delete(address);
+    this.#order.clear(address, "unresponsive");
     this.#connections.onResponse(stream);
   }
 
@@ -183,7 +182,9 @@ export class Brokers {
     this.#view.merge(cluster);
     const addresses = new Set(this.#addresses);
     this.#connections.retain(addresses);
-    for (const gone of [...this.#unresponsive.keys()]) if (!addresses.has(gone)) this.#unresponsive.delete(gone);
+    if (cluster.isDegraded) this.#order.setBack(address, "degraded");
+    else this.#order.clear(address, "degraded");
+    this.#order.retain(addresses);
     for (const gone of [...this.#silent.keys()]) if (!addresses.has(gone)) this.#silent.delete(gone);
   }
 
@@ -191,27 +192,28 @@ export class Brokers {
    * Tries brokers until one responds or all have failed.
    * @param lookUp must be safe to repeat.
    * @param recentlyTried addresses to try last, in this order.
+   * @param fallback by default, the response of a degraded broker.
    * @throws the last error; the signal's reason.
    */
   async callAny<T>(
     lookUp: BrokerCall<T>,
     signal: AbortSignal,
     recentlyTried: ReadonlySet<string> = noAddresses,
+    fallback: Fallback<T> = { matches: ({ address }) => this.#order.isDegraded(address), waitMs: degradedWaitMs },
   ): Promise<BrokerResponse<T>> {
     const { clock } = this.#options;
-    const addresses = this.#inOrder(clock.monotonicMs(), recentlyTried);
+    const addresses = this.#order.sort(this.#addresses, recentlyTried);
     this.#sawOtherCluster = false;
     const callAny = (address: string, within: AbortSignal) =>
       this.call(address, (connection) => lookUp(connection, within));
-    const onUnresponsive = (address: string) => this.demote(address);
+    const onUnresponsive = (address: string) => this.#order.setBack(address, "unresponsive");
     try {
       const prefersTlsError = this.clusterId === undefined;
       const response = await hedgedRequest(
-        { clock, addresses, send: callAny, prefersTlsError, onUnresponsive },
+        { clock, addresses, send: callAny, prefersTlsError, onUnresponsive, fallback },
         signal,
       );
-      this.#unresponsive.delete(response.address);
-      if (this.#unresponsive.has(this.#preferred)) this.#preferred = response.address;
+      this.#order.onChosen(response.address);
       return response;
     } catch (error) {
       // No known broker is left and a bootstrap address serves another cluster: it was recreated.
@@ -222,15 +224,19 @@ export class Brokers {
 
   /** Makes `callAny` try this broker among the unresponsive ones, which come last. */
   demote(address: string): void {
-    this.#unresponsive.set(address, this.#options.clock.monotonicMs());
+    this.#order.setBack(address, "doubted");
   }
 
   /**
    * Calls any broker, and retries transient errors with backoff.
    * @throws {ClusterError} the last error, or REQUEST_TIMED_OUT; the signal's reason.
    */
-  lookUp<T>(what: string, lookUp: BrokerCall<T>, signal?: AbortSignal): Promise<T> {
-    return this.retry(what, async (within) => (await this.callAny(lookUp, within)).value, signal);
+  lookUp<T>(what: string, lookUp: BrokerCall<T>, signal?: AbortSignal, fallback?: Fallback<T>): Promise<T> {
+    return this.retry(
+      what,
+      async (within) => (await this.callAny(lookUp, within, noAddresses, fallback)).value,
+      signal,
+    );
   }
 
   /** @throws as `lookUp`. */
@@ -298,7 +304,7 @@ export class Brokers {
     try {
       const { address } = await this.#findLiveBroker(what, signal);
       // Later lookups start at this broker, which has seen the change.
-      this.#preferred = address;
+      this.#order.preferred = address;
       const make = (within: AbortSignal) =>
         this.call(address, (connection) => {
           isSent = true;
@@ -341,15 +347,6 @@ export class Brokers {
   /** Advertised addresses, then the bootstrap addresses in case every known broker is gone. */
   get #addresses(): readonly string[] {
     return [...new Set([...this.#view.addresses, ...this.#options.bootstrap])];
-  }
-
-  #inOrder(nowMs: number, recentlyTried: ReadonlySet<string>): readonly string[] {
-    const known = this.#addresses;
-    const isResponsive = (address: string) =>
-      nowMs - (this.#unresponsive.get(address) ?? Number.NEGATIVE_INFINITY) >= unresponsiveMs;
-    const untried = [this.#preferred, ...known].filter((address) => !recentlyTried.has(address));
-    const inOrder = [...new Set([...untried, ...recentlyTried])].filter((address) => known.includes(address));
-    return [...inOrder.filter(isResponsive), ...inOrder.filter((address) => !isResponsive(address))];
   }
 
   #orClosed(signal: AbortSignal | undefined): AbortSignal {

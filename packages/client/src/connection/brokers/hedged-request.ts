@@ -1,5 +1,5 @@
 // Hedged requests: tries brokers in rotation without waiting for a slow one. The first response
-// wins.
+// wins, unless it is only a fallback.
 
 import { ClusterError, type ErrorCode } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
@@ -35,7 +35,15 @@ export interface BrokerResponse<T> {
   readonly address: string;
 }
 
+/** Describes the responses that are used only if no other broker gives a better one. */
+export interface Fallback<T> {
+  readonly matches: (response: BrokerResponse<T>) => boolean;
+  /** How long after the request's start a better response may still come. */
+  readonly waitMs: number;
+}
+
 export interface HedgeOptions<T> {
+  readonly fallback?: Fallback<T>;
   readonly clock: Clock;
   /** Tried in this order. Must not be empty. */
   readonly addresses: readonly string[];
@@ -55,7 +63,7 @@ export interface HedgeOptions<T> {
  * signal's reason.
  */
 export function hedgedRequest<T>(
-  { clock, addresses, send, prefersTlsError, onUnresponsive }: HedgeOptions<T>,
+  { clock, addresses, send, prefersTlsError, onUnresponsive, fallback }: HedgeOptions<T>,
   signal: AbortSignal,
 ): Promise<BrokerResponse<T>> {
   return new Promise((resolve, reject) => {
@@ -66,10 +74,13 @@ export function hedgedRequest<T>(
     let failure: unknown;
     const deniedBy = new Set<string>();
     let hedgeTimer: Timer | undefined;
+    const startMs = clock.monotonicMs();
+    let held: { readonly use: () => void; readonly timer: Timer } | undefined;
     const settle = (complete: () => void) => {
       if (isSettled) return;
       isSettled = true;
       hedgeTimer?.cancel();
+      held?.timer.cancel();
       stopListening();
       complete();
       const reason = signal.aborted
@@ -78,6 +89,19 @@ export function hedgedRequest<T>(
       for (const attempt of attempts) attempt.abort(reason);
     };
     const abort = () => settle(() => reject(signal.reason));
+    const moveOn = () => {
+      // After the first pass, only the hedge timer sends further requests.
+      if (attempts.length < addresses.length) sendNext();
+      else if (inFlight === 0 && held !== undefined) held.use();
+      else if (inFlight === 0) settle(() => reject(failure));
+    };
+    const onResponse = (response: BrokerResponse<T>) => {
+      const use = () => settle(() => resolve(response));
+      if (isSettled || !fallback?.matches(response)) return use();
+      inFlight -= 1;
+      held ??= { use, timer: clock.setTimer(Math.max(0, startMs + fallback.waitMs - clock.monotonicMs()), use) };
+      moveOn();
+    };
     const sendNext = () => {
       const address = addresses[attempts.length % addresses.length]!;
       const attempt = new AbortController();
@@ -89,7 +113,7 @@ export function hedgedRequest<T>(
         sendNext();
       });
       send(address, attempt.signal).then(
-        (value) => settle(() => resolve({ value, address })),
+        (value) => onResponse({ value, address }),
         (error: unknown) => {
           if (isSettled) return;
           inFlight -= 1;
@@ -100,9 +124,7 @@ export function hedgedRequest<T>(
           if (isAccessError(error)) deniedBy.add(address);
           if (addresses.every((other) => deniedBy.has(other))) return settle(() => reject(error));
           onUnresponsive(address);
-          // After the first pass, only the hedge timer sends further requests.
-          if (attempts.length < addresses.length) sendNext();
-          else if (inFlight === 0) settle(() => reject(failure));
+          moveOn();
         },
       );
     };

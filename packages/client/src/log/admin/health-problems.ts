@@ -14,6 +14,8 @@ const namedMax = 5;
 
 /** Empty for a healthy cluster. The most severe come first. */
 export function healthProblems(health: ClusterHealth): readonly HealthProblem[] {
+  // A broker with a stale view cannot tell which nodes are down, and its own finding says so.
+  if (health.view?.isStale) return findingsOf(health, "problem");
   const { controllerId, controllers, brokers, leaderless, belowMinInSync, underReplicated } = health;
   const problems: HealthProblem[] = [];
   const add = (what: string, next: string) => problems.push({ what, next });

@@ -18,7 +18,7 @@ import { TopicReader } from "./topic-reader.ts";
 export interface FeedsOptions extends Pick<GatewayOptions, "topicOf" | "catalog"> {
   readonly gateway: {
     readonly ports: GatewayPorts;
-    readonly cluster: Pick<GatewayOptions["cluster"], "catchUp" | "featureLevel">;
+    readonly cluster: Pick<GatewayOptions["cluster"], "catchUp" | "featureLevel" | "unavailable">;
     acquire(principal: Principal): Promise<ClientLease>;
     topic(name: string): Promise<KnownTopic>;
   };

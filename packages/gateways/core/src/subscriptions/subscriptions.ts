@@ -23,10 +23,12 @@ export class Subscriptions {
   readonly #open = new Set<Subscription>();
   /** Includes those that are still looking up their start. */
   readonly #pool = new FairPool("subscriptions", subscriptionsMax);
+  readonly #cluster: FeedsOptions["gateway"]["cluster"];
   #following: Disposable | undefined;
   #isClosed = false;
 
   constructor(options: FeedsOptions, decoders: Decoders) {
+    this.#cluster = options.gateway.cluster;
     this.#decoders = decoders;
     const { clock, metrics } = options.gateway.ports;
     const records = metrics.counter({ name: "varve_stream_records_total", help: "Records sent to subscribers." });
@@ -101,10 +103,20 @@ export class Subscriptions {
   #checkOpen(signal: AbortSignal): void {
     signal.throwIfAborted();
     if (this.#isClosed) throw shuttingDown();
+    const outage = this.#outage();
+    if (outage !== undefined) throw outage;
+  }
+
+  /** Keepalives from a node that is cut off would make its topics look idle. */
+  #outage(): ClusterError | undefined {
+    const cause = this.#cluster.unavailable?.();
+    return cause === undefined ? undefined : new ClusterError("BROKER_NOT_AVAILABLE", cause);
   }
 
   #tick(hasChanged: boolean): void {
     const nowMs = this.#host.clock.monotonicMs();
+    const outage = this.#outage();
+    if (outage !== undefined) for (const subscription of this.#open) subscription.end(outage);
     for (const subscription of this.#open) subscription.tick(nowMs, hasChanged);
     if (this.#pool.total === 0) this.#stopFollowing();
   }

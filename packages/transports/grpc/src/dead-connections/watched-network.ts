@@ -1,6 +1,6 @@
 // Replaces dead connections, for clients and nodes alike. A quiet connection is pinged. If it stays silent
 // while its server responds on a new connection, it is dead. If the server responds on neither, the
-// connection stays open, since a stalled server may resume. See docs/decisions/0031-hung-nodes.md.
+// connection stays open, since a stalled server may resume.
 
 import type { Clock, MessageNetwork, Timer } from "@varve/runtime";
 import { ServerWatch } from "./server-watch.ts";

@@ -108,6 +108,7 @@ export const nodeOperations: Operations<OwnNodeApi> = defineOperations<OwnNodeAp
         incarnation: node.incarnation,
         machineTimeMs: node.machineTimeMs,
         featureLevels: node.featureLevels ?? baseFeatureLevels,
+        ...(node.metadataIndex !== undefined && { metadataIndex: node.metadataIndex }),
         ...(node.phase === 0 ? {} : { phase: nodePhases[node.phase] }),
       }),
       encode: (node) => ({ ...node, phase: nodePhases.indexOf(node.phase) as contract.NodePhase }),

@@ -22,7 +22,7 @@ export interface AdminService {
   readonly deleteRecords: Rpc<ValueCodec<DeleteRecordsRequestInput, DeleteRecordsRequest, "entries">, ValueCodec<DeleteRecordsResponseInput, DeleteRecordsResponse, "results">>;
   readonly listOffsets: Rpc<ValueCodec<ListOffsetsRequestInput, ListOffsetsRequest, "entries">, ValueCodec<ListOffsetsResponseInput, ListOffsetsResponse, "results">>;
   readonly initProducerId: Rpc<ValueCodec<InitProducerIdRequestInput, InitProducerIdRequest, never>, ValueCodec<InitProducerIdResponseInput, InitProducerIdResponse, never>>;
-  readonly describeHealth: Rpc<ValueCodec<DescribeHealthRequestInput, DescribeHealthRequest, never>, ValueCodec<DescribeHealthResponseInput, DescribeHealthResponse, "brokers" | "controllers" | "findings" | "first" | "topicNames" | "groupIds" | "transactionalIds">>;
+  readonly describeHealth: Rpc<ValueCodec<DescribeHealthRequestInput, DescribeHealthRequest, never>, ValueCodec<DescribeHealthResponseInput, DescribeHealthResponse, "brokers" | "controllers" | "findings" | "kafkaAddresses" | "first" | "topicNames" | "groupIds" | "transactionalIds">>;
   readonly describeTraffic: Rpc<ValueCodec<DescribeTrafficRequestInput, DescribeTrafficRequest, never>, ValueCodec<DescribeTrafficResponseInput, DescribeTrafficResponse, never>>;
   readonly electLeaders: Rpc<ValueCodec<ElectLeadersRequestInput, ElectLeadersRequest, "partitions">, ValueCodec<ElectLeadersResponseInput, ElectLeadersResponse, "results">>;
   readonly reassignPartitions: Rpc<ValueCodec<ReassignPartitionsRequestInput, ReassignPartitionsRequest, "changes" | "replicas">, ValueCodec<ReassignPartitionsResponseInput, ReassignPartitionsResponse, "results">>;
@@ -484,17 +484,20 @@ export type DescribeClusterResponse = {
   readonly clusterId: string;
   readonly controllerId: number;
   readonly brokers: readonly Broker[];
+  readonly isDegraded?: boolean;
 };
 export type DescribeClusterResponseInput = {
   readonly clusterId?: string | undefined;
   readonly controllerId?: number | undefined;
   readonly brokers?: readonly BrokerInput[] | undefined;
+  readonly isDegraded?: boolean | undefined;
 };
 export function toDescribeClusterResponse(message: contract.DescribeClusterResponse, bounds: Bounds): DescribeClusterResponse {
 return {
   clusterId: message.clusterId,
   controllerId: message.controllerId,
   brokers: withinBound(message.brokers, "brokers", bounds.brokers).map((item) => toBroker(item, bounds)),
+  ...(message.isDegraded != null && { isDegraded: message.isDegraded }),
 };
 }
 export function fromDescribeClusterResponse(value: DescribeClusterResponseInput): contract.DescribeClusterResponseInput {
@@ -502,6 +505,7 @@ return {
   clusterId: value.clusterId,
   controllerId: value.controllerId,
   brokers: value.brokers === undefined ? undefined : value.brokers.map((item) => fromBroker(item)),
+  isDegraded: value.isDegraded,
 };
 }
 
@@ -1591,6 +1595,7 @@ export type DescribeHealthResponse = {
   readonly controllers: readonly ControllerHealth[];
   readonly featureLevel: number | undefined;
   readonly findings: readonly HealthFinding[];
+  readonly view?: HealthView;
 };
 export type DescribeHealthResponseInput = {
   readonly clusterId?: string | undefined;
@@ -1603,6 +1608,7 @@ export type DescribeHealthResponseInput = {
   readonly controllers?: readonly ControllerHealthInput[] | undefined;
   readonly featureLevel?: number | undefined;
   readonly findings?: readonly HealthFindingInput[] | undefined;
+  readonly view?: HealthViewInput | undefined;
 };
 export function toDescribeHealthResponse(message: contract.DescribeHealthResponse, bounds: Bounds): DescribeHealthResponse {
 return {
@@ -1616,6 +1622,7 @@ return {
   controllers: withinBound(message.controllers, "controllers", bounds.controllers).map((item) => toControllerHealth(item, bounds)),
   featureLevel: message.featureLevel != null ? message.featureLevel : undefined,
   findings: withinBound(message.findings, "findings", bounds.findings).map((item) => toHealthFinding(item, bounds)),
+  ...(message.view != null && { view: toHealthView(message.view, bounds) }),
 };
 }
 export function fromDescribeHealthResponse(value: DescribeHealthResponseInput): contract.DescribeHealthResponseInput {
@@ -1630,6 +1637,7 @@ return {
   controllers: value.controllers === undefined ? undefined : value.controllers.map((item) => fromControllerHealth(item)),
   featureLevel: value.featureLevel,
   findings: value.findings === undefined ? undefined : value.findings.map((item) => fromHealthFinding(item)),
+  view: value.view === undefined ? undefined : fromHealthView(value.view),
 };
 }
 
@@ -1642,6 +1650,7 @@ export type BrokerHealth = {
   readonly isFenced: boolean;
   readonly isDraining: boolean;
   readonly demotedFor?: api.Suspect["cause"];
+  readonly kafkaAddresses?: readonly string[];
 };
 export type BrokerHealthInput = {
   readonly id?: number | undefined;
@@ -1652,8 +1661,9 @@ export type BrokerHealthInput = {
   readonly isFenced?: boolean | undefined;
   readonly isDraining?: boolean | undefined;
   readonly demotedFor?: api.Suspect["cause"] | undefined;
+  readonly kafkaAddresses?: readonly string[] | undefined;
 };
-export function toBrokerHealth(message: contract.BrokerHealth, _bounds: Bounds): BrokerHealth {
+export function toBrokerHealth(message: contract.BrokerHealth, bounds: Bounds): BrokerHealth {
 return {
   id: message.id,
   address: message.address,
@@ -1663,6 +1673,7 @@ return {
   isFenced: message.isFenced,
   isDraining: message.isDraining,
   ...(message.demotedFor != null && { demotedFor: message.demotedFor as api.Suspect["cause"] }),
+  ...(message.kafkaAddresses.length > 0 && { kafkaAddresses: withinBound(message.kafkaAddresses, "kafka_addresses", bounds.kafkaAddresses) }),
 };
 }
 export function fromBrokerHealth(value: BrokerHealthInput): contract.BrokerHealthInput {
@@ -1675,6 +1686,7 @@ return {
   isFenced: value.isFenced,
   isDraining: value.isDraining,
   demotedFor: value.demotedFor,
+  kafkaAddresses: value.kafkaAddresses,
 };
 }
 
@@ -1783,6 +1795,31 @@ return {
   topicNames: value.topicNames,
   groupIds: value.groupIds,
   transactionalIds: value.transactionalIds,
+};
+}
+
+export type HealthView = {
+  readonly brokerId: number;
+  readonly ageMs: number;
+  readonly isStale: boolean;
+};
+export type HealthViewInput = {
+  readonly brokerId?: number | undefined;
+  readonly ageMs?: number | undefined;
+  readonly isStale?: boolean | undefined;
+};
+export function toHealthView(message: contract.HealthView, _bounds: Bounds): HealthView {
+return {
+  brokerId: message.brokerId,
+  ageMs: toSafeInteger(message.ageMs, "age_ms"),
+  isStale: message.isStale,
+};
+}
+export function fromHealthView(value: HealthViewInput): contract.HealthViewInput {
+return {
+  brokerId: value.brokerId,
+  ageMs: value.ageMs,
+  isStale: value.isStale,
 };
 }
 
@@ -9109,21 +9146,25 @@ return {
 export type HeartbeatResponse = {
   readonly isFenced: boolean;
   readonly leaderCount: number;
+  readonly metadataIndex?: number;
 };
 export type HeartbeatResponseInput = {
   readonly isFenced?: boolean | undefined;
   readonly leaderCount?: number | undefined;
+  readonly metadataIndex?: number | undefined;
 };
 export function toHeartbeatResponse(message: contract.HeartbeatResponse, _bounds: Bounds): HeartbeatResponse {
 return {
   isFenced: message.fenced,
   leaderCount: message.leaderCount,
+  ...(message.metadataIndex != null && { metadataIndex: toSafeInteger(message.metadataIndex, "metadata_index") }),
 };
 }
 export function fromHeartbeatResponse(value: HeartbeatResponseInput): contract.HeartbeatResponseInput {
 return {
   fenced: value.isFenced,
   leaderCount: value.leaderCount,
+  metadataIndex: value.metadataIndex,
 };
 }
 
@@ -10047,12 +10088,14 @@ export type DescribeNodeResponse = {
   readonly featureLevels: FeatureLevelRange | undefined;
   readonly phase: contract.NodePhase;
   readonly machineTimeMs: number | undefined;
+  readonly metadataIndex: number | undefined;
 };
 export type DescribeNodeResponseInput = {
   readonly incarnation?: string | undefined;
   readonly featureLevels?: FeatureLevelRangeInput | undefined;
   readonly phase?: contract.NodePhase | undefined;
   readonly machineTimeMs?: number | undefined;
+  readonly metadataIndex?: number | undefined;
 };
 export function toDescribeNodeResponse(message: contract.DescribeNodeResponse, bounds: Bounds): DescribeNodeResponse {
 return {
@@ -10060,6 +10103,7 @@ return {
   featureLevels: message.featureLevels != null ? toFeatureLevelRange(message.featureLevels, bounds) : undefined,
   phase: message.phase,
   machineTimeMs: message.machineTimeMs != null ? toSafeInteger(message.machineTimeMs, "machine_time_ms") : undefined,
+  metadataIndex: message.metadataIndex != null ? toSafeInteger(message.metadataIndex, "metadata_index") : undefined,
 };
 }
 export function fromDescribeNodeResponse(value: DescribeNodeResponseInput): contract.DescribeNodeResponseInput {
@@ -10068,6 +10112,7 @@ return {
   featureLevels: value.featureLevels === undefined ? undefined : fromFeatureLevelRange(value.featureLevels),
   phase: value.phase,
   machineTimeMs: value.machineTimeMs,
+  metadataIndex: value.metadataIndex,
 };
 }
 

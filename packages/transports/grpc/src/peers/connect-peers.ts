@@ -60,6 +60,8 @@ interface SharedConnections extends CallConnections {
    * backoff, which can outlast a restart and would get the new process fenced.
    */
   readonly liveness: MessageConnection;
+  /** A snapshot on a slow or lossy link must not hold up heartbeats. */
+  readonly metadata: MessageConnection;
   users: number;
 }
 
@@ -84,6 +86,7 @@ class ConnectedPeers implements Peers {
       data: this.#connect(address, nodeId, { ...connectOptions, isData: true }),
       coordination: this.#connect(address, nodeId, { ...connectOptions, isData: true }),
       liveness: this.#connect(address, nodeId, { ...connectOptions, isData: true }),
+      metadata: this.#connect(address, nodeId, { ...connectOptions, isData: true }),
       connectAnother: () => this.#connect(address, nodeId, { ...connectOptions, isData: true }),
       users: 0,
     };
@@ -94,9 +97,9 @@ class ConnectedPeers implements Peers {
       shared.users -= 1;
       if (shared.users > 0) return;
       this.#shared.delete(key);
-      const { control, data, coordination, liveness, links, probes } = shared;
+      const { control, data, coordination, liveness, metadata, links, probes } = shared;
       await Promise.all(
-        [control, data, coordination, liveness, links, probes].map((connection) => connection?.close()),
+        [control, data, coordination, liveness, metadata, links, probes].map((connection) => connection?.close()),
       );
     });
     this.#peers.add(peer);
@@ -163,7 +166,7 @@ class Peer implements PeerConnection {
   }
 
   openMetadata(events: PeerStreamEvents<MetadataUpdate>): PeerStream<never> {
-    return this.#open(this.#kinds.metadata, events);
+    return this.#open(this.#kinds.metadata, events, this.#connections.metadata);
   }
 
   openReplication(events: PeerStreamEvents<LeaderMessage>): PeerStream<FollowerMessage> {

@@ -1,0 +1,54 @@
+// How old a broker's view of the cluster is. The active controller reports its committed index with each
+// heartbeat response, and the view is as old as the last report that the broker's metadata has reached.
+
+/** A broker that lacks committed metadata and receives none for this long has a stale view. */
+const behindMsMax = 2_000;
+/** After this long without a report, the quorum may be down. Then no broker can catch up, and all keep serving. */
+const reportMsMax = 10_000;
+
+/** Pure: time passes only in `advance`. */
+export class ViewAge {
+  #index = 0;
+  #reportedIndex = 0;
+  #sinceReportMs = 0;
+  /** The oldest report that the metadata has not reached. */
+  #awaited: { readonly index: number; ageMs: number } | undefined;
+  #ageMs = 0;
+  #stalledMs = 0;
+
+  /** The time since the view was last known to be current. */
+  get ageMs(): number {
+    return this.#ageMs;
+  }
+
+  /** How long the broker has lacked committed metadata without receiving any. */
+  get stalledMs(): number {
+    return this.#stalledMs;
+  }
+
+  /** The evidence that the view is stale, if there is any. */
+  get lag(): { readonly index: number; readonly committedIndex: number } | undefined {
+    const isBehind = this.#stalledMs >= behindMsMax && this.#sinceReportMs < reportMsMax;
+    return isBehind ? { index: this.#index, committedIndex: this.#reportedIndex } : undefined;
+  }
+
+  /** Records that an active controller has committed `index`. */
+  report(index: number): void {
+    this.#reportedIndex = Math.max(this.#reportedIndex, index);
+    this.#sinceReportMs = 0;
+    this.#awaited ??= { index: this.#reportedIndex, ageMs: 0 };
+  }
+
+  /** @param index of the last entry that the broker has received. */
+  advance(elapsedMs: number, index: number): void {
+    this.#stalledMs = index > this.#index || index >= this.#reportedIndex ? 0 : this.#stalledMs + elapsedMs;
+    this.#index = index;
+    this.#sinceReportMs += elapsedMs;
+    this.#ageMs += elapsedMs;
+    if (this.#awaited === undefined) return;
+    this.#awaited.ageMs += elapsedMs;
+    if (index < this.#awaited.index) return;
+    this.#ageMs = index >= this.#reportedIndex ? this.#sinceReportMs : this.#awaited.ageMs;
+    this.#awaited = undefined;
+  }
+}

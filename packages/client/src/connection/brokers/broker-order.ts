@@ -1,0 +1,62 @@
+// The order in which a client tries brokers for a request that any of them can serve.
+
+import type { Clock } from "@varve/runtime";
+
+/** How long a broker stays at the end of the order, unless it clears itself sooner. */
+const setbackMs = 30_000;
+
+/**
+ * - `unresponsive`: a lookup failed or was slow.
+ * - `doubted`: another broker must confirm its response.
+ * - `degraded`: it says that it is demoted or has a stale view. It comes last, since it responds at once.
+ */
+export type Setback = "unresponsive" | "doubted" | "degraded";
+
+export class BrokerOrder {
+  readonly #clock: Clock;
+  readonly #setbacks = new Map<string, { readonly kind: Setback; readonly atMs: number }>();
+  /** The broker to try first, so that the client reads its own changes. */
+  preferred: string;
+
+  constructor(clock: Clock, preferred: string) {
+    this.#clock = clock;
+    this.preferred = preferred;
+  }
+
+  setBack(address: string, kind: Setback): void {
+    if (kind === "degraded" || !this.isDegraded(address))
+      this.#setbacks.set(address, { kind, atMs: this.#clock.monotonicMs() });
+  }
+
+  clear(address: string, kind: Setback): void {
+    if (this.#setbacks.get(address)?.kind === kind) this.#setbacks.delete(address);
+  }
+
+  isDegraded(address: string): boolean {
+    return this.#setbackOf(address) === "degraded";
+  }
+
+  /** Records that a lookup has taken this broker's response. */
+  onChosen(address: string): void {
+    if (!this.isDegraded(address)) this.#setbacks.delete(address);
+    if (this.#setbacks.has(this.preferred)) this.preferred = address;
+  }
+
+  /** Forgets all other addresses. */
+  retain(addresses: ReadonlySet<string>): void {
+    for (const address of this.#setbacks.keys()) if (!addresses.has(address)) this.#setbacks.delete(address);
+  }
+
+  /** @param recentlyTried come last among their equals, in this order. */
+  sort(known: readonly string[], recentlyTried: ReadonlySet<string>): readonly string[] {
+    const rankOf = (address: string) => (this.isDegraded(address) ? 2 : this.#setbackOf(address) ? 1 : 0);
+    const untried = [this.preferred, ...known].filter((address) => !recentlyTried.has(address));
+    const inOrder = [...new Set([...untried, ...recentlyTried])].filter((address) => known.includes(address));
+    return inOrder.sort((one, other) => rankOf(one) - rankOf(other));
+  }
+
+  #setbackOf(address: string): Setback | undefined {
+    const setback = this.#setbacks.get(address);
+    return setback !== undefined && this.#clock.monotonicMs() - setback.atMs < setbackMs ? setback.kind : undefined;
+  }
+}

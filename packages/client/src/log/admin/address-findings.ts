@@ -1,0 +1,63 @@
+// Dials the brokers' advertised addresses from where the caller runs, which no broker can do for it.
+
+import type { ClusterHealth, HealthFinding } from "@varve/api";
+import { hostOf, isLoopback, type NodeId, nodeOfBroker, replaceWildcard } from "@varve/model";
+import { type Clock, dialFailure, type TcpNetwork } from "@varve/runtime";
+
+export interface AddressCheckOptions {
+  readonly clock: Clock;
+  readonly tcp: TcpNetwork;
+  /** The `host:port` addresses through which the caller has connected. */
+  readonly bootstrap: readonly string[];
+  readonly signal: AbortSignal;
+}
+
+interface Target {
+  readonly brokerId: NodeId;
+  readonly address: string;
+  readonly protocol: "gRPC" | "Kafka";
+  /** Addresses with the same number belong to the same listener of different brokers. */
+  readonly listener: number;
+}
+
+/**
+ * Reports the addresses of live brokers that the caller cannot reach. A healthy cluster has those too, so:
+ * - A failure counts only if the same listener of another node is reachable. Otherwise the listener serves another network.
+ * - A loopback address that rejects the connection is ignored. It is a port of the host, and the caller is in a container.
+ * - A caller that came through loopback gets only warnings for other addresses, since a node often cannot
+ *   reach its own public address.
+ */
+export async function addressFindings(
+  { brokers }: Pick<ClusterHealth, "brokers">,
+  options: AddressCheckOptions,
+): Promise<readonly HealthFinding[]> {
+  const live = brokers.filter(({ isFenced, isDraining }) => !isFenced && !isDraining);
+  if (live.length < 2) return [];
+  const targets = live.flatMap(({ id, address, kafkaAddresses = [] }) =>
+    [address, ...kafkaAddresses].map(
+      (own, listener): Target => ({
+        brokerId: id,
+        address: replaceWildcard(own, address),
+        protocol: listener === 0 ? "gRPC" : "Kafka",
+        listener,
+      }),
+    ),
+  );
+  const failures = await Promise.all(targets.map(({ address }) => dialFailure(options, address, options.signal)));
+  const reached = targets.filter((_, at) => failures[at] === undefined);
+  return targets.flatMap(({ brokerId, address, protocol, listener }, at): HealthFinding[] => {
+    const failure = failures[at];
+    const other = reached.find(
+      (one) => one.listener === listener && nodeOfBroker(one.brokerId) !== nodeOfBroker(brokerId),
+    );
+    if (failure === undefined || other === undefined || (isLocal(address) && !failure.isSilent)) return [];
+    const severity = options.bootstrap.some(isLocal) && !isLocal(address) ? "warning" : "problem";
+    const what = `broker ${brokerId}'s ${protocol} address ${address} is unreachable from here, unlike ${other.address}: ${failure.message}`;
+    const next = `check its firewall and its advertised address; meanwhile \`varve cluster demote ${nodeOfBroker(brokerId)}\` moves its leaderships away`;
+    return [{ kind: "address-unreachable", severity, what, next, brokerId, resources: [] }];
+  });
+}
+
+function isLocal(address: string): boolean {
+  return isLoopback(hostOf(address) ?? "");
+}

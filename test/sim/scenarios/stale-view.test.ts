@@ -1,0 +1,141 @@
+// A node that misses metadata changes says so and sends its clients elsewhere, unless the quorum is down for all.
+
+import { connect } from "@varve/client";
+import { healthProblems } from "@varve/client/tooling";
+import { allPermissions } from "@varve/security";
+import { describe, expect, test } from "vitest";
+import { degrade } from "../faults/gray-failures.ts";
+import type { Roles } from "../server-plans.ts";
+import type { SupervisedServer } from "../supervised-server.ts";
+import { inGatewayWorld, quotaOf } from "./gateway-world.ts";
+import { inHangCluster } from "./hung-node-world.ts";
+import { inTraffic, longest } from "./traffic-world.ts";
+
+function viewProblem({ probes }: SupervisedServer): string | undefined {
+  return probes!.readiness().find(({ name }) => name === "view").problem;
+}
+
+describe.each(["a bystander", "the active controller"])("when %s is sick", (role) => {
+  test.each([
+    ["isolated", 3_000, "reaches no other node"],
+    ["one-way", 10_000, undefined],
+    ["large-packets", 10_000, "broker"],
+    ["stalled-disk", 7_000, undefined],
+  ] as const)("clients leave it: %s", (kind, delayMsMax, problem) =>
+    inTraffic({}, async (cluster) => {
+      const victim = role === "a bystander" ? cluster.bystander : cluster.observer.activeController!;
+      const heal = degrade(cluster, victim, { kind });
+      expect.soft(longest(await cluster.measure(10_000, 3_000))).toBeLessThan(delayMsMax);
+      expect(viewProblem(victim)).toEqual(problem && expect.stringContaining(problem));
+      expect(cluster.servers.filter((server) => server !== victim).map(viewProblem)).toEqual([undefined, undefined]);
+      heal();
+      expect(longest(await cluster.measure(4_000))).toBeLessThan(1_000);
+      expect(viewProblem(victim)).toBeUndefined();
+    }),
+  );
+});
+
+test("health comes from a current view if there is one, and a stale view calls no node down", () =>
+  inHangCluster({}, async (cluster) => {
+    const { world, ports, servers, bystander } = cluster;
+    degrade(cluster, bystander, { kind: "isolated" });
+    const healthThrough = async () => {
+      await using varve = await connect(bystander.config.listener[0]!, { ports });
+      return await varve.admin.describeHealth();
+    };
+    for (const _ of ["before it knows", "afterwards"]) {
+      expect((await world.run(healthThrough())).view!.brokerId).not.toBe(bystander.nodeId);
+      await world.runFor(3_000);
+    }
+    for (const { name } of servers) if (name !== bystander.name) world.network.cut("client", name);
+    const stale = await world.run(healthThrough());
+    expect(stale.view).toMatchObject({ brokerId: bystander.nodeId, isStale: true });
+    expect(stale.view!.ageMs).toBeGreaterThan(6_000);
+    expect(stale.findings).toMatchObject([{ kind: "stale-view", brokerId: bystander.nodeId }]);
+    expect(healthProblems(stale)).toMatchObject([{ what: expect.stringContaining("reaches no other node") }]);
+  }));
+
+test("health names a live broker that does not respond", () =>
+  inHangCluster({}, async ({ world, varve, bystander }) => {
+    bystander.node.pause(3_000);
+    const { findings } = await world.run(varve.admin.describeHealth());
+    expect(findings).toContainEqual(
+      expect.objectContaining({ kind: "broker-unresponsive", brokerId: bystander.nodeId }),
+    );
+  }));
+
+test("brokers stay ready and take writes while all controllers hang", () => {
+  const shape: Roles[] = [["controller"], ["controller"], ["controller"], ["broker"], ["broker"], ["broker"]];
+  return inHangCluster({ shape }, async ({ servers, writeFor }) => {
+    for (const { isController, node } of servers) if (isController) node.pause(60_000);
+    expect(Math.max(...(await writeFor(15_000)))).toBeLessThan(100);
+    expect(servers.filter(({ isBroker }) => isBroker).map(viewProblem)).toEqual([undefined, undefined, undefined]);
+  });
+});
+
+test("the last node stays in service when the other processes have ended", () =>
+  inGatewayWorld({}, async ({ kill, pass, gateway }) => {
+    for (const nodeId of [2, 3]) kill(nodeId);
+    await pass(15_000);
+    expect(gateway(1).cluster.unavailable!()).toBeUndefined();
+  }));
+
+test("calls that any broker serves leave the demoted end of a cut link", () =>
+  inTraffic({}, async (cluster) => {
+    const { world, ports, servers, observer } = cluster;
+    const ends = servers.filter((server) => server !== observer.activeController);
+    const clients = await world.run(Promise.all(ends.map(({ config }) => connect(config.listener[0]!, { ports }))));
+    const call = (varve) =>
+      Promise.all([...["qa", "qb", "qc"].map((id) => varve.admin.queues.describe(id)), varve.admin.schedules.list()]);
+    await world.run(Promise.all(clients.map(call)));
+    degrade(cluster, ends[0]!, { kind: "cut-link", peer: ends[1]! });
+    expect(longest(await cluster.measure(10_000))).toBeLessThan(10_000);
+    expect(ends.flatMap((end) => viewProblem(end) ?? [])).toEqual([expect.stringContaining("cannot reach broker")]);
+    const sinceMs = world.nowMs;
+    await world.run(Promise.all(clients.map(call)));
+    expect(world.nowMs - sinceMs).toBeLessThan(3_000);
+  }));
+
+test("a node that is cut off ends its live subscriptions", () =>
+  inGatewayWorld({}, async ({ world, varve, run, pass, gateway }) => {
+    await run(varve.admin.createTopic({ name: "t" }));
+    await pass(500);
+    const { subscriptions, ports } = gateway(3);
+    const subscriber = {
+      principal: { name: "ann" },
+      permissions: allPermissions,
+      fetchQuota: quotaOf(ports.clock, 1e9),
+    };
+    const open = () => subscriptions.open(subscriber, { topics: ["t"], start: "latest" }, new AbortController().signal);
+    const endings: unknown[] = [];
+    (await run(open())).start({ isWritable: true, credit: 1, send() {}, end: (error) => endings.push(error) });
+    world.network.partition(["n3"], ["n1", "n2"]);
+    await pass(7_000);
+    expect(endings).toMatchObject([{ code: "BROKER_NOT_AVAILABLE" }]);
+    await expect(open()).rejects.toThrow("reaches no other node");
+  }));
+
+test("a node that is cut off closes its Kafka and MQTT connections, and later serves Kafka clients again", () =>
+  inHangCluster(
+    { config: { "kafka.listener": ["0.0.0.0:9092"], "mqtt.listener": "0.0.0.0:1883" } },
+    async (cluster) => {
+      const { world, bystander } = cluster;
+      const closed: number[] = [];
+      const dial = (port: number) => {
+        const events = { data() {}, closed: () => closed.push(port) };
+        return world.run(
+          world.node("client").ports.tcp.connect(`${bystander.name}:${port}`, events, new AbortController().signal),
+        );
+      };
+      for (const port of [9092, 1883]) await dial(port);
+      degrade(cluster, bystander, { kind: "isolated" });
+      await world.runFor(4_000);
+      expect(closed).toEqual([]);
+      await world.runFor(3_000);
+      expect(closed.splice(0).sort()).toEqual([1883, 9092]);
+      await world.runFor(10_000);
+      await dial(9092);
+      await world.runFor(1_000);
+      expect(closed).toEqual([]);
+    },
+  ));

@@ -1,0 +1,42 @@
+// Health names an advertised address that cannot be reached, but not one that is meant for another network.
+
+import { addressFindings } from "@varve/client/tooling";
+import { expect, test } from "vitest";
+import { degrade } from "../faults/gray-failures.ts";
+import { inHangCluster } from "./hung-node-world.ts";
+
+const { signal } = new AbortController();
+
+test("a blocked client port is named by the caller and by a peer, and moves no leader", () =>
+  inHangCluster({}, async (cluster) => {
+    const { world, varve, bystander, partitions } = cluster;
+    await world.runFor(4_000);
+    const before = partitions();
+    const heal = degrade(cluster, bystander, { kind: "client-port" });
+    await world.runFor(11_000);
+    const health = await world.run(varve.admin.describeHealth());
+    const dial = (from: string) =>
+      world.run(addressFindings(health, { ...world.node("client").ports, bootstrap: [from], signal }));
+    const what = expect.stringContaining(bystander.config.listener[0]!);
+    const finding = { kind: "address-unreachable", brokerId: bystander.nodeId, what };
+    expect(health.findings).toMatchObject([{ ...finding, severity: "warning" }]);
+    expect(await dial("n1:7070")).toMatchObject([{ ...finding, severity: "problem" }]);
+    expect(await dial("localhost:7070")).toMatchObject([{ ...finding, severity: "warning" }]);
+    expect(partitions()).toEqual(before);
+    heal();
+    await world.runFor(5_000);
+    expect((await world.run(varve.admin.describeHealth())).findings).toEqual([]);
+  }));
+
+test.each([
+  ["the host's ports, seen from a container", ["localhost:7070", "localhost:17071", "localhost:17072"], []],
+  ["a listener for another network", ["a:9092", "b:9092", "c:9092"], []],
+  ["one wrong port", ["n1:7070", "n2:7070", "n3:1"], [3]],
+])("Kafka addresses: %s", (_, addresses, named) =>
+  inHangCluster({}, async ({ world, varve }) => {
+    const health = await world.run(varve.admin.describeHealth());
+    const brokers = health.brokers.map((broker, at) => ({ ...broker, kafkaAddresses: [addresses[at]!] }));
+    const options = { ...world.node("n1").ports, bootstrap: ["n1:7070"], signal };
+    expect((await world.run(addressFindings({ brokers }, options))).map(({ brokerId }) => brokerId)).toEqual(named);
+  }),
+);
