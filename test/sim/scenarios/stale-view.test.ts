@@ -89,7 +89,7 @@ test("calls that any broker serves leave the demoted end of a cut link", () =>
       Promise.all([...["qa", "qb", "qc"].map((id) => varve.admin.queues.describe(id)), varve.admin.schedules.list()]);
     await world.run(Promise.all(clients.map(call)));
     degrade(cluster, ends[0]!, { kind: "cut-link", peer: ends[1]! });
-    expect(longest(await cluster.measure(10_000))).toBeLessThan(10_000);
+    expect(longest(await cluster.measure(10_000))).toBeLessThan(8_000);
     expect(ends.flatMap((end) => viewProblem(end) ?? [])).toEqual([expect.stringContaining("cannot reach broker")]);
     const sinceMs = world.nowMs;
     await world.run(Promise.all(clients.map(call)));

@@ -9,6 +9,9 @@ import { isLeaderMoving } from "../queue-router.ts";
 import type { Reservation } from "./reservation.ts";
 import type { StateWriter } from "./state-writer.ts";
 
+/** After this long, the last write's coordinator may be unreachable, and the next leader should not wait for it. */
+const lastWriteMsMax = 1_000;
+
 /** The members of `LoadedQueue` that `ReservationHandover` uses. */
 interface ReservingQueue {
   readonly place: QueuePlace;
@@ -88,22 +91,49 @@ export class ReservationHandover {
    * ended.
    */
   async release(): Promise<void> {
-    const { writes, router, broker, signal } = this.#context;
-    const { groupId, partition, leadership } = this.#queue.place;
+    const { broker, signal } = this.#context;
+    const { partition, leadership } = this.#queue.place;
     if (!this.#reservation.isOpen && this.#writer.isKnown) return;
     const { loads } = this.#reservation;
-    await this.#writer.commit().catch(failureOf);
-    if (signal.aborted || broker.metadata.image.featureLevel < featureLevels.queueReservations) return;
-    if (this.#writer.isKnown) {
-      if (!this.#reservation.isOpen) return;
-      const blocks = [this.#queue.jobs.lastHeadWithReservation(this.#reservation.neededEnd)];
-      const write = { groupId, id: partition.id, stateEpoch: this.#writer.stateEpoch, blocks };
-      if (await writes.write(write, signal).catch((error) => void failureOf(error))) return;
+    // The write in flight may yet succeed and deliver its jobs, so an early report leaves those locked.
+    const overdue = broker.clock.setTimer(lastWriteMsMax, () => {
+      this.#tellNextLeader(loads, this.#writer.sentReadOffset).catch(failureOf);
+    });
+    try {
+      if (await this.#shrinkStored()) return;
+    } finally {
+      overdue.cancel();
     }
     if (partition.leaderEpoch === leadership.leaderEpoch) await awaitCurrentMetadata(broker, signal);
+    await this.#tellNextLeader(loads, this.#writer.durableReadOffset);
+  }
+
+  /** @returns whether the next leader needs no report. */
+  async #shrinkStored(): Promise<boolean> {
+    const { writes, signal } = this.#context;
+    const { groupId, partition } = this.#queue.place;
+    await this.#writer.commit().catch(failureOf);
+    if (!this.#canRelease) return true;
+    if (!this.#writer.isKnown) return false;
+    if (!this.#reservation.isOpen) return true;
+    const blocks = [this.#queue.jobs.lastHeadWithReservation(this.#reservation.neededEnd)];
+    const write = { groupId, id: partition.id, stateEpoch: this.#writer.stateEpoch, blocks };
+    return (await writes.write(write, signal).catch((error) => void failureOf(error))) !== undefined;
+  }
+
+  get #canRelease(): boolean {
+    const { broker, signal } = this.#context;
+    return !signal.aborted && broker.metadata.image.featureLevel >= featureLevels.queueReservations;
+  }
+
+  /** @param storedEnd jobs before this offset may have been delivered with stored locks. */
+  async #tellNextLeader(loads: number, storedEnd: number): Promise<void> {
+    const { router, signal } = this.#context;
+    const { groupId, partition, leadership } = this.#queue.place;
+    if (!this.#canRelease) return;
     // A later load here may have delivered more.
     if (partition.leaderEpoch === leadership.leaderEpoch || loads !== this.#reservation.loads) return;
-    const from = Math.max(this.#reservation.neededEnd, this.#writer.durableReadOffset) as Offset;
+    const from = Math.max(this.#reservation.neededEnd, storedEnd) as Offset;
     await router.retrying(isLeaderMoving, signal, () =>
       router.toLeader(partition.id, signal, (peer, within) =>
         peer.releaseReservation(groupId, partition.id, leadership.leaderEpoch, from, within),

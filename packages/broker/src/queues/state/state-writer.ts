@@ -64,6 +64,11 @@ export class StateWriter {
     this.#commits = new GroupCommit(context.broker.clock, () => this.#write());
   }
 
+  /** No write that was sent has locked a job from this offset on. */
+  get sentReadOffset(): number {
+    return this.#sentReadOffset;
+  }
+
   /** How many offsets the queue has read since the last state write was sent. */
   get unsentRecords(): number {
     return this.#queue.jobs.head.readOffset - this.#sentReadOffset;
