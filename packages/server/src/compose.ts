@@ -332,7 +332,8 @@ async function start(
   protocolAddresses = gateways?.protocolAddresses ?? {};
   if (hooks.serveGateway !== undefined) await gateways?.listen(hooks.serveGateway);
   status.acceptRequests();
-  if (broker && peers) components.add(new AddressMonitor(nodeId, ports, broker), closeComponent);
+  const addressMonitor = broker && components.add(new AddressMonitor(nodeId, ports, broker), closeComponent);
+  if (peers !== undefined) addressMonitor?.start();
   if (broker !== undefined && kafkaAddresses.length > 0 && broker.image.featureLevel < featureLevels.namedListeners) {
     logger.info(
       `Kafka clients are served once all nodes are up and the cluster reaches feature level ${featureLevels.namedListeners}`,

@@ -34,6 +34,9 @@ export class AddressMonitor {
       },
       () => this.#findings().length,
     );
+  }
+
+  start(): void {
     this.#run().catch((error: unknown) => {
       if (!this.#closing.signal.aborted) throw error;
     });
