@@ -36,7 +36,7 @@ export interface Fault {
   /** Makes the fault come and go. */
   readonly rhythm?: { readonly onMs: number; readonly everyMs: number };
 
-  /** Health must name the sick node with one of these kinds of finding. `down` stands for a fenced broker. */
+  /** Health must name the sick node with one of these kinds of finding. `down` stands for a node that it lists as down. */
   readonly findings?: readonly string[];
   /** Whether the first peer is as much to blame as the sick node. */
   readonly blamesEitherEnd?: boolean;
@@ -60,7 +60,8 @@ export interface Fault {
 
 const daySeconds = 86_400;
 const frequentRetention = { "log.retention.check.interval.ms": 5_000, "offsets.retention.check.interval.ms": 5_000 };
-const badLink = { findings: ["node-link", "node-silent", "down"], leavesIsr: true };
+const badLink = { findings: ["node-link", "node-silent"], leavesIsr: true };
+const gone = { findings: ["node-silent", "down"], leavesIsr: true };
 const badDisk = { findings: ["node-disk"], leavesIsr: true };
 const badClock = { findings: ["node-clock"], leavesIsr: true, settings: frequentRetention };
 
@@ -142,7 +143,7 @@ export const faults: readonly Fault[] = [
     about: "the node reaches neither peers nor clients",
     inject: unplug,
     silencesClients: true,
-    ...badLink,
+    ...gone,
   },
   {
     name: "new-address",
@@ -157,7 +158,7 @@ export const faults: readonly Fault[] = [
     },
     silencesClients: true,
     usesHostNames: true,
-    ...badLink,
+    ...gone,
   },
   {
     name: "no-dns",
@@ -169,15 +170,14 @@ export const faults: readonly Fault[] = [
     heal: restart,
     queueCount: 6,
     usesHostNames: true,
-    ...badLink,
+    ...gone,
   },
   {
     name: "flapping-link",
     about: "the node is cut off from its peers for 2 s in every 6 s",
     inject: (scene) => cutLinks(scene, scene.peers),
     rhythm: { onMs: 2_000, everyMs: 6_000 },
-    findings: ["node-link", "node-silent"],
-    leavesIsr: true,
+    ...badLink,
   },
   {
     name: "dropped-peer-connections",
@@ -200,7 +200,7 @@ export const faults: readonly Fault[] = [
     about: "the node reaches its clients but no peer, soon after the cluster's start",
     inject: (scene) => cutLinks(scene, scene.peers),
     connectsEarly: true,
-    ...badLink,
+    ...gone,
   },
 ];
 

@@ -7,7 +7,9 @@ import { healthProblems, healthWarnings } from "@varve/client/tooling";
 import type { NodeId } from "@varve/model";
 import type { Fault, Scene } from "./faults.ts";
 import { topic } from "./load/steady-load.ts";
+import type { VarveSubject } from "./varve-subject.ts";
 
+const unhealthyCode = 7;
 const intervalMs = 1_000;
 const timeoutMs = 10_000;
 
@@ -15,6 +17,7 @@ export class HealthWatch implements Disposable {
   #health: ClusterHealth | undefined;
   /** The nodes that are in any ISR of the load's topic. */
   #inSync: ReadonlySet<NodeId> | undefined;
+  #commandErrors: readonly string[] = [];
   #isOver = false;
   readonly #print: (text: string) => void;
 
@@ -40,21 +43,25 @@ export class HealthWatch implements Disposable {
     });
   }
 
+  /** Runs `varve cluster health` through the sick node, until it reports the fault. */
+  async checkCommand(subject: VarveSubject, fault: Fault, scene: Scene): Promise<void> {
+    if (fault.findings === undefined) return;
+    this.#commandErrors = ["has not ended"];
+    for (; !this.#isOver && this.#commandErrors.length > 0; await sleep(intervalMs))
+      this.#commandErrors = await subject.runHealthCommand(scene.sick).then(
+        ({ exitCode, health }) =>
+          exitCode === unhealthyCode ? errorsIn(health, fault, scene) : [`exits with ${exitCode}`],
+        (error: unknown) => [`fails with ${error}`],
+      );
+  }
+
   /** Lists where the latest responses differ from what the fault calls for. */
-  unmet({ findings: kinds, blamesEitherEnd, leavesIsr }: Fault, { sick, peers }: Scene): readonly string[] {
-    const suspects = blamesEitherEnd ? [sick, peers[0]!] : [sick];
-    const { findings = [], brokers = [] } = this.#health ?? {};
-    const named = [
-      ...findings,
-      ...brokers.filter(({ isFenced }) => isFenced).map(({ id }) => ({ kind: "down", brokerId: id })),
+  unmet(fault: Fault, scene: Scene): readonly string[] {
+    return [
+      ...errorsIn(this.#health, fault, scene).map((what) => `health ${what}`),
+      ...this.#commandErrors.map((what) => `\`varve cluster health\` ${what}`),
+      ...(fault.leavesIsr && this.#inSync?.has(scene.sick) !== false ? [`node ${scene.sick} stays in an ISR`] : []),
     ];
-    const unmet = named
-      .filter(({ kind, brokerId }) => /^(node-|down$)/.test(kind) && !suspects.includes(brokerId))
-      .map(({ kind, brokerId }) => `health reports ${kind} for the good node ${brokerId}`);
-    if (kinds !== undefined && !named.some(({ kind, brokerId }) => kinds.includes(kind) && suspects.includes(brokerId)))
-      unmet.push(`health does not report ${kinds.join(" or ")} for node ${suspects.join(" or ")}`);
-    if (leavesIsr && this.#inSync?.has(sick) !== false) unmet.push(`node ${sick} stays in an ISR`);
-    return unmet;
   }
 
   [Symbol.dispose](): void {
@@ -70,4 +77,22 @@ export class HealthWatch implements Disposable {
       known = lines.map(withoutTimes);
     }
   }
+}
+
+/** Health must name the sick node for the right cause, and no good node. */
+function errorsIn(
+  health: ClusterHealth | undefined,
+  { findings: kinds, blamesEitherEnd }: Fault,
+  scene: Scene,
+): readonly string[] {
+  const suspects = blamesEitherEnd ? [scene.sick, scene.peers[0]!] : [scene.sick];
+  const { findings = [], brokers = [], controllers = [] } = health ?? {};
+  const down = [...brokers.filter(({ isFenced }) => isFenced), ...controllers.filter(({ isUp }) => !isUp)];
+  const named = [...findings, ...down.map(({ id }) => ({ kind: "down", brokerId: id }))];
+  const errors = named
+    .filter(({ kind, brokerId }) => /^(node-|down$)/.test(kind) && !suspects.includes(brokerId))
+    .map(({ kind, brokerId }) => `reports ${kind} for the good node ${brokerId}`);
+  if (kinds !== undefined && !named.some(({ kind, brokerId }) => kinds.includes(kind) && suspects.includes(brokerId)))
+    errors.push(`does not report ${kinds.join(" or ")} for node ${suspects.join(" or ")}`);
+  return errors;
 }

@@ -54,6 +54,7 @@ async function check(fault: Fault, role: Role, release: Omit<VarveOptions, "log"
   using health = new HealthWatch(subject.observer, note);
   let backlogProblems = fault.readsBacklog ? ["the backlog is not read"] : [];
   const onPhase = (phase: Phase) => {
+    if (phase === "lasting") void health.checkCommand(subject, fault, scene);
     note(`--- ${phase}${phase === "onset" ? `, on node ${scene.sick}` : ""}`);
   };
   const inject = async () => {

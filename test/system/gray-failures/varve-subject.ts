@@ -1,9 +1,11 @@
 // Three Varve nodes on the machines, under the steady load of the SDK and librdkafka.
 
-import { connect, type Varve } from "@varve/client";
+import { type ClusterHealth, connect, type Varve } from "@varve/client";
 import type { NodeId } from "@varve/model";
+import { Subprocess } from "../../peers/subprocess.ts";
+import { bareEnvironment, varve as ownScript } from "../../support/processes/server-process.ts";
 import { type ClusterOptions, NamespacedCluster } from "../cycles/cluster.ts";
-import { brokers } from "../cycles/layout.ts";
+import { brokers, ports } from "../cycles/layout.ts";
 import type { Fault } from "./faults.ts";
 import { startSdkLoad, writeBacklog } from "./load/sdk-load.ts";
 import { partitionCount, SteadyLoad, topic } from "./load/steady-load.ts";
@@ -21,6 +23,8 @@ export interface VarveOptions extends Pick<ClusterOptions, "script"> {
 export interface VarveSubject extends Subject {
   /** A client of its own, so that observing the cluster does not refresh the load's metadata. */
   readonly observer: Varve;
+  /** Runs `varve cluster health`, with that node first in its bootstrap list. */
+  runHealthCommand(nodeId: NodeId): Promise<{ readonly exitCode: number | null; readonly health: ClusterHealth }>;
   /** Lists what has happened to the stopped groups and waiting jobs. */
   checkPlantedState(): Promise<readonly string[]>;
   /** Makes the node the last replica of every partition of the load. */
@@ -71,6 +75,16 @@ export async function startVarve(
     checkPlantedState,
     isRestored,
     activeController: async () => (await admin.describeCluster()).controllerId,
+    async runHealthCommand(nodeId) {
+      const bootstrap = [...new Set([nodeId, ...brokers])].map(
+        (id) => `${machines.network.addressOf(id)}:${ports.client}`,
+      );
+      const args = [options.script ?? ownScript, "cluster", "health", "--format=json", `--bootstrap=${bootstrap}`];
+      const command = new Subprocess(process.execPath, args, bareEnvironment());
+      const exitCode = await command.exited;
+      if (command.stdout === "") throw new Error(command.stderr);
+      return { exitCode, health: JSON.parse(command.stdout) };
+    },
     async makeFollower(nodeId) {
       const others = brokers.filter((other) => other !== nodeId);
       const names = (await admin.listTopics())
