@@ -52,6 +52,29 @@ test("jobs that arrive while the coordinator fails over wait for no lock", () =>
     await stop();
   }));
 
+test("a leader that hands over while it waits for a new coordinator frees its reserved jobs", () =>
+  inJobWorld({ brokers: 3 }, async (world) => {
+    const { cluster, varve, run, work, ran } = world;
+    const { partition, leader, coordinator } = await placeOf(world);
+    const successor = [1, 2, 3].find((id) => id !== leader && id !== coordinator)!;
+    const send = (value: string) => run(varve.send("t", { value, partition }));
+    const moveTo = (...replicas: number[]) =>
+      run(varve.admin.reassignPartitions([{ topic: "t", partition, replicas }]));
+    await moveTo(leader, successor);
+    const stop = await work();
+    await send("first");
+    await cluster.pass(100);
+    cluster.kill(coordinator);
+    await send("delivered");
+    await cluster.pass(50);
+    await send("reserved");
+    await moveTo(successor, leader);
+    await run(varve.admin.electLeaders([{ topic: "t", partition }], "preferred"));
+    await cluster.pass(10_000);
+    expect(ran).toEqual(["first", "delivered", "reserved"]);
+    await stop();
+  }));
+
 test("a former leader frees the reserved job that it never delivered, and not the running one", () =>
   inJobWorld({ brokers: 3 }, async (world) => {
     const { cluster, varve, run, work, ran } = world;

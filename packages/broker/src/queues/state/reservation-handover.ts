@@ -3,7 +3,9 @@
 
 import { type Instant, type JobQueue, unknownOwner } from "@varve/coordinators";
 import { failureOf, featureLevels, type Offset } from "@varve/model";
+import { attempt } from "../../attempt.ts";
 import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
+import { queueLoadWaitMsMax } from "../limits.ts";
 import { instant, type QueueContext, type QueuePlace } from "../queue-context.ts";
 import { isLeaderMoving } from "../queue-router.ts";
 import type { Reservation } from "./reservation.ts";
@@ -104,6 +106,9 @@ export class ReservationHandover {
     } finally {
       overdue.cancel();
     }
+    // A failed write may mean that the coordinator is moving, often just before this partition does. If the
+    // leadership ends while the reload waits for the coordinator, no later load can report to the next leader.
+    if (!this.#writer.isKnown && partition.leaderEpoch === leadership.leaderEpoch) await this.#awaitLeadershipEnd();
     if (partition.leaderEpoch === leadership.leaderEpoch) await awaitCurrentMetadata(broker, signal);
     await this.#tellNextLeader(loads, this.#writer.durableReadOffset);
   }
@@ -119,6 +124,20 @@ export class ReservationHandover {
     const blocks = [this.#queue.jobs.lastHeadWithReservation(this.#reservation.neededEnd)];
     const write = { groupId, id: partition.id, stateEpoch: this.#writer.stateEpoch, blocks };
     return (await writes.write(write, signal).catch((error) => void failureOf(error))) !== undefined;
+  }
+
+  /** Waits for no longer than a reload waits for its coordinator. */
+  async #awaitLeadershipEnd(): Promise<void> {
+    const { broker, signal } = this.#context;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const stopListening = this.#queue.place.leadership.listen({
+      appended() {},
+      watermarksMoved() {},
+      ended: () => resolve(),
+    });
+    await attempt(broker.clock, queueLoadWaitMsMax, AbortSignal.any([signal]), () => promise)
+      .finally(stopListening)
+      .catch(failureOf);
   }
 
   get #canRelease(): boolean {
