@@ -30,7 +30,7 @@ export const testsOfDirectory: Readonly<Record<string, readonly string[]>> = {
   "packages/cluster/metadata/": ["packages/controller/test/"],
   "packages/cluster/partition/": ["packages/broker/test/"],
   "packages/cluster/raft/": ["packages/controller/test/"],
-  "packages/controller/": ["sim clusters", scenarios],
+  "packages/controller/": ["sim clusters", "sim gray", scenarios],
   "packages/broker/": ["sim clusters", "sim delivery", scenarios],
   "packages/broker/src/backup/": [backupTests],
   "packages/broker/src/log-copy.ts": [backupTests, mirrorTests],

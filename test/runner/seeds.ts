@@ -26,6 +26,7 @@ const samples: readonly (readonly [name: string, preset: Preset, inEveryRun: num
   ["sim backups", "backups", 1, 4],
   ["sim mirrors", "mirrors", 1, 4],
   ["sim state", "state", 1, 4],
+  ["sim gray", "gray", 1, 14],
 ];
 
 export const firstSeeds: readonly SeedSample[] = samples

@@ -162,7 +162,7 @@ export const parts: readonly Part[] = [
     name: "more-seeds",
     tier: "system",
     load: "simulated",
-    budgetSeconds: 1950,
+    budgetSeconds: 2300,
     samples: laterSeeds,
     programs: [...fileSystemPrograms, { name: "sim broker twice", args: brokerSeed }],
     paths: [

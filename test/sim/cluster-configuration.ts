@@ -61,7 +61,11 @@ export function drawPlainClusterConfiguration(random: Random): Configuration {
   const hasTarget = cluster.topics.some(
     ({ replicationFactor, config }) => replicationFactor > 1 && Number(config.get("segment.bytes")) <= 65_536,
   );
-  return { ...cluster, corruptsAllReplicas: hasTarget && random.stream("all replicas").chance(0.3) };
+  return {
+    ...cluster,
+    corruptsAllReplicas: hasTarget && random.stream("all replicas").chance(0.3),
+    grayFailure: random.stream("gray failure").pick(["during faults", "after faults", undefined, undefined] as const),
+  };
 }
 
 /**

@@ -15,6 +15,8 @@ export const clusterPaths = {
   "cluster.throttled-copy": "throttled replica that joined the ISR",
   "cluster.broker-fenced": "broker fenced",
   "cluster.broker-back": "broker unfenced",
+  "cluster.broker-demoted": "broker demoted automatically",
+  "log: broker readmitted": "broker readmitted",
   "cluster.coordinator-failover": "coordinator failover",
   "log: silent follower removed from ISRs": "silent follower dropped early",
   "log: silent leader deposed": "silent leader deposed early",
@@ -49,6 +51,7 @@ export function* pathsBetween(before: MetadataImage, after: MetadataImage): Iter
   for (const change of after.brokers.changesSince(before.brokers)) {
     if (change.kind !== "changed") continue;
     const { before: was, after: is } = change;
+    if (is.demotion && !was.demotion && is.demotion.cause !== "operator") yield "cluster.broker-demoted";
     if (is.isFenced && !was.isFenced) yield "cluster.broker-fenced";
     if (!is.isFenced && (was.isFenced || is.epoch !== was.epoch)) yield "cluster.broker-back";
   }

@@ -81,8 +81,8 @@ export interface Configuration {
   readonly faults: FaultPlan;
   /** Whether every replica of a partition is corrupted once the other faults have ended. */
   readonly corruptsAllReplicas?: boolean;
-  /** Whether one node half works for a while once the other faults have ended. */
-  readonly hasGrayFailure?: boolean;
+  /** When one node half works. Progress and health are checked only after the other faults. */
+  readonly grayFailure?: "during faults" | "after faults" | undefined;
   /** Whether to verify fsync before ack. It is slow, so only some seeds do. */
   readonly provesSyncs: boolean;
 }

@@ -7,7 +7,7 @@ import { ledgerTopic, topicSpecs } from "./delivery/topics.ts";
 import { scheduleFaults } from "./faults/schedule.ts";
 import { groupTopics } from "./groups/plan.ts";
 import { differenceBetweenReplicas } from "./health.ts";
-import { degradeOneNode } from "./liveness/deep-phase.ts";
+import { degradeAfterFaults, degradeDuringFaults } from "./liveness/cluster-seeds.ts";
 import type { Simulation } from "./simulation.ts";
 import { stallOneDirectory } from "./stalled-directory.ts";
 
@@ -28,6 +28,7 @@ export async function runPhases(sim: Simulation): Promise<void> {
   sim.groups?.start();
   sim.kafka?.scheduleFaults();
   sim.tiered?.scheduleFaults();
+  if (configuration.grayFailure === "during faults") degradeDuringFaults(sim);
   let isHealed = false;
   scheduleFaults(sim.faultContext, configuration, () => {
     isHealed = true;
@@ -36,7 +37,7 @@ export async function runPhases(sim: Simulation): Promise<void> {
   await sim.awaitHealthy(recoveryMsMax);
   await sim.groups?.converge();
   await sim.kafka?.converge();
-  if (configuration.hasGrayFailure) await degradeOneNode(sim);
+  if (configuration.grayFailure === "after faults") await degradeAfterFaults(sim);
   await stallOneDirectory(sim);
   await sim.awaitStable(recoveryMsMax);
   if (configuration.corruptsAllReplicas) sim.corruptAllReplicas();

@@ -31,14 +31,7 @@ const copied: Chances = {
 };
 
 /** Faults meet every other event, which matters more than any other pair of events. */
-const product: Chances = {
-  ...each(allWorkloads, 0.1),
-  ...each(
-    allEvents.filter(({ name }) => name !== "gray-failure"),
-    0.22,
-  ),
-  faults: 0.45,
-};
+const product: Chances = { ...each(allWorkloads, 0.1), ...each(allEvents, 0.22), faults: 0.45 };
 
 /** A mixed preset draws workloads and events. A feature without a chance is never drawn. */
 export const mixedPresets = {
@@ -48,7 +41,7 @@ export const mixedPresets = {
   backups: { ...copied, restore: 1, "heavy-load": 1, faults: 0.6 },
   mirrors: { ...copied, "long-transaction": 0.3, return: 1, "heavy-load": 0.5, faults: 0.7 },
   state: { ...each(statefulPipelines, 0.15), table: 0.3, faults: 1, "heavy-load": 1, "changed-settings": 0.7 },
-  gray: { ...each(allWorkloads, 0.04), "gray-failure": 1, "rising-level": 0.1 },
+  gray: { ...each(allWorkloads, 0.04), ...each(statefulPipelines, 0.005), "gray-failure": 1, "rising-level": 0.1 },
 } as const satisfies Record<string, Chances>;
 
 /** A deep preset keeps one cluster busy for minutes, also under the faults of disks and clocks. */

@@ -2,6 +2,7 @@
 // Usage: node test/sim/bugs/hunt.ts COUNT FIRST_SEED PRESET [FEATURE…]
 // With features, it skips the seeds that lack one of them, and counts those too.
 
+import { failureKindOf } from "../liveness/episode-plan.ts";
 import { type Preset, planSeed } from "../presets.ts";
 import { runPlan } from "../run-seed.ts";
 
@@ -12,7 +13,7 @@ let seeds = 0;
 while (found === undefined && seeds < Number(count)) {
   const seed = Number(first) + seeds++;
   const plan = planSeed(seed, preset as Preset);
-  if (!needed.every((name) => plan.features?.includes(name))) continue;
+  if (!needed.every((name) => plan.features?.includes(name) || name === failureKindOf(seed))) continue;
   const { outcome } = await runPlan(seed, plan);
   found = outcome.violations[0]?.split("\n")[0];
 }

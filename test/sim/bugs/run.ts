@@ -42,6 +42,7 @@ const firstPatches: readonly (readonly [number, Preset])[] = [
   [250, "mirrors"],
   [260, "product"],
   [280, "state"],
+  [290, "gray"],
 ];
 /** Patches from this number on must be found by seeds alone. */
 const firstSeedsOnlyPatch = 110;

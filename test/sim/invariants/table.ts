@@ -444,6 +444,27 @@ export const invariantTable = {
     provenBy: [],
   },
   L7: { statement: "Queues drain.", checkedBy: [delivery], provenBy: [] },
+  L8: {
+    statement: "Writes, groups and jobs are prompt again while one node still half works.",
+    checkedBy: ["test/sim/liveness/episode.ts"],
+    provenBy: [
+      "290-unreachable-leader-stays",
+      "291-only-small-probes",
+      "293-slow-disk-stays-in-isr",
+      "294-stalling-disk-stays-in-isr",
+      "296-single-cut-link-ignored",
+    ],
+  },
+  L9: {
+    statement: "Health names a node that half works, with the cause, and no healthy node.",
+    checkedBy: ["test/sim/liveness/diagnosis.ts"],
+    provenBy: ["295-health-omits-demoted-node"],
+  },
+  L10: {
+    statement: "One wrong clock deletes, expires, fires and rejects nothing.",
+    checkedBy: ["test/sim/liveness/deadlines.ts", "test/sim/liveness/canary.ts"],
+    provenBy: ["292-wrong-clock-trusted"],
+  },
 } as const satisfies Readonly<Record<string, Invariant>>;
 
 export type InvariantId = keyof typeof invariantTable;

@@ -19,16 +19,22 @@ export interface EpisodePlan {
   readonly hasTargets: boolean;
 }
 
-export const grayFailureKinds = Object.keys(targets) as readonly GrayFailure["kind"][];
+const grayFailureKinds = Object.keys(targets) as readonly GrayFailure["kind"][];
+export const kindsWithRightClock = grayFailureKinds.filter((kind) => kind !== "wrong-clock");
 const roles = ["follower", "leader", "controller"] as const;
 const dayMs = 86_400_000;
 const replicationFactor = 3;
 
-/** Requires a healthy cluster. Consecutive seeds take the kinds of failure in turn. */
+/** Consecutive seeds take the kinds in turn, so that a short batch has them all. */
+export function failureKindOf(seed: number, kinds = grayFailureKinds): GrayFailure["kind"] {
+  return kinds[seed % kinds.length]!;
+}
+
+/** Requires a healthy cluster. */
 export function drawEpisode(observer: ClusterObserver, seed: number, random: Random): EpisodePlan {
   const { image } = observer.committed!;
   const isMixed = image.featureLevel < featureLevels.demotions;
-  const kinds = grayFailureKinds.filter((kind) => !isMixed || kind !== "wrong-clock");
+  const kinds = isMixed ? kindsWithRightClock : grayFailureKinds;
   const brokers = observer.servers.filter(({ nodeId }) => image.brokers.has(nodeId));
   const controller = observer.activeController!;
   const role = random.pick(roles);
@@ -40,7 +46,7 @@ export function drawEpisode(observer: ClusterObserver, seed: number, random: Ran
     .map((_, first) => [...ring, ...ring].slice(first, first + replicationFactor))
     .filter(([leader]) => role !== "follower" || leader !== victim.nodeId);
   return {
-    failure: drawFailure(kinds[seed % kinds.length]!, peers, random),
+    failure: drawFailure(failureKindOf(seed, kinds), peers, random),
     victim,
     role,
     assignments,
@@ -49,7 +55,11 @@ export function drawEpisode(observer: ClusterObserver, seed: number, random: Ran
   };
 }
 
-function drawFailure(kind: GrayFailure["kind"], peers: readonly SupervisedServer[], random: Random): GrayFailure {
+export function drawFailure(
+  kind: GrayFailure["kind"],
+  peers: readonly SupervisedServer[],
+  random: Random,
+): GrayFailure {
   if (kind === "cut-link") return { kind, peer: random.pick(peers) };
   if (kind === "slow-fsync") return { kind, delayMs: random.pick([200, 200, 2_000]) };
   // The default retention of records and offsets is seven days.

@@ -57,7 +57,7 @@ test("a result may repeat after a forced promotion, but not after a restore", ()
 test("the first 1,000 seeds draw every pair that is not excluded often enough", () => {
   const counts = new Map<string, number>();
   for (let seed = 1; seed <= 1_000; seed += 1) {
-    const { workloads, events } = drawPlan(seed, { ...mixedPresets.product, "gray-failure": 0.22 });
+    const { workloads, events } = drawPlan(seed, mixedPresets.product);
     for (const pair of workloads.flatMap((workload) => events.map((event) => pairCounter(workload, event))))
       counts.set(pair, (counts.get(pair) ?? 0) + 1);
   }

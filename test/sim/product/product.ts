@@ -191,6 +191,11 @@ export class Product implements ApplicationHost {
     return () => watches.map((whyStalled) => whyStalled()).find((why) => why !== undefined);
   }
 
+  awaitProgress(): Promise<void> {
+    const whyStalled = this.watchWorkloads();
+    return this.until("the workloads advance", () => whyStalled() ?? true);
+  }
+
   /** A fault explains any one failure. @throws the last one if `work` does not succeed within `stepMsMax`. */
   async persist<T>(what: string, work: () => Promise<T>, clock: Clock = this.operator.ports.clock): Promise<T> {
     for (const deadlineMs = this.world.nowMs + stepMsMax; ; await sleep(clock, retryMs)) {

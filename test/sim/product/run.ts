@@ -89,6 +89,7 @@ async function runPhases(product: Product, plan: Plan): Promise<void> {
 
 /** For a seed without faults. */
 async function checkNoAlarm(product: Product): Promise<void> {
+  if (product.world.trace.counts.has("cluster.broker-demoted")) product.report("a broker was demoted without a fault");
   await product.awaitHealthy(product.site);
   const health = await product.administer("reading the health", (admin) => admin.describeHealth());
   const alarm = whyMisdiagnosed(health) ?? healthProblems(health)[0]?.what;

@@ -70,7 +70,7 @@ export class Site {
       (id) => `${name}${id}.test`,
     );
     this.bootstrap = bootstrapOf(plans);
-    this.observer = new ClusterObserver(this.#servers, () => {});
+    this.observer = new ClusterObserver(this.#servers, (path) => world.trace.count(path));
     this.#invariants = new Invariants(this.observer, this.losses, () => false, bucketHolds(world.objectStore));
     for (const plan of plans) this.#start(plan);
   }

@@ -5,6 +5,8 @@ import { holdGrayFailure } from "../../liveness/episode.ts";
 import type { ProductEvent } from "../event.ts";
 
 const standard = defaults(serverConfigTable);
+/** The event lasts several times as long as the others, so the workloads write less often meanwhile. */
+const writePauseFactor = 5;
 
 export const grayFailure: ProductEvent = {
   name: "gray-failure",
@@ -24,11 +26,11 @@ export const grayFailure: ProductEvent = {
   start: (product, random) => ({
     run: () =>
       product.operate(async () => {
-        const { world, site } = product;
+        const { world, site, applications } = product;
         const resumeFaults = product.suspendFaults();
-        const whyStalled = product.watchWorkloads();
-        await product.until("the workloads advance", () => whyStalled() ?? true);
+        await product.awaitProgress();
         await product.awaitHealthy(site);
+        for (const application of applications) application.writePauseMs *= writePauseFactor;
         await holdGrayFailure(
           {
             world,
@@ -40,6 +42,7 @@ export const grayFailure: ProductEvent = {
           },
           random,
         );
+        for (const application of applications) application.writePauseMs /= writePauseFactor;
         resumeFaults();
       }),
   }),

@@ -2,6 +2,7 @@
 
 import type { ProductEvent } from "../event.ts";
 import { accessControl } from "./access-control.ts";
+import { demotion } from "./demotion.ts";
 import { faults } from "./faults.ts";
 import { grayFailure } from "./gray-failure.ts";
 import { heavyLoad } from "./heavy-load.ts";
@@ -28,4 +29,5 @@ export const allEvents: readonly ProductEvent[] = [
   forcedPromotion,
   returning,
   grayFailure,
+  demotion,
 ];

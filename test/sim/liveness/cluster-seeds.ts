@@ -1,13 +1,25 @@
-// The phase of a cluster seed that holds a gray failure, on whatever state the other faults have left.
+// The gray failure of a cluster seed: beside its other faults, or on whatever state those have left.
 
 import { connect } from "@varve/client";
+import { degrade } from "../faults/gray-failures.ts";
 import type { Simulation } from "../simulation.ts";
 import { holdGrayFailure } from "./episode.ts";
+import { drawFailure, kindsWithRightClock } from "./episode-plan.ts";
 
 const phaseMsMax = 900_000;
 
+/** Holds one failure through the whole fault phase, whose own faults step and reset the clocks. */
+export function degradeDuringFaults(sim: Simulation): void {
+  const { world, servers, configuration } = sim;
+  const { faultsFromMs, faultsUntilMs } = configuration.timing;
+  const random = world.random.stream("gray failure");
+  const [victim, ...peers] = random.shuffle([...servers]);
+  const failure = drawFailure(random.pick(kindsWithRightClock), peers, random);
+  world.after(faultsFromMs, () => world.after(faultsUntilMs - faultsFromMs, degrade(sim, victim!, failure)));
+}
+
 /** Requires a healthy cluster. */
-export async function degradeOneNode(sim: Simulation): Promise<void> {
+export async function degradeAfterFaults(sim: Simulation): Promise<void> {
   const { world, observer, configuration, history } = sim;
   // A corrupt log can keep a replica out of sync, whatever the gray failure does.
   if (sim.faultContext.corruption.any) return;
