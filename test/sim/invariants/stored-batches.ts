@@ -13,6 +13,16 @@ export interface StoredBatch {
   readonly sizeBytes: number;
 }
 
+/** The batch at which a seek to `offset` ended. */
+interface Shortcut {
+  readonly offset: number;
+  readonly segment: string;
+  readonly position: number;
+  readonly header: Buffer;
+}
+
+const shortcutsMax = 64;
+
 /** A cursor over the batches in a partition directory. */
 export class StoredBatches {
   readonly #disk: SimDisk;
@@ -21,6 +31,8 @@ export class StoredBatches {
   /** Name of the segment file that is being read; "" before the first. */
   #segment = "";
   #position = 0;
+  /** Where recent seeks ended. Without them, every seek would read its segment from the start. */
+  readonly #shortcuts: Shortcut[] = [];
 
   constructor(disk: SimDisk, directory: string) {
     this.#disk = disk;
@@ -31,8 +43,14 @@ export class StoredBatches {
   seek(offset: number): void {
     const names = this.#ifExists(() => this.#disk.directory(this.#directory).names()) ?? [];
     this.#segment = names.findLast((name) => name.endsWith(".log") && Number.parseInt(name, 10) <= offset) ?? "";
-    this.#position = 0;
+    const known = this.#shortcuts.findLast((one) => one.segment === this.#segment && one.offset <= offset);
+    // A compaction or a truncation may have moved the batch.
+    const isValid = known !== undefined && this.#readHeader(known.position) && known.header.equals(this.#header);
+    this.#position = isValid ? known.position : 0;
     while (this.next(offset) !== undefined);
+    if (!this.#readHeader(this.#position)) return;
+    const shortcut = { offset, segment: this.#segment, position: this.#position, header: Buffer.from(this.#header) };
+    if (this.#shortcuts.push(shortcut) > shortcutsMax) this.#shortcuts.shift();
   }
 
   /** Returns the next batch if there is one and it ends below `end`. */
@@ -61,10 +79,14 @@ export class StoredBatches {
   }
 
   #read(): StoredBatch | undefined {
-    if (this.#segment === "") return undefined;
+    return this.#readHeader(this.#position) ? readBatchHeader(this.#header) : undefined;
+  }
+
+  /** Fills `#header`. @returns false if the segment has no whole header at `position`. */
+  #readHeader(position: number): boolean {
+    if (this.#segment === "") return false;
     const file = this.#ifExists(() => this.#disk.file(`${this.#directory}/${this.#segment}`));
-    if (file === undefined || file.read(this.#header, this.#position) < batchHeaderBytes) return undefined;
-    return readBatchHeader(this.#header);
+    return file !== undefined && file.read(this.#header, position) === batchHeaderBytes;
   }
 
   /** If retention has deleted the current segment, continues with the oldest remaining one. */
