@@ -27,7 +27,7 @@ def in_background(task):
 
 def produce(timeout_ms):
     # One record per batch keeps several requests of a partition in flight.
-    producer = Producer({**common, "enable.idempotence": True, "batch.num.messages": 1, "delivery.timeout.ms": timeout_ms})
+    producer = Producer({"enable.idempotence": True, "batch.num.messages": 1, "delivery.timeout.ms": timeout_ms, **common})
 
     def reporter(number):
         return lambda error, sent: emit({"number": number, "offset": sent.offset(), "error": error and str(error)})

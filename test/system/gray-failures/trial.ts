@@ -42,6 +42,8 @@ export interface TrialResult extends Audit {
 }
 
 const warmUpMs = 3_000;
+/** The warm-up goes on while the load is further behind than this. */
+const backlogMsMax = 2_000;
 const beforeMs = 4_000;
 /** How long the load goes on after the cluster is restored. */
 const afterMs = 2_000;
@@ -70,9 +72,10 @@ export async function runTrial(
     await wait(fromMs);
     spans.set(phase, { fromMs, toMs: performance.now() });
   };
-  const warmMs = performance.now() + warmUpMs;
-  if (!(await until(() => load.stalls(warmMs).length === 0, settleMsMax)))
-    throw new Error(`before the fault, ${load.stalls(warmMs).join("; ")}`);
+  await sleep(warmUpMs);
+  const recentStalls = () => load.stalls(performance.now() - backlogMsMax);
+  if (!(await until(() => recentStalls().length === 0, settleMsMax)))
+    throw new Error(`before the fault, ${recentStalls().join("; ")}`);
   await during("before", () => sleep(beforeMs));
 
   // What is in flight when a fault strikes belongs to the phase of that strike.

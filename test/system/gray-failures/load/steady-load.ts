@@ -12,6 +12,8 @@ export const partitionCount = 6;
 const recordsPerSecond = 60;
 /** The audit ends once no record has arrived for this long. */
 const auditIdleMs = 10_000;
+/** With one record in each request, a slow start would leave a backlog that lasts for the whole run. */
+const defaultBatching = { "batch.num.messages": 10_000 };
 const shortTimeouts = { "socket.timeout.ms": 5_000, "socket.connection.setup.timeout.ms": 5_000 };
 
 type Send = (record: { partition: number; key: string; value: string }) => Promise<unknown>;
@@ -33,7 +35,7 @@ export class SteadyLoad implements AsyncDisposable {
 
   constructor(kafkaBootstrap: string, { recordBytes = 100, silencesClients }: Partial<Fault>) {
     // By default librdkafka waits 60 s on a silent connection, whatever the cluster does.
-    this.#kafka = librdkafkaClients(kafkaBootstrap, silencesClients ? shortTimeouts : {});
+    this.#kafka = librdkafkaClients(kafkaBootstrap, { ...defaultBatching, ...(silencesClients && shortTimeouts) });
     this.#value = "x".repeat(recordBytes);
   }
 
