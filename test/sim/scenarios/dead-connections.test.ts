@@ -19,10 +19,12 @@ test("a node that was cut off leads again without a stall", () =>
   inTraffic({}, async (cluster) => {
     const { world, varve, bystander, measure, partitions } = cluster;
     const heal = degrade(cluster, bystander, { kind: "isolated" });
+    world.network.cut("client", bystander.name);
     await measure(16_000);
     // The node returns with a new IP address.
     world.network.breakConnections("silent", bystander.name);
     heal();
+    world.network.healAll();
     for (let seconds = 0; !partitions().some(({ leader }) => leader === bystander.config["node.id"]); seconds += 1) {
       expect(seconds).toBeLessThan(60);
       if (seconds >= 5) void varve.admin.electLeaders().catch(() => {});

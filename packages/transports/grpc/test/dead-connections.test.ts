@@ -58,6 +58,19 @@ test("a long poll on a dead connection fails, and the idle connections to its se
   expect(next.map(({ seen }) => seen)).toEqual([{ acks: 1 }, { acks: 1 }]);
 });
 
+test("a dead connection whose caller gave up early does not delay the next caller", async () => {
+  const { world, network, open, stream } = await simulated();
+  await world.run(listen(world.node("other").ports.network, "other:1"));
+  world.network.breakConnections("silent");
+  dial(network, "other:1").open();
+  await world.runFor(400);
+  stream.cancel();
+  await world.runFor(5_000);
+  const { seen } = open();
+  await world.runFor(100);
+  expect(seen).toEqual({ acks: 1 });
+});
+
 test.each(["client", "server"])("a %s that stalls keeps its connection", async (host) => {
   const { world, seen } = await simulated();
   for (const stallMs of [1_500, 2_100, 2_400, 3_000, 8_000]) {

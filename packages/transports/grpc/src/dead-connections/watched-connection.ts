@@ -22,7 +22,7 @@ export class WatchedConnection implements MessageConnection {
   readonly #streams = new Set<WatchedStream>();
   #current: MessageConnection;
   #sampledBytes = 0;
-  /** The time with open streams since the last input. */
+  /** How long streams have waited for input. It keeps counting if their callers give up, since they may return. */
   #quietMs = 0;
   /** A ping after which no byte has arrived. Any byte counts, since an ack queues behind a download. */
   #ping: { ageMs: number; readonly dueMs: number } | undefined;
@@ -41,9 +41,9 @@ export class WatchedConnection implements MessageConnection {
     return this.#streams.size > 0;
   }
 
-  /** Whether streams are waiting and a ping has just missed its first tick. */
+  /** Whether the connection was pinged for its own silence, and the ping has just missed its first tick. */
   get isSlow(): boolean {
-    return this.isInUse && this.pingAgeMs === tickMs;
+    return this.#quietMs >= this.#options.quietMs && this.pingAgeMs === tickMs;
   }
 
   /** 0 without a pending ping. */
@@ -74,7 +74,7 @@ export class WatchedConnection implements MessageConnection {
   tick(wasDormant: boolean): void {
     const uploads = [...this.#streams].filter(({ uploadBytes }) => uploadBytes > 0);
     for (const stream of uploads) stream.uploaded((tickMs * uploadBytesPerMsMin) / uploads.length);
-    if (!this.#sampleInput() && this.isInUse) this.#quietMs += tickMs;
+    if (!this.#sampleInput() && (this.isInUse || this.#quietMs > 0)) this.#quietMs += tickMs;
     if (this.#ping !== undefined) this.#ping.ageMs += tickMs;
     if (wasDormant) this.#sendPing(tickMs);
     else if (this.#quietMs >= this.#options.quietMs) this.suspect();
