@@ -9,11 +9,9 @@ export {
   retryBounds,
   runBounds,
 } from "./base/options/options.ts";
-export { parseBootstrap } from "./facade/connect.ts";
 export { forEachDecoded } from "./facade/decode-batch.ts";
 export { requestBounds } from "./jobs/request-reply/request-protocol.ts";
 export { workBounds } from "./jobs/settings/work-options.ts";
-export { addressFindings } from "./log/admin/address-findings.ts";
 export { healthProblems, healthWarnings } from "./log/admin/health-problems.ts";
 export { isSplitFrom } from "./log/admin/mirror-admin.ts";
 export { assignmentText } from "./log/group-admin/assignment-text.ts";

@@ -55,6 +55,16 @@ test("health comes from a current view if there is one, and a stale view calls n
     expect(healthProblems(stale)).toMatchObject([{ what: expect.stringContaining("reaches no other node") }]);
   }));
 
+test("a client that makes only admin calls leaves a stale broker", () =>
+  inHangCluster({}, async (cluster) => {
+    const { world, ports, bystander } = cluster;
+    const { admin } = await world.run(connect(bystander.config.listener[0]!, { ports }));
+    degrade(cluster, bystander, { kind: "isolated" });
+    await world.runFor(4_000);
+    const { partitions } = await world.run(admin.describeTopic("t"));
+    expect(partitions.map(({ leader }) => leader)).not.toContain(bystander.nodeId);
+  }));
+
 test("health names a live broker that does not respond", () =>
   inHangCluster({}, async ({ world, varve, bystander }) => {
     bystander.node.pause(3_000);

@@ -1,7 +1,7 @@
 // Health names an advertised address that cannot be reached, but not one that is meant for another network.
 
-import { addressFindings } from "@varve/client/tooling";
 import { expect, test } from "vitest";
+import { addressFindings } from "../../../packages/cli/src/cluster/address-findings.ts";
 import { degrade } from "../faults/gray-failures.ts";
 import { inHangCluster } from "./hung-node-world.ts";
 

@@ -49,6 +49,8 @@ export interface StreamEvents {
    * after `message` has returned. Once true, it must stay true.
    */
   readonly borrowsMessages?: boolean | undefined;
+  /** Whether the stream awaits nothing until its next write, so that its connection need not be watched. */
+  awaitsNothing?(): boolean;
   /** The receiver may modify the bytes, and owns them unless it has set `borrowsMessages`. */
   message(bytes: Uint8Array): void;
   /** The stream is writable again after `write` returned false, like Node's "drain". */

@@ -1,8 +1,9 @@
 // `varve cluster health`: lists problems and warnings with advice, and exits with 7 if there are problems.
 
 import type { ClusterHealth } from "@varve/client";
-import { addressFindings, healthProblems, healthWarnings, parseBootstrap } from "@varve/client/tooling";
+import { healthProblems, healthWarnings } from "@varve/client/tooling";
 import { nodeClock, nodeTcp } from "@varve/runtime/node";
+import { addressFindings } from "../cluster/address-findings.ts";
 import { withCluster } from "../cluster/connection.ts";
 import { pollUntil } from "../cluster/polling.ts";
 import { resolveTarget } from "../cluster/target.ts";
@@ -43,7 +44,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
 
 /** Adds what this command finds by dialling, in place of the brokers' findings about the same broker. */
 async function withAddresses(health: ClusterHealth, invocation: Invocation<Flags>): Promise<ClusterHealth> {
-  const bootstrap = parseBootstrap(resolveTarget(invocation).bootstrap);
+  const bootstrap = resolveTarget(invocation).bootstrap.split(",");
   const own = await addressFindings(health, { clock: nodeClock, tcp: nodeTcp, bootstrap, signal: invocation.signal });
   const others = (health.findings ?? []).filter(
     ({ kind, brokerId }) => !own.some((one) => one.kind === kind && one.brokerId === brokerId),

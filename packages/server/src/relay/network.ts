@@ -99,6 +99,7 @@ export class RelayDialler {
         const relayed = {
           borrowsMessages: events.borrowsMessages,
           message: (bytes: Uint8Array) => events.message(bytes),
+          awaitsNothing: () => events.awaitsNothing?.() === true,
           room: () => events.room(),
           ended: () => events.ended(),
           closed: (status: StreamStatus) => events.closed(asClientStatus(nodeId, status)),

@@ -36,6 +36,7 @@ export class SpreadConnection implements MessageConnection {
     const counted: StreamEvents = {
       borrowsMessages: events.borrowsMessages,
       message: (bytes) => events.message(bytes),
+      awaitsNothing: () => events.awaitsNothing?.() === true,
       room: () => events.room(),
       ended: () => events.ended(),
       closed: (status) => {

@@ -1,9 +1,13 @@
 // The order in which a client tries brokers for a request that any of them can serve.
 
+import type { ClusterDescription } from "@varve/api";
 import type { Clock } from "@varve/runtime";
+import type { Connection } from "./connections.ts";
 
 /** How long a broker stays at the end of the order, unless it clears itself sooner. */
 const setbackMs = 30_000;
+/** How long a broker's word that it is not degraded holds. */
+const statusMs = 2_000;
 
 /**
  * - `unresponsive`: a lookup failed or was slow.
@@ -15,6 +19,8 @@ export type Setback = "unresponsive" | "doubted" | "degraded";
 export class BrokerOrder {
   readonly #clock: Clock;
   readonly #setbacks = new Map<string, { readonly kind: Setback; readonly atMs: number }>();
+  /** When each broker last said whether it is degraded. */
+  readonly #statusAtMs = new Map<string, number>();
   /** The broker to try first, so that the client reads its own changes. */
   preferred: string;
 
@@ -32,6 +38,26 @@ export class BrokerOrder {
     if (this.#setbacks.get(address)?.kind === kind) this.#setbacks.delete(address);
   }
 
+  setStatus(address: string, { isDegraded }: ClusterDescription): void {
+    this.#statusAtMs.set(address, this.#clock.monotonicMs());
+    if (isDegraded) this.setBack(address, "degraded");
+    else this.clear(address, "degraded");
+  }
+
+  /**
+   * Asks the broker whether it is degraded, unless it has said so lately. A client that makes only admin calls
+   * would otherwise never leave a stale broker. Never rejects.
+   */
+  async refreshStatus({ address, admin }: Connection, signal: AbortSignal): Promise<void> {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - (this.#statusAtMs.get(address) ?? Number.NEGATIVE_INFINITY) < statusMs) return;
+    this.#statusAtMs.set(address, nowMs);
+    await admin.describeCluster(signal).then(
+      (cluster) => this.setStatus(address, cluster),
+      () => this.#statusAtMs.delete(address),
+    );
+  }
+
   isDegraded(address: string): boolean {
     return this.#setbackOf(address) === "degraded";
   }
@@ -44,7 +70,8 @@ export class BrokerOrder {
 
   /** Forgets all other addresses. */
   retain(addresses: ReadonlySet<string>): void {
-    for (const address of this.#setbacks.keys()) if (!addresses.has(address)) this.#setbacks.delete(address);
+    for (const map of [this.#setbacks, this.#statusAtMs])
+      for (const address of map.keys()) if (!addresses.has(address)) map.delete(address);
   }
 
   /** @param recentlyTried come last among their equals, in this order. */

@@ -182,8 +182,7 @@ export class Brokers {
     this.#view.merge(cluster);
     const addresses = new Set(this.#addresses);
     this.#connections.retain(addresses);
-    if (cluster.isDegraded) this.#order.setBack(address, "degraded");
-    else this.#order.clear(address, "degraded");
+    this.#order.setStatus(address, cluster);
     this.#order.retain(addresses);
     for (const gone of [...this.#silent.keys()]) if (!addresses.has(gone)) this.#silent.delete(gone);
   }
@@ -232,11 +231,10 @@ export class Brokers {
    * @throws {ClusterError} the last error, or REQUEST_TIMED_OUT; the signal's reason.
    */
   lookUp<T>(what: string, lookUp: BrokerCall<T>, signal?: AbortSignal, fallback?: Fallback<T>): Promise<T> {
-    return this.retry(
-      what,
-      async (within) => (await this.callAny(lookUp, within, noAddresses, fallback)).value,
-      signal,
-    );
+    const withStatus: BrokerCall<T> = async (connection, within) =>
+      (await Promise.all([lookUp(connection, within), this.#order.refreshStatus(connection, within)]))[0];
+    const call = this.advertised.length > 1 ? withStatus : lookUp;
+    return this.retry(what, async (within) => (await this.callAny(call, within, noAddresses, fallback)).value, signal);
   }
 
   /** @throws as `lookUp`. */

@@ -74,7 +74,7 @@ export function hedgedRequest<T>(
     let failure: unknown;
     const deniedBy = new Set<string>();
     let hedgeTimer: Timer | undefined;
-    const startMs = clock.monotonicMs();
+    const fallbackAtMs = fallback === undefined ? 0 : clock.monotonicMs() + fallback.waitMs;
     let held: { readonly use: () => void; readonly timer: Timer } | undefined;
     const settle = (complete: () => void) => {
       if (isSettled) return;
@@ -99,7 +99,7 @@ export function hedgedRequest<T>(
       const use = () => settle(() => resolve(response));
       if (isSettled || !fallback?.matches(response)) return use();
       inFlight -= 1;
-      held ??= { use, timer: clock.setTimer(Math.max(0, startMs + fallback.waitMs - clock.monotonicMs()), use) };
+      held ??= { use, timer: clock.setTimer(Math.max(0, fallbackAtMs - clock.monotonicMs()), use) };
       moveOn();
     };
     const sendNext = () => {

@@ -65,6 +65,10 @@ export abstract class DataCallStream<Response, Done> implements DataCall, Stream
   protected abstract handleResponse(response: Response, byteLength: number): void;
   protected abstract fail(done: Done, error: ClusterError): void;
 
+  awaitsNothing(): boolean {
+    return this.requests.size === 0 && this.isReady;
+  }
+
   get inFlight(): number {
     return this.requests.size;
   }

@@ -24,8 +24,8 @@ export class ServerWatch {
     this.#dial = dial;
   }
 
-  get isInUse(): boolean {
-    return [...this.connections].some(({ isInUse }) => isInUse);
+  get awaitsInput(): boolean {
+    return [...this.connections].some(({ awaitsInput }) => awaitsInput);
   }
 
   tick(wasDormant: boolean): void {

@@ -2,7 +2,7 @@
 
 import type { MessageConnection, OutgoingStream, StreamEvents } from "@varve/runtime";
 import { uploadBytesPerMsMin } from "../limits.ts";
-import { WatchedStream } from "./watched-stream.ts";
+import { type StreamWatcher, WatchedStream } from "./watched-stream.ts";
 
 /** Silence is counted in ticks, not in elapsed time, so that a blocked event loop blames no server. */
 export const tickMs = 250;
@@ -11,8 +11,8 @@ export interface WatchedConnectionOptions {
   readonly dial: () => MessageConnection;
   /** See `watchedNetwork`. */
   readonly quietMs: number;
-  /** Called for each new stream. */
-  readonly onOpen: () => void;
+  /** Called for each new stream and each write. */
+  readonly onUse: () => void;
   readonly onClose: (connection: WatchedConnection) => void;
 }
 
@@ -41,6 +41,11 @@ export class WatchedConnection implements MessageConnection {
     return this.#streams.size > 0;
   }
 
+  get awaitsInput(): boolean {
+    for (const stream of this.#streams) if (!stream.awaitsNothing()) return true;
+    return false;
+  }
+
   /** Whether the connection was pinged for its own silence, and the ping has just missed its first tick. */
   get isSlow(): boolean {
     return this.#quietMs >= this.#options.quietMs && this.pingAgeMs === tickMs;
@@ -58,9 +63,9 @@ export class WatchedConnection implements MessageConnection {
   open(method: string, events: StreamEvents, authorization?: string): OutgoingStream {
     // Replacing an idle connection fails no stream, so it needs no probe.
     if (!this.isInUse && this.isOverdue && !this.#sampleInput()) this.replace();
-    const stream = new WatchedStream(this.#current, method, events, authorization, this.#onStreamClosed);
+    const stream = new WatchedStream(this.#current, method, events, authorization, this.#watcher);
     this.#streams.add(stream);
-    this.#options.onOpen();
+    this.#options.onUse();
     return stream;
   }
 
@@ -74,7 +79,7 @@ export class WatchedConnection implements MessageConnection {
   tick(wasDormant: boolean): void {
     const uploads = [...this.#streams].filter(({ uploadBytes }) => uploadBytes > 0);
     for (const stream of uploads) stream.uploaded((tickMs * uploadBytesPerMsMin) / uploads.length);
-    if (!this.#sampleInput() && (this.isInUse || this.#quietMs > 0)) this.#quietMs += tickMs;
+    if (!this.#sampleInput() && (this.awaitsInput || this.#quietMs > 0)) this.#quietMs += tickMs;
     if (this.#ping !== undefined) this.#ping.ageMs += tickMs;
     if (wasDormant) this.#sendPing(tickMs);
     else if (this.#quietMs >= this.#options.quietMs) this.suspect();
@@ -116,7 +121,10 @@ export class WatchedConnection implements MessageConnection {
     this.#ping = undefined;
   }
 
-  readonly #onStreamClosed = (stream: WatchedStream, isConnectionLost: boolean): void => {
-    if (this.#streams.delete(stream) && isConnectionLost) this.#endSilence();
+  readonly #watcher: StreamWatcher = {
+    onWrite: () => this.#options.onUse(),
+    onClosed: (stream, isConnectionLost) => {
+      if (this.#streams.delete(stream) && isConnectionLost) this.#endSilence();
+    },
   };
 }

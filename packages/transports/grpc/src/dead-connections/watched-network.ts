@@ -15,12 +15,12 @@ const dormantMs = 60_000;
 /**
  * The streams of a dead connection end with UNAVAILABLE, and the next stream dials again. Connections
  * without `ping` are passed through.
- * @param quietMs a connection with open streams is pinged after this long without input, and has as long to respond.
+ * @param quietMs a connection that awaits input is pinged after this long without input, and has as long to respond.
  */
 export function watchedNetwork(network: MessageNetwork, clock: Clock, quietMs: number): MessageNetwork {
   const servers = new Map<string, ServerWatch>();
   let lastTickWallMs = clock.wallMs();
-  /** Runs only while streams are open, so that an idle client does not keep its process alive. */
+  /** Runs only while a stream awaits input, so that an idle client has no timer. */
   let timer: Timer | undefined;
 
   function scheduleTick(): void {
@@ -33,8 +33,9 @@ export function watchedNetwork(network: MessageNetwork, clock: Clock, quietMs: n
     lastTickWallMs = clock.wallMs();
     for (const server of servers.values()) {
       server.tick(wasDormant);
-      if (server.isInUse) scheduleTick();
+      if (server.awaitsInput) scheduleTick();
     }
+    if (timer === undefined) for (const server of servers.values()) server.endProbe();
   }
 
   function forget(connection: WatchedConnection): void {
@@ -53,7 +54,7 @@ export function watchedNetwork(network: MessageNetwork, clock: Clock, quietMs: n
       const dial = () => network.connect(address, options);
       const first = dial();
       if (first.ping === undefined) return first;
-      const connection = new WatchedConnection(first, { dial, quietMs, onOpen: scheduleTick, onClose: forget });
+      const connection = new WatchedConnection(first, { dial, quietMs, onUse: scheduleTick, onClose: forget });
       const server =
         servers.get(address) ?? new ServerWatch(() => network.connect(address, { ...options, isData: true }));
       servers.set(address, server);

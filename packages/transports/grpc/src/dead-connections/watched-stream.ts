@@ -14,14 +14,17 @@ const deadStatus: StreamStatus = {
   message: "the connection went silent, although the server responds on a new one",
 };
 
-type OnClosed = (stream: WatchedStream, isConnectionLost: boolean) => void;
+export interface StreamWatcher {
+  onWrite(): void;
+  onClosed(stream: WatchedStream, isConnectionLost: boolean): void;
+}
 
 export class WatchedStream implements OutgoingStream, StreamEvents {
   /** Makes the cancellation that follows a retriable failure. */
   isOnDeadConnection = false;
   readonly #stream: OutgoingStream;
   readonly #events: StreamEvents;
-  readonly #onClosed: OnClosed;
+  readonly #watcher: StreamWatcher;
   /** The output that the slowest supported link has not carried yet. */
   #backlogBytes = 0;
   /** The largest message since the backlog was last empty. */
@@ -34,10 +37,10 @@ export class WatchedStream implements OutgoingStream, StreamEvents {
     method: string,
     events: StreamEvents,
     authorization: string | undefined,
-    onClosed: OnClosed,
+    watcher: StreamWatcher,
   ) {
     this.#events = events;
-    this.#onClosed = onClosed;
+    this.#watcher = watcher;
     this.#stream = connection.open(method, this, authorization);
   }
 
@@ -57,6 +60,7 @@ export class WatchedStream implements OutgoingStream, StreamEvents {
     this.#backlogBytes += bytes;
     this.#awaitedBytes += bytes;
     if (bytes > this.#largestBytes) this.#largestBytes = bytes;
+    this.#watcher.onWrite();
     return this.#stream.write(message);
   }
 
@@ -80,6 +84,10 @@ export class WatchedStream implements OutgoingStream, StreamEvents {
     return this.#events.borrowsMessages;
   }
 
+  awaitsNothing(): boolean {
+    return this.#events.awaitsNothing?.() === true;
+  }
+
   message(bytes: Uint8Array): void {
     // The server responds request by request, so the next response waits for one more at most.
     this.#awaitedBytes = this.#largestBytes;
@@ -95,7 +103,7 @@ export class WatchedStream implements OutgoingStream, StreamEvents {
   }
 
   closed(status: StreamStatus): void {
-    this.#onClosed(this, status.status === "UNAVAILABLE");
+    this.#watcher.onClosed(this, status.status === "UNAVAILABLE");
     this.#events.closed(this.isOnDeadConnection && status.status === "CANCELLED" ? deadStatus : status);
   }
 }

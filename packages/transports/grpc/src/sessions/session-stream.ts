@@ -100,6 +100,7 @@ export class SessionStream implements OutgoingStream {
   #open(token: HeldToken | undefined): void {
     const events: StreamEvents = {
       borrowsMessages: this.#events.borrowsMessages,
+      awaitsNothing: () => this.#events.awaitsNothing?.() === true,
       message: (bytes) => {
         this.#releaseUnanswered();
         this.#events.message(bytes);

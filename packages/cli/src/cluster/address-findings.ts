@@ -1,13 +1,13 @@
 // Dials the brokers' advertised addresses from where the caller runs, which no broker can do for it.
 
-import type { ClusterHealth, HealthFinding } from "@varve/api";
+import type { ClusterHealth, HealthFinding } from "@varve/client";
 import { hostOf, isLoopback, type NodeId, nodeOfBroker, replaceWildcard } from "@varve/model";
 import { type Clock, dialFailure, type TcpNetwork } from "@varve/runtime";
 
 export interface AddressCheckOptions {
   readonly clock: Clock;
   readonly tcp: TcpNetwork;
-  /** The `host:port` addresses through which the caller has connected. */
+  /** The addresses through which the caller has connected, as given: a scheme and a port are optional. */
   readonly bootstrap: readonly string[];
   readonly signal: AbortSignal;
 }
@@ -59,5 +59,6 @@ export async function addressFindings(
 }
 
 function isLocal(address: string): boolean {
-  return isLoopback(hostOf(address) ?? "");
+  const bare = address.trim().replace(/^\w+:\/\//, "");
+  return isLoopback(hostOf(bare) ?? hostOf(`${bare}:0`) ?? "");
 }
