@@ -12,6 +12,9 @@ const resendMsMax = 3_000;
 const resendsMax = 15;
 /** Duplicate acks that trigger a fast retransmit. Source: RFC 5681. */
 const duplicateAcksMax = 3;
+/** So many timeouts in a row are an outage, and not a queue on a slow link. */
+const outageResendsMin = 4;
+const smallPacketBytesMax = 1_000;
 
 /** The two ends of a pipe. */
 export interface PipeEnds<Frame> {
@@ -49,6 +52,8 @@ export class Pipe<Frame extends { readonly bytes: number }> {
   #ackedEnd = 0;
   readonly #unacked: Packet[] = [];
   #duplicateAcks = 0;
+  /** The end of what was unacked in the last outage. */
+  #recoveryEnd = 0;
   #resendMs = resendMsMin;
   #resends = 0;
   #resend: ScheduledEvent | undefined;
@@ -126,6 +131,7 @@ export class Pipe<Frame extends { readonly bytes: number }> {
       }
       this.#links.scheduler.trace.count("network.resent");
       this.#resendMs = Math.min(resendMsMax, 2 * this.#resendMs);
+      if (this.#resends >= outageResendsMin) this.#recoveryEnd = (this.#unacked.at(-1) as Packet).end;
       this.#send(first);
       this.#scheduleResend();
       return quiet;
@@ -182,6 +188,11 @@ export class Pipe<Frame extends { readonly bytes: number }> {
       while (this.#unacked.length > 0 && (this.#unacked[0] as Packet).end <= end) this.#unacked.shift();
       this.#resend?.cancel();
       this.#resend = undefined;
+      // After an outage, each lost packet costs a round trip and not a timeout. Source: RFC 6582, 3.2.
+      // A timeout on a slow link is spurious, so large packets are not repeated this way.
+      const [next] = this.#unacked;
+      if (next !== undefined && end < this.#recoveryEnd && next.end - next.start <= smallPacketBytesMax)
+        this.#send(next);
       this.pump();
     } else if (this.#unacked.length > 0 && ++this.#duplicateAcks === duplicateAcksMax) {
       this.#links.scheduler.trace.count("network.resent");
