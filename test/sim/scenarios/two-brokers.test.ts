@@ -29,12 +29,12 @@ test.each([true, false])("a member says that the offsets topic needs the second 
   }),
 );
 
-test("health responds without the findings of a stalled broker", () =>
+test("health responds without a stalled broker, and names it", () =>
   inPlannedCluster(1, plans, noFaults, async ({ world, servers, ports }) => {
     const { admin } = await world.run(connect("n1:7070", { ports }));
     servers[1]!.node.pause(5_000);
     expect(await world.run(admin.describeHealth(), 2_000)).toMatchObject({
-      findings: [],
+      findings: [{ kind: "broker-unresponsive", brokerId: 2, severity: "warning" }],
       brokers: [{ id: 1 }, { id: 2, isFenced: false }],
     });
   }));
