@@ -100,8 +100,8 @@ export class MqttConnection implements ConnectionHandler, ClaimHolder {
     else this.#reject(reasonCodes.serverUnavailable, shutdownMessage, "shutdown");
   }
 
-  closing({ kind, message }: CloseReason): void {
-    const code = this.#reasonCode ?? closeReasonCodes[kind];
+  closing({ kind, message, isUnavailable }: CloseReason): void {
+    const code = this.#reasonCode ?? (isUnavailable ? reasonCodes.unspecifiedError : closeReasonCodes[kind]);
     const recipient = this.#recipient;
     if (recipient === undefined) return;
     if (this.#session !== undefined) {

@@ -230,7 +230,8 @@ export class HostedConnection implements Connection, TcpEvents, ScheduledConnect
     if (this.#state !== "open") return;
     this.#state = "failing";
     const level = error !== undefined ? "error" : reason.kind === "idle" ? "info" : "warn";
-    if (reason.kind !== "shutdown") this.#report(level, reason.kind, reason.message, error);
+    if (reason.isUnavailable) this.#report(level, "unavailable", reason.message);
+    else if (reason.kind !== "shutdown") this.#report(level, reason.kind, reason.message, error);
     try {
       this.#handler?.closing(reason);
     } catch (thrown) {

@@ -43,6 +43,8 @@ export interface CloseReason {
     | "internal"; // the handler threw another error
   /** May be sent to the client. */
   readonly message: string;
+  /** With "shutdown": the node keeps running, but has lost touch with its cluster. */
+  readonly isUnavailable?: true;
 }
 
 /** Why a handler closes its connection, in logs and metrics. */

@@ -148,7 +148,7 @@ export class ConnectionHost {
 
   /** Closes the open connections as a shutdown does, which tells their clients to reconnect. */
   disconnectAll(message: string): void {
-    const reason: CloseReason = { kind: "shutdown", message };
+    const reason: CloseReason = { kind: "shutdown", message, isUnavailable: true };
     void forEachInSlices(this.#options.clock, [...this.#connections], (connection) => connection.fail(reason));
   }
 

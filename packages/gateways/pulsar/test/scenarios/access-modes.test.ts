@@ -93,7 +93,8 @@ test("the owner on a deposed leader stores nothing beside its successor, and is 
   const old = await open("old", "exclusive");
   const others = [1, 2, 3].filter((node) => node !== leader).map((node) => `n${node}`);
   world.network.partition([`n${leader}`], others);
-  await world.runFor(15_000);
+  // The leader is deposed by now, but does not disconnect its clients yet.
+  await world.runFor(2_500);
   const successor = await open("successor", "exclusive");
   send(old, "stale");
   send(successor, "a");

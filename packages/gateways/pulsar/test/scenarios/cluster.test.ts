@@ -170,8 +170,8 @@ test("a leader that is cut off serves its Exclusive consumer and its producer no
   await world.runFor(2_000);
   world.network.healAll();
   await world.runFor(10_000);
-  expect(stale.frames.map(({ type }) => type)).toEqual([types.closeConsumer]);
-  expect(producer.frames.map(({ type }) => type)).toEqual([types.closeProducer]);
+  expect(stale).toMatchObject({ isClosed: true, frames: [] });
+  expect(producer).toMatchObject({ isClosed: true, frames: [] });
   expect(await stage.stored(topic, "")).toEqual(["a", "b", "c"]);
 });
 
