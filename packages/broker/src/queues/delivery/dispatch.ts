@@ -265,7 +265,7 @@ export class Dispatch {
       signal.aborted ||
       isDenied ||
       acquires.some(isOutdated) ||
-      (!this.#isRetry && this.#parts.some(hasStaleQueue))
+      (!this.#isRetry && this.#parts.some(hasStaleQueue) && !acquires.some(mayHaveStoredLocks))
     ) {
       for (const acquire of acquires) acquire.withdraw();
       signal.throwIfAborted();
@@ -347,6 +347,14 @@ function hasJobsOrError({ acquired, error }: PartitionAcquire): boolean {
 
 function isAbandoned(acquire: PartitionAcquire): boolean {
   return acquire.isAbandoned;
+}
+
+/**
+ * A new coordinator rejects a write that its predecessor has stored, so the reloaded queue may have this
+ * request's locks. The member must get the error, since only then does it ask for its lost jobs to be freed.
+ */
+function mayHaveStoredLocks({ error, acquired }: PartitionAcquire): boolean {
+  return error !== undefined && acquired.length > 0;
 }
 
 function hasStaleQueue({ error }: RequestedPartition): boolean {
