@@ -15,7 +15,7 @@ export interface EpisodePlan {
   readonly assignments: readonly (readonly NodeId[])[];
   /** Another server, which crashes while the victim is still sick. */
   readonly secondVictim: SupervisedServer | undefined;
-  /** False below the feature level of demotions, where the cluster only has to lose nothing and recover. */
+  /** False if its feature level or settings keep the cluster from reacting. It must still lose nothing, and recover. */
   readonly hasTargets: boolean;
 }
 
@@ -45,13 +45,18 @@ export function drawEpisode(observer: ClusterObserver, seed: number, random: Ran
   const assignments = ring
     .map((_, first) => [...ring, ...ring].slice(first, first + replicationFactor))
     .filter(([leader]) => role !== "follower" || leader !== victim.nodeId);
+  // A cut link to the active controller ends in fencing, so the other links are the harder case.
+  const bystanders = peers.filter((peer) => peer !== controller);
+  const kind = failureKindOf(seed, kinds);
+  // Without a silence timeout, the operator has asked that short outages demote no node.
+  const isTolerated = kind === "flapping" && victim.config["broker.silence.timeout.ms"] === 0;
   return {
-    failure: drawFailure(failureKindOf(seed, kinds), peers, random),
+    failure: drawFailure(kind, random.chance(0.8) ? bystanders : peers, random),
     victim,
     role,
     assignments,
     secondVictim: random.chance(0.3) ? random.pick(peers) : undefined,
-    hasTargets: !isMixed,
+    hasTargets: !isMixed && !isTolerated,
   };
 }
 
