@@ -1,9 +1,9 @@
 // Health names an advertised address that cannot be reached, but not one that is meant for another network.
 
 import { expect, test } from "vitest";
-import { addressFindings } from "../../../packages/cli/src/cluster/address-findings.ts";
-import { degrade } from "../faults/gray-failures.ts";
-import { inHangCluster } from "./hung-node-world.ts";
+import { degrade } from "../../../../test/sim/faults/gray-failures.ts";
+import { inHangCluster } from "../../../../test/sim/scenarios/hung-node-world.ts";
+import { addressFindings } from "../../src/cluster/address-findings.ts";
 
 const { signal } = new AbortController();
 
