@@ -11,6 +11,9 @@ const noPadding = new Uint8Array();
 const routineProbesPerLarge = 16;
 /** The interval between the probes of a link that is in doubt. */
 const doubtIntervalMs = 500;
+/** After a large probe has returned slowly, probes stay small for this many times as long, to spare a slow link. */
+const restFactor = 30;
+const restMsMax = 10_000;
 
 /**
  * - `routine`: it is this peer's turn for a probe.
@@ -22,6 +25,8 @@ export class LinkProbe {
   readonly #send: (padding: Uint8Array) => Promise<unknown>;
   #isPending = false;
   #routineProbes = 0;
+  /** The time until the next large probe may be sent. */
+  #restMs = 0;
   #sinceSentMs = doubtIntervalMs;
   /** Since the first unanswered probe was sent; undefined if the last probe has returned. */
   #failingMs: number | undefined;
@@ -39,10 +44,11 @@ export class LinkProbe {
   /** @param awakeMs from `tickWhileAwake`. */
   tick(awakeMs: number, reason: ProbeReason): void {
     this.#sinceSentMs += Math.abs(awakeMs);
+    this.#restMs -= Math.abs(awakeMs);
     if (this.#failingMs !== undefined) this.#failingMs = Math.max(0, this.#failingMs + awakeMs);
     if (this.#isPending) return;
     if (reason === "doubt" || this.#failingMs !== undefined) {
-      if (this.#sinceSentMs >= doubtIntervalMs) void this.#probe(largePadding);
+      if (this.#sinceSentMs >= doubtIntervalMs) void this.#probe(this.#restMs > 0 ? noPadding : largePadding);
     } else if (reason === "routine")
       void this.#probe(++this.#routineProbes % routineProbesPerLarge === 0 ? largePadding : noPadding);
   }
@@ -57,6 +63,8 @@ export class LinkProbe {
       (error: unknown) => failureOf(error).code === "UNSUPPORTED_VERSION",
     );
     this.#isPending = false;
-    if (hasReturned) this.#failingMs = undefined;
+    if (!hasReturned) return;
+    this.#failingMs = undefined;
+    if (padding === largePadding) this.#restMs = Math.min(restMsMax, restFactor * this.#sinceSentMs);
   }
 }
