@@ -72,7 +72,7 @@ test("healthy heartbeats bypass a slow log", () =>
     log.isPrompt = false;
     const waiting = controller.api.allocateProducerIds(patient);
     await wait(1);
-    expect(await beat(2)).toEqual({ isFenced: false, leaderCount: 1 });
+    expect(await beat(2)).toEqual({ isFenced: false, leaderCount: 1, metadataIndex: 6 });
     expect(log.entries.length).toBe(before);
     log.commit();
     await waiting;
@@ -93,7 +93,7 @@ test("a silent broker is fenced, and its next heartbeat unfences it outside the 
   onStage(async ({ controller, live, beat }) => {
     await live(7500, 1, 3);
     expect(controller.image.brokers.get(2)?.isFenced).toBe(true);
-    expect(await beat(2)).toEqual({ isFenced: false, leaderCount: 0 });
+    expect(await beat(2)).toEqual({ isFenced: false, leaderCount: 0, metadataIndex: 8 });
     expect(partitionStates(controller.image)).toEqual([
       { replicas: [1, 2, 3], leader: 1, leaderEpoch: 0, isr: [1, 3] },
       { replicas: [2, 3, 1], leader: 3, leaderEpoch: 1, isr: [1, 3] },
@@ -103,7 +103,7 @@ test("a silent broker is fenced, and its next heartbeat unfences it outside the 
 
 test("a stopping broker is drained by its heartbeat and fenced on exit", () =>
   onStage(async ({ controller, peers, beat, wait }) => {
-    expect(await beat(2, true)).toEqual({ isFenced: false, leaderCount: 0 });
+    expect(await beat(2, true)).toEqual({ isFenced: false, leaderCount: 0, metadataIndex: 7 });
     expect(partitionStates(controller.image)[1]).toEqual({
       replicas: [2, 3, 1],
       leader: 3,
