@@ -54,8 +54,11 @@ test("a stale catalog and stale queue state are copied again once they are delet
   const { checkTombstones } = CompactionGuard.prototype;
   const late = vi.spyOn(CompactionGuard.prototype, "checkTombstones").mockImplementation(function (...call) {
     const nextMonthMs = clock.wallMs() + 30 * 86_400_000;
-    vi.spyOn(clock, "wallMs").mockReturnValueOnce(nextMonthMs);
-    return checkTombstones.call(this, ...call);
+    // The server ignores a single odd reading of its clock, so the leap lasts for the whole call.
+    const leap = vi.spyOn(clock, "wallMs").mockReturnValue(nextMonthMs);
+    const checked = checkTombstones.call(this, ...call);
+    leap.mockRestore();
+    return checked;
   });
   await m.run(m.mail.schedule("poll", { everyMs: 7_200_000, job: "send" }));
   await m.run(m.mail.add("send", "second"));
