@@ -64,7 +64,7 @@ test("the probes respond while a node waits for its peers, and a fourth node ser
 
   for (const nodeId of [2, 3, 4]) start(nodeId);
   for (const nodeId of [1, 2, 3, 4]) await expect.poll(() => get(nodeId, "/readyz"), patiently).toBe("200 ready\n");
-  expect(await get(4, "/readyz?verbose")).toContain("ok  metadata\nok  replication\n");
+  expect(await get(4, "/readyz?verbose")).toContain("ok  metadata\nok  view\nok  replication\n");
   await expect.poll(() => get(1, "/stopz"), patiently).toBe("200 safe to stop\n");
 
   children[2]!.kill("SIGTERM");
