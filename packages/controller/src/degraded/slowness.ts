@@ -104,7 +104,7 @@ export function slowFollowerEvidence(brokers: readonly ObservedBroker[]): Readon
   return found;
 }
 
-/** Of two values this is the higher, so that two slow nodes of three do not stand out. */
+/** The median, or the higher of two middle values, so that two slow nodes of three do not stand out. */
 function upperMedian(values: readonly number[]): number {
   return values.toSorted((one, other) => one - other)[values.length >> 1]!;
 }
