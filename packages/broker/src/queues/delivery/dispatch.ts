@@ -7,13 +7,13 @@ import { type Clock, runTask, type Timer } from "@varve/runtime";
 import { acquireBytesMax } from "../limits.ts";
 import type { LoadedQueue } from "../loaded-queue.ts";
 import { failed } from "../outcomes.ts";
-import { instant, type QueueContext } from "../queue-context.ts";
+import type { QueueContext } from "../queue-context.ts";
 import { isStale, type QueueRegistry } from "../queue-registry.ts";
 import type { LockedRange } from "../reading/record-run.ts";
 import { acquireFairly, mayYield } from "./acquire-fairly.ts";
 import { JobBatches } from "./job-batches.ts";
 import { type AcquireBudget, PartitionAcquire, type RemoteWait, rangeOf } from "./partition-acquire.ts";
-import { addUnused, noUnusedPermits } from "./throttle.ts";
+import { applyRateLimit, rateLimitOf } from "./rate-limit.ts";
 
 /** One partition of an acquire request: the work on its queue, or the error that kept the queue from loading. */
 type RequestedPartition = PartitionAcquire | { readonly error: unknown };
@@ -69,8 +69,9 @@ export class Dispatch {
   readonly #creditSource: CreditSource;
   readonly #result = Promise.withResolvers<readonly Outcome<AcquiredJobs>[]>();
   /**
-   * Whether the member's next report of its jobs ends this request. A holder's new subscription ends its old one
-   * instead, and a request may be pipelined behind its own subscription's report.
+   * Whether this request ends when its member next reports the jobs that it has, which a worker does after it
+   * has given a request up. False for a member with `holderId`, whose new subscription closes its old one, and
+   * for a request that is pipelined behind its own subscription's report.
    */
   readonly #endsAtListing: boolean;
   readonly #receivedMs: number;
@@ -234,7 +235,7 @@ export class Dispatch {
     const { acquired } = this.#budget;
     for (let at = 0; at < this.#acquires.length; at += 1) this.#acquires[at]!.close();
     if (acquired === 0 || rateLimitOf(this.#acquires) < 0) return this.#store();
-    this.#after(this.#applyRateLimit(acquired), this.#store);
+    this.#after(applyRateLimit(this.#context, this.#acquires, acquired, this.#creditSource.signal), this.#store);
   }
 
   /**
@@ -296,35 +297,6 @@ export class Dispatch {
       const acquire = this.#acquires[at]!;
       acquire.releaseRecords();
       if (acquire.acquired.length === 0) acquire.queue.wakeNext();
-    }
-  }
-
-  /**
-   * Asks the coordinator for one rate-limit permit per locked job, and returns the jobs that get none to
-   * the queue.
-   */
-  async #applyRateLimit(wanted: number): Promise<void> {
-    const { router } = this.#context;
-    const { signal } = this.#creditSource;
-    const acquires = this.#acquires;
-    const { groupId } = acquires[0]!.queue.place;
-    const askedMs = this.#clock.monotonicMs();
-    try {
-      const permits = await router.toShard(router.shardOf(groupId), signal, (peer, within) => {
-        const unused = acquires.map(({ queue }) => queue.throttle.takeUnused()).reduce(addUnused, noUnusedPermits);
-        return peer.takeQueuePermits(groupId, wanted, unused, within);
-      });
-      for (const acquire of acquires) {
-        const { throttle, jobs } = acquire.queue;
-        acquire.returnJobs(permits.granted);
-        const intervalMs = jobs.settings["share.rate.limit.interval.ms"];
-        throttle.update(permits, acquire.acquired.map(rangeOf), intervalMs, askedMs, instant(this.#clock));
-      }
-    } catch (error) {
-      for (const acquire of acquires) {
-        acquire.returnJobs();
-        acquire.error ??= error;
-      }
     }
   }
 }
@@ -395,17 +367,6 @@ function deliversUnstored(
     if (acquired.length > 0 && !queue.deliversUnstored(acquired, owner)) isCovered = false;
   }
   return isCovered;
-}
-
-/**
- * The queue's rate limit in jobs per interval, or -1 for none. If the partitions disagree because the
- * setting has just changed, returns the highest value.
- */
-function rateLimitOf(acquires: readonly PartitionAcquire[]): number {
-  let limit = -1;
-  for (let at = 0; at < acquires.length; at += 1)
-    limit = Math.max(limit, acquires[at]!.queue.jobs.settings["share.rate.limit.jobs"]);
-  return limit;
 }
 
 function outcomeOf(
