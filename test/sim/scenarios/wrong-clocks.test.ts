@@ -95,7 +95,7 @@ test("a single node that wakes after 8 days serves at once, keeps its records an
     await send();
     expect(await count()).toMatchObject({ records: 6, offsets: 9, delayed: 0 });
     expect(await clockFindings()).toEqual([
-      "clock-leap: the clock of node 1 has leapt 8 days ahead, and no majority of nodes confirms it; retention ignores the leap for another 60 min",
+      "clock-leap: the clock of node 1 has leapt 8 days ahead, and no majority of nodes confirms it; retention ignores the leap for another 60 minutes",
     ]);
   }));
 

@@ -1,8 +1,8 @@
 // Blames failing links on as few nodes as possible. A link has two ends, and neither can tell which
 // of them is at fault, but a node whose links to several peers fail is the likely cause of them all.
 
-import { type NodeId, nodeOfBroker } from "@varve/model";
-import { duration, namedNodes } from "./evidence-text.ts";
+import { type NodeId, nodeOfBroker, roundedDuration } from "@varve/model";
+import { namedNodes } from "./evidence-text.ts";
 import type { ObservedBroker } from "./observed-broker.ts";
 
 /** A single blocked link waits this much longer, since a second one would show which end is at fault. */
@@ -81,7 +81,7 @@ function evidenceOf(node: NodeId, links: readonly Link[]): string | undefined {
     ...(callees.length > 0 ? [`from it to ${namedNodes(callees)}`] : []),
   ];
   const failingMs = Math.max(...links.map((link) => link.failingMs));
-  return `probes ${directions.join(" and ")} have failed for ${duration(failingMs)}`;
+  return `probes ${directions.join(" and ")} have failed for ${roundedDuration(failingMs)}`;
 }
 
 function peerCount(node: NodeId, links: readonly Link[]): number {

@@ -2,8 +2,7 @@
 // Demoting a busy broker would only move its load, and then the verdict, to the next one.
 
 import type { NodeObservations, RecentLatency } from "@varve/api";
-import { type NodeId, nodeOfBroker } from "@varve/model";
-import { duration } from "./evidence-text.ts";
+import { type NodeId, nodeOfBroker, roundedDuration } from "@varve/model";
 import type { ObservedBroker } from "./observed-broker.ts";
 
 /** A slow broker takes at least this many times as long as its peers. */
@@ -72,7 +71,7 @@ export function slownessEvidence(
   const workMax = Math.min(busyWork, workFactor * upperMedian(peers.map(work)) + workMargin);
   // A demoted broker that lags does extra work to catch up, which is no sign of recovery.
   if (demotedFor !== cause && work(observations) > workMax) return undefined;
-  return `${describe(duration(ownMs))}, against ${duration(peersMs)} on its peers`;
+  return `${describe(roundedDuration(ownMs))}, against ${roundedDuration(peersMs)} on its peers`;
 }
 
 /** The evidence of a disk that delays acks, although it may be no worse than most others. */
@@ -82,9 +81,9 @@ export function slowCommitEvidence(
 ): string | undefined {
   const ownMs = observations?.commit?.sustainedMs ?? 0;
   if (ownMs < unevenCommitMs) return undefined;
-  const own = resources.disk.describe(duration(ownMs));
+  const own = resources.disk.describe(roundedDuration(ownMs));
   const fastestMs = Math.min(...brokers.flatMap((peer) => peer.observations?.commit?.peakMs ?? []));
-  if (ownMs >= slowFactor * fastestMs) return `${own}, against ${duration(fastestMs)} on the fastest broker`;
+  if (ownMs >= slowFactor * fastestMs) return `${own}, against ${roundedDuration(fastestMs)} on the fastest broker`;
   return ownMs >= notableCommitMs ? own : undefined;
 }
 
@@ -97,7 +96,7 @@ export function slowFollowerEvidence(brokers: readonly ObservedBroker[]): Readon
       if (sustainedMs < slowConfirmMsMin || followers.length < 2) continue;
       const othersMs = upperMedian(followers.filter((one) => one.brokerId !== brokerId).map(({ peakMs }) => peakMs));
       if (sustainedMs < slowFactor * othersMs) continue;
-      const own = `it takes ${duration(sustainedMs)} to confirm the records of broker ${leader}`;
+      const own = `it takes ${roundedDuration(sustainedMs)} to confirm the records of broker ${leader}`;
       found.set(brokerId, `${own}, at least ${slowFactor} times as long as the other followers`);
     }
   }

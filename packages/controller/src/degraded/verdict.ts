@@ -2,8 +2,8 @@
 // evidence. A pure function; demotion-plan.ts decides what follows from it.
 
 import type { Suspect } from "@varve/api";
-import { type DemotionCause, evidenceLengthMax, isBlockingCause, type NodeId } from "@varve/model";
-import { duration, namedNodes } from "./evidence-text.ts";
+import { type DemotionCause, evidenceLengthMax, isBlockingCause, type NodeId, roundedDuration } from "@varve/model";
+import { namedNodes } from "./evidence-text.ts";
 import { blameLinks } from "./link-blame.ts";
 import type { ObservedBroker } from "./observed-broker.ts";
 import { slowCommitEvidence, slowFollowerEvidence, slownessEvidence } from "./slowness.ts";
@@ -76,5 +76,5 @@ function silenceEvidence(
 
 function clockEvidence(errorMs: number | undefined): string | undefined {
   if (errorMs === undefined) return undefined;
-  return `its clock is ${duration(Math.abs(errorMs))} ${errorMs > 0 ? "ahead of" : "behind"} the majority's`;
+  return `its clock is ${roundedDuration(errorMs)} ${errorMs > 0 ? "ahead of" : "behind"} the majority's`;
 }

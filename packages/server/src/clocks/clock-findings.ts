@@ -2,7 +2,7 @@
 
 import type { HealthFinding } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
-import type { NodeId } from "@varve/model";
+import { type NodeId, roundedDuration } from "@varve/model";
 import type { ClockStatus } from "./clock-watch.ts";
 import { judge, toleranceMs } from "./majority.ts";
 
@@ -11,10 +11,10 @@ type Finding = Omit<HealthFinding, "brokerId">;
 export function* clockFindings(status: ClockStatus, nodeId: NodeId, image: MetadataImage): Iterable<Finding> {
   const { isConfirmed, leap, offsetsMs } = status;
   if (leap !== undefined) {
-    const effect = leap.byMs > 0 ? `; retention ignores the leap for another ${spanText(leap.leftMs)}` : "";
+    const effect = leap.byMs > 0 ? `; retention ignores the leap for another ${roundedDuration(leap.leftMs)}` : "";
     yield warning(
       "clock-leap",
-      `the clock of node ${nodeId} has leapt ${spanText(leap.byMs)} ${leap.byMs > 0 ? "ahead" : "back"}, and no majority of nodes confirms it${effect}`,
+      `the clock of node ${nodeId} has leapt ${roundedDuration(leap.byMs)} ${leap.byMs > 0 ? "ahead" : "back"}, and no majority of nodes confirms it${effect}`,
       "if the machine has slept or its clock was corrected, do nothing; otherwise set its clock now",
     );
   }
@@ -51,16 +51,5 @@ function warning(kind: string, what: string, next: string): Finding {
 }
 
 function offsetText(offsetMs: number): string {
-  return `${spanText(offsetMs)} ${offsetMs > 0 ? "ahead of" : "behind"}`;
-}
-
-function spanText(spanMs: number): string {
-  const units = [
-    ["days", 86_400],
-    ["h", 3_600],
-    ["min", 60],
-  ] as const;
-  const seconds = Math.round(Math.abs(spanMs) / 1_000);
-  const [unit, size] = units.find(([, one]) => seconds >= 2 * one) ?? ["s", 1];
-  return `${Math.round(seconds / size)} ${unit}`;
+  return `${roundedDuration(offsetMs)} ${offsetMs > 0 ? "ahead of" : "behind"}`;
 }

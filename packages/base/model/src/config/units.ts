@@ -36,3 +36,12 @@ export function withUnit(kind: string, value: number): string {
   const unit = Object.entries(unitsByKind[kind] ?? {}).find(([, factor]) => value > 0 && value % factor === 0);
   return unit === undefined ? String(value) : `${value / unit[1]}${unit[0]}`;
 }
+
+const proseUnits = Object.entries({ days: 86_400_000, hours: 3_600_000, minutes: 60_000, s: 1_000 });
+
+/** Writes a duration for a message, without its sign, in the largest unit that rounds to 2 or more: `204 ms`, `8 days`. */
+export function roundedDuration(durationMs: number): string {
+  const countOf = (size: number) => Math.round(Math.abs(durationMs) / size);
+  const [unit, size] = proseUnits.find(([, one]) => countOf(one) >= 2) ?? ["ms", 1];
+  return `${countOf(size)} ${unit}`;
+}
