@@ -2,13 +2,13 @@
 // Node's (node.ts) or the simulator's.
 
 import type { NodeDescription, PeerApi, PeerIdentity } from "@varve/api";
-import { type Broker, type BrokerOptions, createBroker } from "@varve/broker";
-import { type Controller, openQuorum, startController } from "@varve/controller";
-import { DataDirectoryError, HighWatermarkCheckpoint, type LogStoreOptions, openLogStore } from "@varve/log";
+import { type Broker, createBroker } from "@varve/broker";
+import { openQuorum, startController } from "@varve/controller";
+import { DataDirectoryError, HighWatermarkCheckpoint, openLogStore } from "@varve/log";
 import { emptyImage, type MetadataImage } from "@varve/metadata";
 import { featureLevels, type ServerConfig, uuidToText } from "@varve/model";
 import { DiskError } from "@varve/runtime";
-import { connectPeers, Health, type PeerListener, type Peers, servePeers } from "@varve/transport-grpc";
+import { connectPeers, Health, type PeerListener, servePeers } from "@varve/transport-grpc";
 import { createAccessControl, followAccess } from "./access.ts";
 import { advertisedAddresses } from "./advertised.ts";
 import { listenForClients } from "./client-listeners.ts";
@@ -16,10 +16,10 @@ import { ClockWatch } from "./clocks/clock-watch.ts";
 import { startComparingClocks } from "./clocks/start-comparing.ts";
 import { votersOf } from "./config/voters.ts";
 import { descriptorBudget } from "./connection-limits.ts";
+import type { RunningServer, ServerHooks } from "./contract.ts";
 import { parseCron } from "./cron/cron.ts";
-import type { ExitReason } from "./exit-codes.ts";
 import { reportedFeatureLevels, watchFeatureLevel } from "./feature-level.ts";
-import { Gateways, type ServeGateway } from "./gateways.ts";
+import { Gateways } from "./gateways.ts";
 import { DuplicateSearch } from "./lifecycle/duplicate-id.ts";
 import { NodeStatus } from "./lifecycle/node-status.ts";
 import { leaveCluster } from "./lifecycle/shutdown.ts";
@@ -28,68 +28,19 @@ import { MetricTap } from "./monitoring/metric-tap.ts";
 import { nodeFigures } from "./monitoring/node-figures.ts";
 import { peerApi } from "./peer-api.ts";
 import { AddressMonitor } from "./peers/address-monitor.ts";
+import { clusterOf } from "./peers/broker-cluster.ts";
 import { PeerLinks } from "./peers/peer-links.ts";
-import { type ProbeHooks, Probes } from "./probes.ts";
-import type { ProtocolAddresses } from "./protocol-listeners.ts";
+import { Probes } from "./probes.ts";
 import { lazyExchangeApi, lazySchemaApi } from "./protocol-services.ts";
 import { RelayEndpoint } from "./relay/endpoint.ts";
 import { reportSlowRecovery } from "./report-slow-recovery.ts";
 import type { ServerPorts } from "./server-ports.ts";
-import type { ServerView } from "./server-view.ts";
 import { brokerOptions, controllerOptions, logStoreOptions, quorumOptions } from "./settings.ts";
-import type { Siblings } from "./siblings.ts";
 import { startMirrors } from "./start-mirrors.ts";
 import { createSuperUser } from "./super-user.ts";
 import { verifyOldBroker } from "./verify-old-broker.ts";
 import { viewOf } from "./view-of.ts";
 import { waitForDiskSpace } from "./wait-for-disk-space.ts";
-
-export interface ServerHooks extends ProbeHooks {
-  /** Must end the process at once, without a shutdown or any further response. */
-  readonly fatal: (reason: ExitReason, error: Error) => void;
-  /** Serves `gateway.listener`; omit to ignore that setting. */
-  readonly serveGateway?: ServeGateway;
-  /** The release that the node reports. */
-  readonly version?: string | undefined;
-  /** Changes the minimum level of log lines. */
-  readonly setLogLevel?: (level: ServerConfig["log.level"]) => void;
-  /** The longest recent event loop stall. */
-  readonly loopDelayMs?: () => number;
-  readonly processUsage?: BrokerOptions["processUsage"];
-  /** Lets the simulator reach the journal's bulk paths with small batches. */
-  readonly journalTuning?: LogStoreOptions["tuning"];
-  /** Lets the simulator reach the paths for many logs with a few. */
-  readonly writeFilesMax?: number | undefined;
-  /** Follows every leap of the wall clock unchecked, for a test cluster that skips time. */
-  readonly trustsClock?: boolean;
-  readonly siblings?: Siblings | undefined;
-}
-
-export interface RunningServer {
-  readonly clusterId: string;
-  /** The first of `addresses`, the bound gRPC listeners. Empty on a controller-only node. */
-  readonly address: string;
-  readonly addresses: readonly string[];
-  /** The bound Kafka listeners. */
-  readonly kafkaAddresses: readonly string[];
-  readonly httpAddress: string | undefined;
-  /** The bound `gateway.listener`. */
-  readonly gatewayAddress: string | undefined;
-  /** The bound listeners of the enabled protocol gateways. */
-  readonly protocolAddresses: ProtocolAddresses;
-  /** Whether the previous run shut down cleanly. */
-  readonly startedClean: boolean;
-  readonly partitionCount: number;
-  /** Read-only access to the node's state. */
-  readonly view: ServerView;
-  /** The checks behind `/readyz` and `/stopz`, also without an HTTP listener. */
-  readonly probes: Pick<NodeStatus, "readiness" | "stopChecks">;
-  /**
-   * Within `shutdown.grace.ms`, waits until the node is safe to stop, hands over leaderships and
-   * finishes requests. Then syncs and closes.
-   */
-  stop(): Promise<void>;
-}
 
 const quorumWait = "the controller quorum to elect a leader, with this node as a member";
 
@@ -379,31 +330,6 @@ async function start(
 
 function closeComponent(component: { close(): Promise<void> | void }): Promise<void> | void {
   return component.close();
-}
-
-/** Gives the broker direct calls to a local controller, and connections to remote ones. */
-function clusterOf(
-  controller: Controller | undefined,
-  nodeId: number,
-  voters: ReturnType<typeof votersOf>,
-  peers: Peers | undefined,
-): Parameters<typeof createBroker>[2] {
-  const own = controller === undefined ? [] : [{ nodeId, api: controller.api }];
-  const others = voters.filter((voter) => controller === undefined || voter.nodeId !== nodeId);
-  return {
-    controllers: [
-      ...own,
-      ...others.map((voter) => ({ nodeId: voter.nodeId, api: peers!.connect(voter.address, voter.nodeId).controller })),
-    ],
-    metadata: controller === undefined ? undefined : (listener) => controller.follow(listener),
-    hasQuorumLeader: () => controller === undefined || hasQuorumLeader(controller.leadership),
-    connect: peers?.connect,
-    voters,
-  };
-}
-
-function hasQuorumLeader(leadership: Controller["leadership"]): boolean {
-  return leadership.kind === "leader" || (leadership.kind === "follower" && leadership.leader !== undefined);
 }
 
 async function listenForPeers(

@@ -1,6 +1,6 @@
 // Assembles and runs a server from a config and a set of ports.
 
-export { type RunningServer, type ServerHooks, startServer } from "./compose.ts";
+export { startServer } from "./compose.ts";
 export { ConfigError } from "./config/config-error.ts";
 export {
   type ConfigSources,
@@ -13,6 +13,7 @@ export {
 } from "./config/load.ts";
 export { objectStoreProblems } from "./config/object-store.ts";
 export { routeProblems } from "./config/routes.ts";
+export type { RunningServer, ServerHooks } from "./contract.ts";
 export { type ExitReason, exitCodes } from "./exit-codes.ts";
 export type { HttpListener, Observed, ReadinessCheck } from "./observed.ts";
 export type { ProtocolAddresses } from "./protocol-listeners.ts";

@@ -22,8 +22,9 @@ import {
   tuneHeapGrowth,
 } from "@varve/runtime/node";
 import { loadGrpcNetwork, loadHttp2Network } from "@varve/transport-grpc";
-import { type RunningServer, startServer } from "./compose.ts";
+import { startServer } from "./compose.ts";
 import { ConfigError } from "./config/config-error.ts";
+import type { RunningServer } from "./contract.ts";
 import { type ExitReason, exitCodes } from "./exit-codes.ts";
 import type { ServeGateway } from "./gateways.ts";
 import { serveHttp } from "./http/listener.ts";
