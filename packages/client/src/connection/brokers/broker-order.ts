@@ -21,6 +21,8 @@ export class BrokerOrder {
   readonly #setbacks = new Map<string, { readonly kind: Setback; readonly atMs: number }>();
   /** When each broker last said whether it is degraded. */
   readonly #statusAtMs = new Map<string, number>();
+  /** The status requests in flight, which concurrent lookups share. */
+  readonly #statusRequests = new Map<string, Promise<void>>();
   /** The broker to try first, so that the client reads its own changes. */
   preferred: string;
 
@@ -49,13 +51,18 @@ export class BrokerOrder {
    * would otherwise never leave a stale broker. Never rejects.
    */
   async refreshStatus({ address, admin }: Connection, signal: AbortSignal): Promise<void> {
-    const nowMs = this.#clock.monotonicMs();
-    if (nowMs - (this.#statusAtMs.get(address) ?? Number.NEGATIVE_INFINITY) < statusMs) return;
-    this.#statusAtMs.set(address, nowMs);
-    await admin.describeCluster(signal).then(
-      (cluster) => this.setStatus(address, cluster),
-      () => this.#statusAtMs.delete(address),
-    );
+    if (this.#clock.monotonicMs() - (this.#statusAtMs.get(address) ?? Number.NEGATIVE_INFINITY) < statusMs) return;
+    const pending =
+      this.#statusRequests.get(address) ??
+      admin
+        .describeCluster(signal)
+        .then(
+          (cluster) => this.setStatus(address, cluster),
+          () => {},
+        )
+        .finally(() => this.#statusRequests.delete(address));
+    this.#statusRequests.set(address, pending);
+    await pending;
   }
 
   isDegraded(address: string): boolean {

@@ -231,8 +231,16 @@ export class Brokers {
    * @throws {ClusterError} the last error, or REQUEST_TIMED_OUT; the signal's reason.
    */
   lookUp<T>(what: string, lookUp: BrokerCall<T>, signal?: AbortSignal, fallback?: Fallback<T>): Promise<T> {
-    const withStatus: BrokerCall<T> = async (connection, within) =>
-      (await Promise.all([lookUp(connection, within), this.#order.refreshStatus(connection, within)]))[0];
+    const withStatus: BrokerCall<T> = async (connection, within) => {
+      const { address } = connection;
+      const wasDegraded = this.#order.isDegraded(address);
+      const response = lookUp(connection, within);
+      const [{ status }] = await Promise.allSettled([response, this.#order.refreshStatus(connection, within)]);
+      // An error such as "no such topic" may come from the old view, so the other brokers get their turn.
+      if (status === "rejected" && !wasDegraded && this.#order.isDegraded(address))
+        throw new ClusterError("BROKER_NOT_AVAILABLE", `${address} is degraded`);
+      return response;
+    };
     const call = this.advertised.length > 1 ? withStatus : lookUp;
     return this.retry(what, async (within) => (await this.callAny(call, within, noAddresses, fallback)).value, signal);
   }
