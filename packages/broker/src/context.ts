@@ -77,7 +77,7 @@ export interface BrokerContext {
   readonly health: HealthSources;
   readonly metrics: BrokerMetrics;
   readonly view: Pick<ViewMonitor, "ageMs" | "findings" | "staleness">;
-  readonly redirects: Pick<ClientRedirects, "failure" | "whileCoordinating">;
+  readonly redirects: Pick<ClientRedirects, "isRedirecting" | "redirectReader" | "whileCoordinating">;
 }
 
 export function brokerMetrics(metrics: Metrics, metadata: BrokerContext["metadata"]): BrokerMetrics {

@@ -144,5 +144,5 @@ export interface Broker {
   /** Resolves when `image` is next replaced. @throws the signal's reason. */
   nextImage(signal: AbortSignal): Promise<void>;
   readonly view: Pick<ViewMonitor, "confirmedIndex" | "staleness">;
-  readonly redirects: Pick<ClientRedirects, "rejectionOf" | "onRejection">;
+  readonly redirects: Pick<ClientRedirects, "rejectionOf" | "onRejection" | "unreadiness" | "watchRequest">;
 }

@@ -37,11 +37,12 @@ export class RequestDeadlines {
     this.#pending = renewedSet(this.#pending);
   }
 
-  /** Fails the requests that have been pending for `ageMs`. */
-  failOverdue(ageMs: number, failure: Failure): void {
+  /** Fails the requests that have been pending for `ageMs`. @returns whether there were any. */
+  failOverdue(ageMs: number, failure: Failure): boolean {
     const nowMs = this.#clock.monotonicMs();
-    for (const request of [...this.#pending])
-      if (nowMs - request.startedMs >= ageMs && this.#pending.delete(request)) request.expire(failure);
+    const overdue = [...this.#pending].filter(({ startedMs }) => nowMs - startedMs >= ageMs);
+    for (const request of overdue) if (this.#pending.delete(request)) request.expire(failure);
+    return overdue.length > 0;
   }
 
   /** Expires all pending requests. */

@@ -8,7 +8,7 @@ import type { GrpcGateway } from "@varve/gateway-grpc";
 import type { HttpGateway, HttpGatewayOptions } from "@varve/gateway-http";
 import type { LogStore } from "@varve/log";
 import { topicByName } from "@varve/metadata";
-import { enabledProtocols, hostOf, relayAddress, type ServerConfig, superUsersOf } from "@varve/model";
+import { enabledProtocols, hostOf, nodeOfBroker, relayAddress, type ServerConfig, superUsersOf } from "@varve/model";
 import type { MemoryPool } from "@varve/runtime";
 import type { AccessControl } from "@varve/security";
 import type { TransportMetrics } from "@varve/transport-grpc";
@@ -160,6 +160,7 @@ export class Gateways {
       clock: ports.clock,
       tls: ports.security?.tls?.cluster,
       streamsMax: this.#config["connection.streams"],
+      isCutOffFrom: (brokerId) => broker.view.staleness?.silent.includes(nodeOfBroker(brokerId)) === true,
       image: () => broker.image,
     });
     const local = { clock: ports.clock, broker: broker.api(0), metrics, isServing: () => relay.isServing };

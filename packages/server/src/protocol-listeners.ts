@@ -76,6 +76,7 @@ export async function listenForProtocols(
         const { grpc, rest } = gateway.startGrpc(context, { post: ports.post, gatekeeper });
         const listener = await serveGrpcProtocol(grpc, { ...options, onHttp1: host.share(name, rest) });
         listeners.push(listener);
+        redirects.onRejection("gateway", (reason) => listener.endStreams(reason));
         address = listener.address;
       }
       addresses[name] = address;

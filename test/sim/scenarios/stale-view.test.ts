@@ -3,21 +3,53 @@
 import { connect } from "@varve/client";
 import { healthProblems } from "@varve/client/tooling";
 import { allPermissions } from "@varve/security";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { degrade } from "../faults/gray-failures.ts";
-import type { Roles } from "../server-plans.ts";
+import { bothRoles, type Roles } from "../server-plans.ts";
 import type { SupervisedServer } from "../supervised-server.ts";
 import { inGatewayWorld, quotaOf } from "./gateway-world.ts";
-import { inHangCluster } from "./hung-node-world.ts";
+import { type HangCluster, inHangCluster } from "./hung-node-world.ts";
 import { inTraffic, longest } from "./traffic-world.ts";
 
 function viewProblem({ probes }: SupervisedServer): string | undefined {
   return probes!.readiness().find(({ name }) => name === "view").problem;
 }
 
+/** As a firewall that responds with resets, between the victim and its peers. */
+function rejectConnections({ world: { network } }: HangCluster, { name }: SupervisedServer): void {
+  vi.spyOn(network.links, "refuses").mockImplementation((...ends) => ends.includes(name) && !ends.includes("client"));
+  network.breakConnections("heard", name);
+}
+
+/** Opens a connection that sends nothing. */
+async function dialKafka({ world }: HangCluster, { name }: SupervisedServer): Promise<{ isClosed: boolean }> {
+  const connection = { isClosed: false };
+  const events = { data() {}, closed: () => Object.assign(connection, { isClosed: true }) };
+  await world.run(world.node("client").ports.tcp.connect(`${name}:9092`, events, new AbortController().signal));
+  return connection;
+}
+
+/** Cuts the clients off from all other nodes. */
+async function healthFrom({ world, varve, servers }: HangCluster, server: SupervisedServer) {
+  for (const other of servers) if (other !== server) world.network.cut("client", other.name);
+  return world.run(varve.admin.describeHealth());
+}
+
+const withKafka = { "kafka.listener": ["0.0.0.0:9092"] };
+/** Every partition can take writes without any two nodes. */
+const fiveNodes = {
+  shape: Array(5).fill(bothRoles),
+  config: {
+    ...withKafka,
+    "offsets.topic.replication.factor": 5,
+    "share.coordinator.state.topic.replication.factor": 5,
+  },
+  topicConfig: { "min.insync.replicas": 1 },
+};
+
 describe.each(["a bystander", "the active controller"])("when %s is sick", (role) => {
   test.each([
-    ["isolated", 3_000, "reaches no other node"],
+    ["isolated", 3_000, "reaches no majority"],
     ["one-way", 10_000, undefined],
     ["large-packets", 10_000, "broker"],
     ["stalled-disk", 7_000, undefined],
@@ -35,6 +67,46 @@ describe.each(["a bystander", "the active controller"])("when %s is sick", (role
   );
 });
 
+test.each(["with", "without"])("clients leave two nodes of five that are cut off %s the active controller", (how) =>
+  inTraffic(fiveNodes, async (cluster) => {
+    const { world, servers, observer } = cluster;
+    const others = servers.filter((server) => server !== observer.activeController);
+    const minority = [others[0]!, how === "with" ? observer.activeController! : others[1]!];
+    const majority = servers.filter((server) => !minority.includes(server));
+    const kafka = await dialKafka(cluster, minority[0]!);
+    world.network.partition(...[minority, majority].map((side) => side.map(({ name }) => name)));
+    expect(longest(await cluster.measure(10_000))).toBeLessThan(10_000);
+    expect(kafka.isClosed).toBe(true);
+    for (const server of minority) expect(viewProblem(server)).toContain("reaches no majority");
+    for (const server of majority) expect(viewProblem(server)).toBeUndefined();
+    const health = await healthFrom(cluster, minority[0]!);
+    expect(health.view).toMatchObject({ isStale: true });
+    expect(health.controllers.filter(({ isUp }) => !isUp)).toEqual([]);
+  }),
+);
+
+test("clients leave a node behind a firewall that rejects connections", () =>
+  inTraffic({ config: withKafka }, async (cluster) => {
+    const { bystander } = cluster;
+    rejectConnections(cluster, bystander);
+    const kafka = await dialKafka(cluster, bystander);
+    expect(longest(await cluster.measure(10_000))).toBeLessThan(5_000);
+    expect(kafka.isClosed).toBe(true);
+    expect(healthProblems(await healthFrom(cluster, bystander))).toMatchObject([
+      { what: expect.stringMatching(/s old: .*connections rejected by/), next: expect.stringContaining("firewall") },
+    ]);
+  }));
+
+test("a node that its peers reject stays ready, and keeps its Kafka clients while it fails no request", () =>
+  inHangCluster({ config: withKafka }, async (cluster) => {
+    const { world, bystander } = cluster;
+    rejectConnections(cluster, bystander);
+    const kafka = await dialKafka(cluster, bystander);
+    await world.runFor(8_000);
+    expect(kafka.isClosed).toBe(false);
+    expect(viewProblem(bystander)).toBeUndefined();
+  }));
+
 test("health comes from a current view if there is one, and a stale view calls no node down", () =>
   inHangCluster({}, async (cluster) => {
     const { world, ports, servers, bystander } = cluster;
@@ -51,8 +123,9 @@ test("health comes from a current view if there is one, and a stale view calls n
     const stale = await world.run(healthThrough());
     expect(stale.view).toMatchObject({ brokerId: bystander.nodeId, isStale: true });
     expect(stale.view!.ageMs).toBeGreaterThan(6_000);
+    expect(stale.controllers.filter(({ isUp }) => !isUp)).toEqual([]);
     expect(stale.findings).toMatchObject([{ kind: "stale-view", brokerId: bystander.nodeId }]);
-    expect(healthProblems(stale)).toMatchObject([{ what: expect.stringContaining("reaches no other node") }]);
+    expect(healthProblems(stale)).toMatchObject([{ what: expect.stringContaining("reaches no majority") }]);
   }));
 
 test("a client that makes only admin calls leaves a stale broker", () =>
@@ -64,6 +137,23 @@ test("a client that makes only admin calls leaves a stale broker", () =>
     const { partitions } = await world.run(admin.describeTopic("t"));
     expect(partitions.map(({ leader }) => leader)).not.toContain(bystander.nodeId);
   }));
+
+test.each(["isolated", "one-way", "large-packets", "stalled-disk"] as const)(
+  "concurrent admin reads find a topic that their broker has missed: %s",
+  (kind) =>
+    inHangCluster({ recordBytes: 3_000 }, async (cluster) => {
+      const { world, ports, varve, bystander } = cluster;
+      const open = () => world.run(connect(bystander.config.listener[0]!, { ports }));
+      const [one, other] = [await open(), await open()];
+      degrade(cluster, bystander, { kind });
+      await cluster.writeFor(6_000);
+      await world.run(varve.admin.createTopic({ name: "new", partitions: 30, replicationFactor: 2 }));
+      await world.runFor(4_000);
+      const topics = await world.run(Promise.all([1, 2, 3].map(() => one.admin.describeTopic("new"))));
+      expect(topics.map(({ name }) => name)).toEqual(["new", "new", "new"]);
+      expect(await world.run(other.admin.describeConfigs("new"))).not.toEqual([]);
+    }),
+);
 
 test("health names a live broker that does not respond", () =>
   inHangCluster({}, async ({ world, varve, bystander }) => {
@@ -86,8 +176,10 @@ test("brokers stay ready and take writes while all controllers hang", () => {
 test("the last node stays in service when the other processes have ended", () =>
   inGatewayWorld({}, async ({ kill, pass, gateway }) => {
     for (const nodeId of [2, 3]) kill(nodeId);
-    await pass(15_000);
-    expect(gateway(1).cluster.unavailable!()).toBeUndefined();
+    for (let second = 0; second < 15; second += 1) {
+      await pass(1_000);
+      expect(gateway(1).cluster.unavailable!()).toBeUndefined();
+    }
   }));
 
 test("calls that any broker serves leave the demoted end of a cut link", () =>
@@ -122,7 +214,7 @@ test("a node that is cut off ends its live subscriptions", () =>
     world.network.partition(["n3"], ["n1", "n2"]);
     await pass(7_000);
     expect(endings).toMatchObject([{ code: "BROKER_NOT_AVAILABLE" }]);
-    await expect(open()).rejects.toThrow("reaches no other node");
+    await expect(open()).rejects.toThrow("reaches no majority");
   }));
 
 test("a node that is cut off closes its Kafka and MQTT connections, and later serves Kafka clients again", () =>

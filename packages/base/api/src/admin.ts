@@ -52,7 +52,10 @@ export interface AffectedPartitions {
 /** A member of the controller quorum. Its process may also run a broker. */
 export interface ControllerHealth {
   readonly id: NodeId;
-  /** Whether the responding broker can reach this controller. */
+  /**
+   * Whether the responding broker can reach this controller. A broker that is itself cut off or behind
+   * (see `ClusterHealth.view`) presumes a silent controller up, unless its metadata says otherwise.
+   */
   readonly isUp: boolean;
 }
 

@@ -45,14 +45,15 @@ export async function fetch(
 
 /** A broker with a stale view must not report that there is nothing new, where another replica may lead by now. */
 function redirected(
-  { metadata, redirects: { failure } }: BrokerContext,
+  { metadata, redirects }: BrokerContext,
   { entries }: FetchRequest,
   results: readonly FetchResult[],
 ): readonly FetchResult[] {
-  if (failure === undefined) return results;
+  if (!redirects.isRedirecting) return results;
   return results.map((result, at) => {
     const isReplicated = (stateOf(metadata.image, entries[at]!.id)?.replicas.length ?? 0) > 1;
-    return isReplicated && result.kind === "batches" && result.byteLength === 0 ? { kind: "failed", failure } : result;
+    const isEmpty = result.kind === "batches" && result.byteLength === 0;
+    return isReplicated && isEmpty ? { kind: "failed", failure: redirects.redirectReader() } : result;
   });
 }
 

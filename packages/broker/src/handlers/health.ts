@@ -58,10 +58,16 @@ export async function describeHealth(
   ]);
   // The view may have changed while this broker waited for the others.
   const staleFindings = Array.from(view.findings(), (finding) => ({ ...finding, brokerId: nodeId }));
+  // Silence says nothing about a node if this broker is the one that is cut off, so its last known state stands.
+  const isPresumedUp = (id: NodeId) =>
+    view.staleness?.kind === "behind" || (view.staleness?.kind === "cut-off" && view.staleness.silent.includes(id));
   return {
     clusterId,
     featureLevel,
-    controllers,
+    controllers: controllers.map(({ id, isUp }) => ({
+      id,
+      isUp: isUp || (isPresumedUp(id) && !brokers.get(id)?.isFenced),
+    })),
     controllerId: activeId,
     brokers: [...brokers.values()].map((broker) => {
       const { id, epoch, rack, host, isFenced, isDraining, demotion } = broker;

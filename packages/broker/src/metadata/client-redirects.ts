@@ -1,7 +1,8 @@
 // Sends the clients of a broker with a stale view elsewhere. The broker may no longer lead anything, but cannot
 // name its successors. So it fails the requests that wait, and later disconnects the clients that ask no other broker.
+// A broker that only suspects a successor may be the last one alive, so it turns clients away for a limited time.
 
-import { ClusterError, type Failure } from "@varve/model";
+import { ClusterError, type Failure, renewedSet } from "@varve/model";
 import type { RequestDeadlines } from "../request-deadlines.ts";
 import { type Staleness, viewTickMs } from "./view-monitor.ts";
 
@@ -10,9 +11,16 @@ const sweepIntervalMs = 1_000;
 const disconnectAfterMs = 2_500;
 /** Clients that are still here by then have found no other broker. This one may be the last, so it serves them. */
 const redirectMsMax = 13_000;
+/** A gateway's request that has taken this long on an unready node is taken to wait for another node. */
+const gatewayWaitMsMax = 3_000;
 
 /** Kafka clients can choose among brokers. A gateway's clients depend on its node for everything. */
 export type ClientKind = "kafka" | "gateway";
+
+interface GatewayRequest {
+  readonly startedMs: number;
+  readonly fail: (error: ClusterError) => void;
+}
 
 export class ClientRedirects {
   readonly #deadlines: Pick<RequestDeadlines, "failOverdue">;
@@ -20,16 +28,33 @@ export class ClientRedirects {
   readonly #held = new Set<(error: ClusterError) => void>();
   readonly #listeners: Record<ClientKind, ((reason: string) => void)[]> = { kafka: [], gateway: [] };
   readonly #rejections: Partial<Record<ClientKind, string | undefined>> = {};
+  #gatewayRequests = new Set<GatewayRequest>();
+  /** The sum of all ticks. */
+  #nowMs = 0;
   #staleMs = 0;
+  /** Whether a request has failed because of the present staleness. */
+  #hasRedirected = false;
+  #unreadiness: string | undefined;
   #failure: Failure | undefined;
 
   constructor(deadlines: Pick<RequestDeadlines, "failOverdue">) {
     this.#deadlines = deadlines;
   }
 
-  /** The error for a reader that has found nothing new, while a successor may have more. */
-  get failure(): Failure | undefined {
-    return this.#failure;
+  /** Why a load balancer should avoid this node, if it should. */
+  get unreadiness(): string | undefined {
+    return this.#unreadiness;
+  }
+
+  /** Whether a successor may have records and group state that this broker lacks. */
+  get isRedirecting(): boolean {
+    return this.#failure !== undefined;
+  }
+
+  /** The error for a reader that has found nothing new. Call it only while `isRedirecting`. */
+  redirectReader(): Failure {
+    this.#hasRedirected = true;
+    return this.#failure!;
   }
 
   /** Why such clients are turned away at present, if they are. */
@@ -53,24 +78,65 @@ export class ClientRedirects {
   }
 
   /**
+   * Calls `fail` once with BROKER_NOT_AVAILABLE, if a gateway's request is overdue while this node is unready.
+   * @returns the function to call when the request has ended.
+   */
+  watchRequest(fail: (error: ClusterError) => void): () => void {
+    const request = { startedMs: this.#nowMs, fail };
+    this.#gatewayRequests.add(request);
+    return () => {
+      this.#gatewayRequests.delete(request);
+      this.#gatewayRequests = renewedSet(this.#gatewayRequests);
+    };
+  }
+
+  /**
    * Call it on each tick of the `ViewMonitor`.
    * @param linkProblem another reason to turn the gateways' clients away.
    */
   tick(staleness: Staleness | undefined, linkProblem: string | undefined): void {
+    this.#nowMs += viewTickMs;
+    if (staleness !== undefined) return this.#tickWhileStale(staleness, linkProblem);
+    this.#staleMs = 0;
+    this.#hasRedirected = false;
+    this.#failure = undefined;
+    this.#unreadiness = linkProblem;
+    this.#setRejection("kafka", undefined);
+    this.#setRejection("gateway", linkProblem);
+    if (linkProblem !== undefined) this.#failGatewayRequests(linkProblem);
+  }
+
+  #tickWhileStale({ kind, message }: Staleness, linkProblem: string | undefined): void {
     const isSweepDue = this.#staleMs % sweepIntervalMs === 0;
-    this.#staleMs = staleness === undefined ? 0 : this.#staleMs + viewTickMs;
+    this.#staleMs += viewTickMs;
     const isRecent = this.#staleMs < redirectMsMax;
-    const failure: Failure | undefined = staleness && { code: "NOT_LEADER_OR_FOLLOWER", message: staleness.message };
-    this.#failure = isRecent || staleness?.kind === "behind" ? failure : undefined;
-    if (failure !== undefined && isSweepDue) this.#deadlines.failOverdue(sweepIntervalMs, failure);
-    if (this.#failure !== undefined && isSweepDue) {
-      const error = new ClusterError("NOT_COORDINATOR", this.#failure.message);
-      for (const fail of this.#held) fail(error);
-      this.#held.clear();
-    }
-    const reason = this.#staleMs >= disconnectAfterMs ? staleness?.message : undefined;
-    this.#setRejection("kafka", isRecent ? reason : undefined);
-    this.#setRejection("gateway", reason ?? linkProblem);
+    const failure: Failure = { code: "NOT_LEADER_OR_FOLLOWER", message };
+    this.#failure = isRecent || kind === "behind" ? failure : undefined;
+    if (isSweepDue) this.#failBrokerRequests(failure);
+
+    const reason = this.#staleMs >= disconnectAfterMs ? message : undefined;
+    // A stopped majority is far more common than a firewall, so the node then stays in service as far as it can.
+    const isProbablyLast = kind === "rejected";
+    const outage = isProbablyLast ? undefined : (reason ?? linkProblem);
+    this.#unreadiness = isProbablyLast ? undefined : message;
+    this.#setRejection("kafka", isRecent && (!isProbablyLast || this.#hasRedirected) ? reason : undefined);
+    this.#setRejection("gateway", this.isRedirecting ? outage : undefined);
+    if (outage !== undefined) this.#failGatewayRequests(outage);
+  }
+
+  #failBrokerRequests(failure: Failure): void {
+    if (this.#deadlines.failOverdue(sweepIntervalMs, failure)) this.#hasRedirected = true;
+    if (!this.isRedirecting || this.#held.size === 0) return;
+    this.#hasRedirected = true;
+    const error = new ClusterError("NOT_COORDINATOR", failure.message);
+    for (const fail of this.#held) fail(error);
+    this.#held.clear();
+  }
+
+  #failGatewayRequests(reason: string): void {
+    for (const request of [...this.#gatewayRequests])
+      if (this.#nowMs - request.startedMs >= gatewayWaitMsMax && this.#gatewayRequests.delete(request))
+        request.fail(new ClusterError("BROKER_NOT_AVAILABLE", reason));
   }
 
   #setRejection(kind: ClientKind, reason: string | undefined): void {

@@ -1,4 +1,4 @@
-// Tells a broker whose heartbeats fail whether it is cut off, or the controller quorum is down for everyone.
+// Tells a broker whose heartbeats fail whether the rest of the cluster may have moved on without it.
 
 import type { ConnectPeer } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
@@ -19,34 +19,51 @@ export interface SurveyOptions {
 export interface Survey {
   /** The highest index among the peers that are in touch with an active controller. */
   readonly committedIndex: number | undefined;
-  /** The silent nodes, if no node responds and the cluster can be working without this one. */
-  readonly cutOffFrom: readonly NodeId[] | undefined;
+  /** Set if the cluster can be working without this broker. */
+  readonly separation: Separation | undefined;
 }
 
-type Response = "silent" | "down" | { readonly metadataIndex?: number | undefined };
+/** The nodes that a broker cannot reach. They include most controllers, and at least half of the live brokers. */
+export interface Separation {
+  /** These have lost power, or the network drops their packets. */
+  readonly silent: readonly NodeId[];
+  /** These are stopped, or a firewall rejects the connections. */
+  readonly rejecting: readonly NodeId[];
+  /** Whether the silent controllers alone are a majority. */
+  readonly isQuorumSilent: boolean;
+}
+
+type Response = "silent" | "rejecting" | { readonly metadataIndex?: number | undefined };
 
 export async function surveyPeers(options: SurveyOptions, image: MetadataImage, signal: AbortSignal): Promise<Survey> {
   const isRemote = (id: NodeId) => nodeOfBroker(id) !== nodeOfBroker(options.nodeId);
   const brokers = [...image.brokers.values()].filter(({ id, isFenced }) => isRemote(id) && !isFenced);
   const voters = image.controllers.filter(({ nodeId }) => isRemote(nodeId));
-  const others = brokers.filter(({ id }) => !voters.some(({ nodeId }) => nodeId === nodeOfBroker(id)));
-  const nodes = [
-    ...voters,
-    ...others.slice(0, brokersMax).map(({ id, clusterAddress }) => ({ nodeId: id, address: clusterAddress })),
-  ];
+  const brokersByNode = Map.groupBy(brokers, ({ id }) => nodeOfBroker(id));
+  const others = [...brokersByNode]
+    .filter(([node]) => !voters.some(({ nodeId }) => nodeId === node))
+    .map(([, [first]]) => ({ nodeId: first!.id, address: first!.clusterAddress }));
+  const nodes = [...voters, ...others.slice(0, brokersMax)];
   const responses = await Promise.all(nodes.map(({ nodeId, address }) => ask(options, nodeId, address, signal)));
-  const responded = responses.filter((response) => typeof response === "object");
-  const indexes = responded.flatMap(({ metadataIndex }) => metadataIndex ?? []);
-  const silent = nodes.filter((_, at) => responses[at] === "silent").map(({ nodeId }) => nodeId);
-  const mayHaveQuorum = 2 * voters.filter(({ nodeId }) => silent.includes(nodeId)).length > image.controllers.length;
-  const isCutOff = responded.length === 0 && mayHaveQuorum && brokers.some(({ id }) => silent.includes(id));
+  const indexes = responses.flatMap((response) => (typeof response === "object" ? (response.metadataIndex ?? []) : []));
+  if (indexes.length > 0) return { committedIndex: Math.max(...indexes), separation: undefined };
+
+  const asked = nodes.map(({ nodeId }) => nodeOfBroker(nodeId));
+  const silent = asked.filter((_, at) => responses[at] === "silent");
+  const rejecting = asked.filter((_, at) => responses[at] === "rejecting");
+  const unreached = [...silent, ...rejecting];
+  const isQuorum = (ids: readonly NodeId[]) =>
+    2 * voters.filter(({ nodeId }) => ids.includes(nodeId)).length > image.controllers.length;
+  const countBrokers = (ids: readonly NodeId[]) => ids.filter((id) => brokersByNode.has(id)).length;
+  // While most brokers reach each other, they serve more without a quorum than the rest could with one.
+  const isSeparated = isQuorum(unreached) && 2 * countBrokers(unreached) > countBrokers(asked);
   return {
-    committedIndex: indexes.length === 0 ? undefined : Math.max(...indexes),
-    cutOffFrom: isCutOff ? silent : undefined,
+    committedIndex: undefined,
+    separation: isSeparated ? { silent, rejecting, isQuorumSilent: isQuorum(silent) } : undefined,
   };
 }
 
-/** A node whose host rejects connections is down. One failure proves nothing: a connection may just have timed out. */
+/** Asks twice, because one failure proves nothing: a connection may just have timed out. */
 async function ask(
   { clock, connect }: SurveyOptions,
   nodeId: NodeId,
@@ -59,7 +76,7 @@ async function ask(
       connection.node.describeNode(within).catch(() => connection.node.describeNode(within)),
     );
   } catch (error) {
-    return failureOf(error).code === "REQUEST_TIMED_OUT" ? "silent" : "down";
+    return failureOf(error).code === "REQUEST_TIMED_OUT" ? "silent" : "rejecting";
   } finally {
     void connection.close();
   }

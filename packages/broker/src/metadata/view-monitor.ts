@@ -6,7 +6,7 @@ import type { NodeId } from "@varve/model";
 import type { Ports, Timer } from "@varve/runtime";
 import type { LocalFinding } from "../health/health-sources.ts";
 import type { AppliedMetadata } from "./applied-metadata.ts";
-import { surveyPeers } from "./peer-survey.ts";
+import { type Separation, surveyPeers } from "./peer-survey.ts";
 import { ViewAge } from "./view-age.ts";
 
 /** Time is counted in ticks, so that a stall of this process is no evidence. */
@@ -27,8 +27,15 @@ export interface ViewMonitorOptions extends Pick<Ports, "clock" | "logger" | "me
 }
 
 export interface Staleness {
-  /** `cut-off` is only a suspicion: it looks the same if the other machines have lost power. */
-  readonly kind: "behind" | "cut-off";
+  /**
+   * Only `behind` is certain.
+   * - `behind`: committed metadata does not arrive.
+   * - `cut-off`: the majority is silent, as it also is after its machines have lost power.
+   * - `rejected`: the majority rejects connections. It is probably stopped, but a firewall looks the same.
+   */
+  readonly kind: "behind" | "cut-off" | "rejected";
+  /** The nodes that were silent in the last survey. */
+  readonly silent: readonly NodeId[];
   readonly message: string;
 }
 
@@ -38,7 +45,7 @@ export class ViewMonitor {
   #sinceHeartbeatMs = 0;
   #sinceSurveyMs = 0;
   #isSurveying = false;
-  #cutOffFrom: readonly NodeId[] | undefined;
+  #separation: Separation | undefined;
   #staleness: Staleness | undefined;
   #timer: Timer | undefined;
 
@@ -49,7 +56,7 @@ export class ViewMonitor {
       () => this.ageMs / 1_000,
     );
     options.metrics.gauge(
-      { name: "varve_view_stale", help: "1 while this broker misses metadata changes, or is cut off from all nodes." },
+      { name: "varve_view_stale", help: "1 while this broker misses metadata changes, or reaches no majority." },
       () => (this.#staleness === undefined ? 0 : 1),
     );
   }
@@ -64,7 +71,7 @@ export class ViewMonitor {
     return this.#age.stalledMs;
   }
 
-  /** Undefined while the view is current, and while the quorum is known to be down. */
+  /** Undefined while the view is current, and while most brokers reach each other without a quorum. */
   get staleness(): Staleness | undefined {
     return this.#staleness;
   }
@@ -87,17 +94,18 @@ export class ViewMonitor {
   /** @param committedIndex an older controller reports none. */
   onHeartbeat(committedIndex = 0): void {
     this.#sinceHeartbeatMs = 0;
-    this.#cutOffFrom = undefined;
+    this.#separation = undefined;
     this.#age.report(committedIndex);
   }
 
   *findings(): Iterable<LocalFinding> {
     if (this.#staleness === undefined) return;
     const { nodeId } = this.#options;
-    const next =
-      this.#staleness.kind === "behind"
-        ? `check the disk of broker ${nodeId}, and its network to the controllers, also for large packets`
-        : `check the network of broker ${nodeId}, and ask another node for health; if the other machines are off, start them`;
+    const next = {
+      behind: `check the disk of broker ${nodeId}, and its network to the controllers, also for large packets`,
+      "cut-off": `check the network of broker ${nodeId}, and ask another node for health; if the other machines are off, start them`,
+      rejected: `start controllers until a majority is up; if they are running, check the firewall between them and broker ${nodeId}`,
+    }[this.#staleness.kind];
     yield { kind: "stale-view", severity: "problem", what: this.#staleness.message, next, resources: [] };
   }
 
@@ -126,23 +134,30 @@ export class ViewMonitor {
   #judge(): Staleness | undefined {
     const stale = (kind: Staleness["kind"], evidence: string) => ({
       kind,
+      silent: this.#separation?.silent ?? [],
       message: `broker ${this.#options.nodeId}'s view of the cluster is ${Math.round(this.ageMs / 1_000)} s old: ${evidence}`,
     });
     const { lag } = this.#age;
     if (lag !== undefined)
       return stale("behind", `its metadata ends at index ${lag.index}, but ${lag.committedIndex} is committed`);
-    return this.#cutOffFrom && stale("cut-off", `it reaches no other node (tried ${this.#cutOffFrom.join(", ")})`);
+    if (this.#separation === undefined) return undefined;
+    const { silent, rejecting, isQuorumSilent } = this.#separation;
+    const causes = [
+      ...(silent.length > 0 ? [`no response from ${silent.join(", ")}`] : []),
+      ...(rejecting.length > 0 ? [`connections rejected by ${rejecting.join(", ")}`] : []),
+    ];
+    return stale(isQuorumSilent ? "cut-off" : "rejected", `it reaches no majority of the nodes (${causes.join("; ")})`);
   }
 
   async #survey(connect: ConnectPeer): Promise<void> {
     const { nodeId, clock, metadata, closeSignal } = this.#options;
     this.#isSurveying = true;
     this.#sinceSurveyMs = 0;
-    const { committedIndex, cutOffFrom } = await surveyPeers({ nodeId, clock, connect }, metadata.image, closeSignal);
+    const { committedIndex, separation } = await surveyPeers({ nodeId, clock, connect }, metadata.image, closeSignal);
     this.#isSurveying = false;
     if (committedIndex !== undefined) this.#age.report(committedIndex);
     // A survey that has timed out within fewer ticks was overtaken by a stall of this process.
-    if (cutOffFrom === undefined || (this.#isHeartbeatLate && this.#sinceSurveyMs >= heartbeatLateMs))
-      this.#cutOffFrom = cutOffFrom;
+    if (separation?.silent.length && this.#sinceSurveyMs < heartbeatLateMs) return;
+    this.#separation = this.#isHeartbeatLate ? separation : undefined;
   }
 }

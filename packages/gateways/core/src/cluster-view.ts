@@ -1,7 +1,7 @@
 // What a gateway needs to know of its cluster before it acts as the node or creates a topic.
 
 import type { CatalogApi, LocalQueueApi, OnceAppender } from "@varve/api";
-import type { Failure, NodeId, TopicConfig, TopicId } from "@varve/model";
+import type { ClusterError, Failure, NodeId, TopicConfig, TopicId } from "@varve/model";
 
 export interface ReplicaCounts {
   /** `default.replication.factor`, or 1 on a node that no other can join. */
@@ -30,6 +30,11 @@ export interface ClusterView {
   readonly queues: Pick<LocalQueueApi, "subscribe" | "listMember">;
   /** Why this node sends its clients to other nodes at present, if it does. */
   unavailable?(): string | undefined;
+  /**
+   * Calls `fail` once if a request has waited for some seconds, and this node cannot reach the rest of the cluster.
+   * @returns the function to call when the request has ended.
+   */
+  watchRequest?(fail: (error: ClusterError) => void): () => void;
   /** See `nodeMemberId`. */
   readonly memberId: string;
   /** The same object until the topic changes. */

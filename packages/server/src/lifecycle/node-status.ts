@@ -92,7 +92,7 @@ export class NodeStatus {
     if (broker !== undefined && connect !== undefined)
       checks.push({
         name: "view",
-        problem: broker.view.staleness?.message ?? broker.redirects.rejectionOf("gateway"),
+        problem: broker.redirects.unreadiness,
         isCatchUp: true,
       });
     if (rejoin !== undefined) checks.push({ name: "replication", problem: rejoin.problem, isCatchUp: true });

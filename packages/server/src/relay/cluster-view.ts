@@ -37,6 +37,7 @@ export function clusterView(
       }
     },
     unavailable: () => broker.redirects.rejectionOf("gateway"),
+    watchRequest: (fail) => broker.redirects.watchRequest(fail),
     appender: broker.appender,
     catalog: broker.catalog,
     groupsOn: broker.groupsOn,

@@ -30,6 +30,8 @@ export interface RelayDiallerOptions {
   /** The setting `connection.streams`. */
   readonly streamsMax: number;
   readonly image: () => MetadataImage;
+  /** Calls to such a broker fail at once, so that they do not delay what this node can serve alone. */
+  readonly isCutOffFrom: (brokerId: NodeId) => boolean;
 }
 
 export class RelayDialler {
@@ -72,7 +74,7 @@ export class RelayDialler {
 
   /** Follows the broker to a new cluster address. */
   #remote(nodeId: NodeId, options: ConnectOptions): MessageConnection {
-    const { network, image, clock } = this.#options;
+    const { network, image, clock, isCutOffFrom } = this.#options;
     const connecting = { ...options, isData: true, tls: this.#tlsTo(nodeId) };
     let connection: MessageConnection | undefined;
     let isClosed = false;
@@ -83,7 +85,7 @@ export class RelayDialler {
       },
       open(method, events, authorization) {
         const address = image().brokers.get(nodeId)?.clusterAddress;
-        if (isClosed || !address) {
+        if (isClosed || !address || isCutOffFrom(nodeId)) {
           clock.defer(() =>
             events.closed({
               status: isClosed ? "CANCELLED" : "UNAVAILABLE",

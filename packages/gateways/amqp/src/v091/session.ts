@@ -110,8 +110,11 @@ export class Amqp091Session implements ConnectionHandler {
     void this.#drain();
   }
 
-  closing({ kind, message }: CloseReason): void {
-    this.#sendClose(new AmqpError(replyOfClose[kind], kind === "shutdown" ? shutdownText : message), 0);
+  closing({ kind, message, isUnavailable }: CloseReason): void {
+    this.#sendClose(
+      new AmqpError(replyOfClose[kind], kind === "shutdown" && !isUnavailable ? shutdownText : message),
+      0,
+    );
   }
 
   closed(): void {

@@ -24,9 +24,30 @@ export interface Take extends Disposable {
 /**
  * Locks jobs for a client that polls without a lasting connection. Creates a missing queue if the
  * caller's ACLs allow it.
- * @throws {ClusterError} only if no job was locked.
+ * @throws {ClusterError} only if no job stays locked.
  */
 export async function takeJobs(
+  gateway: Gateway,
+  caller: Worker,
+  groupId: string,
+  topic: string,
+  request: TakeRequest,
+): Promise<Take> {
+  const outage = Promise.withResolvers<never>();
+  const stopWatching = gateway.cluster.watchRequest?.(outage.reject);
+  const taking = lockJobs(gateway, caller, groupId, topic, request);
+  try {
+    return await Promise.race([taking, outage.promise]);
+  } catch (error) {
+    // A take cannot be cancelled, so it may still lock jobs after an outage.
+    taking.then((late) => late.giveBack(0).finally(() => late[Symbol.dispose]())).catch(() => {});
+    throw error;
+  } finally {
+    stopWatching?.();
+  }
+}
+
+async function lockJobs(
   gateway: Gateway,
   caller: Worker,
   groupId: string,

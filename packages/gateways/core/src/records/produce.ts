@@ -66,6 +66,7 @@ export async function submitRecords(
   // This comes first, so that `gateway.topic` does not reveal a topic.
   const denial = access.checkTopic();
   if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
+  const { cluster } = gateway;
   const { clock } = gateway.ports;
   const known = await gateway.topic(topic);
   const check = recordCheck(known, clock.wallMs());
@@ -79,7 +80,7 @@ export async function submitRecords(
     const checked = await checkAll(client, topic, records, check, slicer, trace, jobIds);
     const quota = isShared ? produceQuota : undefined;
     const holder = holderOf(principal);
-    const sent = await sendRecords({ client, holder, clock, slicer, quota, access, signal }, topic, checked);
+    const sent = await sendRecords({ client, cluster, holder, clock, slicer, quota, access, signal }, topic, checked);
     return { isShared, deliveries: finish(sent.deliveries, jobIds, client) };
   } catch (error) {
     client[Symbol.dispose]();

@@ -12,6 +12,7 @@ import { ClusterError, failureOf } from "@varve/model";
 import type { Clock, TimeSlicer } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
 import type { ActingClient } from "../acting-client.ts";
+import type { ClusterView } from "../cluster-view.ts";
 import { awaitQuota } from "../fairness/quota-wait.ts";
 import { gatewayDeliveryMs } from "../limits.ts";
 import { ProducerSlot, recordFaults } from "../publishing/producer-slot.ts";
@@ -23,6 +24,7 @@ export type Delivery = Receipt | DeliveryError;
 
 export interface SendContext {
   readonly client: ActingClient;
+  readonly cluster: Pick<ClusterView, "watchRequest">;
   readonly holder: string;
   readonly clock: Clock;
   readonly slicer: TimeSlicer;
@@ -63,8 +65,7 @@ export async function sendRecords(
   const leaveWindow = await windows.enter(holder, topic, totalBytes);
   const quota = context.quota?.bytesPerSecond === Number.POSITIVE_INFINITY ? undefined : context.quota;
   const untilMs = clock.monotonicMs() + gatewayDeliveryMs;
-  const results = new Results(records.length);
-  void results.all.then(leaveWindow);
+  const results = new Results(records.length, leaveWindow);
   let mayReplace = true;
   let index = 0;
   while (index < records.length) {
@@ -105,6 +106,7 @@ export async function sendRecords(
       break;
     }
   }
+  results.watch(context.cluster, topic);
   results.leave();
   return { deliveries: results.all };
 }
@@ -129,8 +131,12 @@ class Results {
   readonly #settled = Promise.withResolvers<readonly Delivery[]>();
   /** One for the sender, and one per record in flight. */
   #pending = 1;
+  readonly #onSettled: () => void;
+  #stopWatching: (() => void) | undefined;
 
-  constructor(count: number) {
+  /** @param onSettled is called once the producer holds none of the records, which can be after `all` resolves. */
+  constructor(count: number, onSettled: () => void) {
+    this.#onSettled = onSettled;
     this.#deliveries = new Array<Delivery>(count);
   }
 
@@ -151,7 +157,18 @@ class Results {
     this.#deliveries.fill(error, index);
   }
 
+  /** Stops waiting if the node is cut off. The producer keeps trying, so the missing outcomes are unknown. */
+  watch(cluster: SendContext["cluster"], topic: string): void {
+    this.#stopWatching = cluster.watchRequest?.(({ code, message }) => {
+      const unknown = new DeliveryError(code, message, { topic, partition: undefined, outcome: "unknown" });
+      this.#settled.resolve(Array.from(this.#deliveries, (delivery) => delivery ?? unknown));
+    });
+  }
+
   leave(): void {
-    if (--this.#pending === 0) this.#settled.resolve(this.#deliveries);
+    if (--this.#pending > 0) return;
+    this.#stopWatching?.();
+    this.#onSettled();
+    this.#settled.resolve(this.#deliveries);
   }
 }

@@ -1,7 +1,7 @@
 // The authenticated caller of one request, and the SDK client that acts for it.
 
 import type { ServerResponse } from "node:http";
-import type { Varve } from "@varve/client";
+import { ChangeError, type Varve } from "@varve/client";
 import { type ActingClient, actingClient, type ClientLease, type Gateway, holderOf } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
 import type { Permissions, Principal, RateQuota, Session } from "@varve/security";
@@ -31,6 +31,8 @@ export class Caller {
   readonly fetchQuota: RateQuota;
   /** When the login expires, in Unix time. */
   readonly expiresMs: number | undefined;
+  /** Set it if `signal` must not abort because the node is cut off from the cluster. */
+  outlastsOutage = false;
   readonly #gateway: Gateway;
   readonly #response: ServerResponse;
   /** Each aborts when the login ends. */
@@ -56,7 +58,8 @@ export class Caller {
 
   /**
    * Aborts with a `ClusterError` when the response or its connection closes, and when the login
-   * ends: the user is removed, logs out, or the token expires.
+   * ends: the user is removed, logs out, or the token expires. It also aborts if the response is overdue
+   * on a node that is cut off from the cluster.
    */
   get signal(): AbortSignal {
     this.#controller ??= this.#watch();
@@ -86,7 +89,13 @@ export class Caller {
 
   #watch(): AbortController {
     const controller = new AbortController();
+    const stopWatching = this.#gateway.cluster.watchRequest?.((error) => {
+      const { headersSent, req } = this.#response;
+      if (headersSent || this.outlastsOutage) return;
+      controller.abort(req.method === "GET" ? error : new ChangeError(error.code, error.message, "unknown"));
+    });
     const end = () => {
+      stopWatching?.();
       for (const ending of this.#endings) ending.removeEventListener("abort", end);
       controller.abort(this.#endings.find(({ aborted }) => aborted)?.reason ?? closed);
     };

@@ -15,6 +15,7 @@ import {
   responses,
   trafficSchema,
 } from "@varve/rest-api";
+import type { Caller } from "../access/caller.ts";
 import { withLag } from "../admin/group-rows.ts";
 import { listRowsMax } from "../admin/limits.ts";
 import { requirePermission } from "../admin/permissions.ts";
@@ -37,7 +38,7 @@ export function clusterRoutes(app: App): void {
         response: responses({ 200: clusterSchema }),
       },
     },
-    async ({ caller }) => describe(await (await caller.client()).admin.describeHealth({ signal: caller.signal })),
+    async ({ caller }) => describe(await healthFor(caller)),
   );
 
   app.get(
@@ -96,6 +97,12 @@ export function clusterRoutes(app: App): void {
       return { groups: measured.slice(0, query.limit), total: all.length, measured: measured.length };
     },
   );
+}
+
+/** Health waits for a broker with a current view, and matters most on a node that is cut off. */
+export async function healthFor(caller: Caller): Promise<ClusterHealth> {
+  caller.outlastsOutage = true;
+  return (await caller.client()).admin.describeHealth({ signal: caller.signal });
 }
 
 function describe(health: ClusterHealth): Cluster {

@@ -3,7 +3,7 @@
 import { integer, nodeListSchema, object, responses } from "@varve/rest-api";
 import type { App, AppContext } from "../context.ts";
 import { askNode } from "../monitoring/ask-node.ts";
-import { nodesOf } from "./cluster.ts";
+import { healthFor, nodesOf } from "./cluster.ts";
 
 const tags = ["cluster"];
 
@@ -21,7 +21,7 @@ export function nodeRoutes(app: App, { options: { monitoring } }: AppContext): v
     async ({ caller }) => {
       const { signal } = caller;
       // This also checks the caller's permission to describe the cluster.
-      const health = await (await caller.client()).admin.describeHealth({ signal });
+      const health = await healthFor(caller);
       const nodes = nodesOf(health);
       const [layouts, details, quorum] = await Promise.all([
         monitoring.layouts(nodes.map(({ nodeId }) => nodeId)),

@@ -87,6 +87,7 @@ export function workerRoutes(app: App, { gateway, memory, draining }: AppContext
     const { topic, limit, waitMs } = body;
     const from = body.from === "start" ? "earliest" : "latest";
     // Cancelling the take instead would strand the jobs that it has locked.
+    caller.outlastsOutage = true;
     using stop = firstOf([draining, caller.signal]);
     caller.signal.throwIfAborted();
     using take = await takeJobs(gateway, caller, params.queue, topic, {

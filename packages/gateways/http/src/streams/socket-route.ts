@@ -37,7 +37,11 @@ export async function socketRoute(app: App, context: StreamsContext): Promise<vo
     schema,
     exposeHeadRoute: false,
     config: { takesTicket: true },
-    wsHandler: (socket, { caller, raw }) => new SocketSession(context, socket, raw.socket, caller).start(),
+    wsHandler: (socket, { caller, raw }) => {
+      // The socket's subscriptions and writes fail one by one.
+      caller.outlastsOutage = true;
+      new SocketSession(context, socket, raw.socket, caller).start();
+    },
     handler: (_request, reply) => {
       reply.header("upgrade", "websocket");
       throw new HttpError(426, "INVALID_REQUEST", "this route takes only WebSocket connections", {

@@ -73,6 +73,20 @@ export function streamScenarios(scene: Scene): void {
     await scene.pass(5_000);
   });
 
+  test("a node that is cut off ends its streams with UNAVAILABLE", async () => {
+    const { subscription } = await scene.backlog([]);
+    const stream = scene.root().stream(subscription);
+    await stage.settle();
+    stage.world.network.partition(["n1"], ["n2", "n3"]);
+    await scene.pass(7_000);
+    expect(stream.status).toMatchObject({
+      status: "UNAVAILABLE",
+      message: expect.stringContaining("reaches no majority"),
+    });
+    stage.world.network.healAll();
+    await scene.pass(20_000);
+  });
+
   test("a stream keeps each key's order through the kill of its partition's leader", async () => {
     const fields = { enableMessageOrdering: true };
     const { topic, subscription } = await scene.backlog(numbered(20), fields, { orderingKey: "k" });

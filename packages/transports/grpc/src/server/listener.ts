@@ -100,8 +100,16 @@ export interface GrpcProtocolOptions
   readonly onHttp1?: ListenOptions["onHttp1"];
 }
 
+export interface GrpcProtocolListener extends GrpcListener {
+  /** Ends the open streams with UNAVAILABLE, which tells their clients to reconnect. */
+  endStreams(message: string): void;
+}
+
 /** As `serveGrpc`, with only the protocol's methods. Draining also closes `protocol`. */
-export async function serveGrpcProtocol(protocol: GrpcProtocol, options: GrpcProtocolOptions): Promise<GrpcListener> {
+export async function serveGrpcProtocol(
+  protocol: GrpcProtocol,
+  options: GrpcProtocolOptions,
+): Promise<GrpcProtocolListener> {
   const health = new Health();
   health.set(true);
   // No method of this listener reads a session's services.
@@ -132,7 +140,7 @@ interface BoundEndpoint extends ClientEndpoint {
   listener: MessageListener | undefined;
 }
 
-class GrpcServer implements GrpcListener {
+class GrpcServer implements GrpcProtocolListener {
   readonly metrics: TransportMetrics;
   readonly #options: ServerOptions;
   readonly #host: AdmissionHost;
@@ -221,6 +229,10 @@ class GrpcServer implements GrpcListener {
       await this.#closeEndpoints(0);
       throw error;
     }
+  }
+
+  endStreams(message: string): void {
+    for (const stream of [...this.#streams]) stream.drain({ status: "UNAVAILABLE", message });
   }
 
   drain(graceMs: number): Promise<void> {
