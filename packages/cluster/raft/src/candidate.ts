@@ -43,7 +43,7 @@ export function forgetLeader(state: RaftState, leader: NodeId): void {
 
 /** Starts a pre-vote. The term is unchanged, so a node that cannot win disrupts no other. */
 export function preCampaign(state: RaftState): void {
-  const role = become(state, "pre-candidate");
+  const role = become(state, "pre-candidate", realVotesOf(state));
   requestVotes(state, (to, lastIndex, lastTerm) =>
     state.send(to, { kind: "pre-vote-request", lastIndex, lastTerm }, state.term + 1),
   );
@@ -95,8 +95,15 @@ export function onPreVoteResponse(state: RaftState, { from, term, granted }: Mes
   recordVote(state, role, from, granted);
 }
 
+/**
+ * A vote still counts after the election has timed out. Otherwise a voter that takes longer than the
+ * timeout to store its vote could never be part of a majority.
+ */
 export function onVoteResponse(state: RaftState, { from, granted }: MessageOf<"vote-response">): void {
-  if (state.role.kind === "candidate") recordVote(state, state.role, from, granted);
+  if (state.role.kind === "candidate") return recordVote(state, state.role, from, granted);
+  const votes = realVotesOf(state);
+  if (votes === undefined || votes.has(from)) return;
+  if (voteResult(state.log.configuration.voters, votes.set(from, granted)) === "won") becomeLeader(state);
 }
 
 /** Leadership transfer: campaigns at once, without a pre-vote. Source: Raft thesis, 3.10. */
@@ -104,8 +111,13 @@ export function onTimeoutNow(state: RaftState, { from }: MessageOf<"timeout-now"
   if (state.leader === from && state.role.kind === "follower" && mayCampaign(state)) campaign(state, true);
 }
 
-function become(state: RaftState, kind: CandidateRole["kind"]): CandidateRole {
-  const role: CandidateRole = { kind, votes: new Map([[state.id, true]]) };
+/** The votes of this node's undecided election in the current term, as opposed to pre-votes. */
+function realVotesOf({ role }: RaftState): CandidateRole["timedOutVotes"] {
+  return role.kind === "candidate" ? role.votes : role.kind === "pre-candidate" ? role.timedOutVotes : undefined;
+}
+
+function become(state: RaftState, kind: CandidateRole["kind"], timedOutVotes?: Map<NodeId, boolean>): CandidateRole {
+  const role: CandidateRole = { kind, votes: new Map([[state.id, true]]), timedOutVotes };
   state.role = role;
   state.resetElectionTimer();
   return role;

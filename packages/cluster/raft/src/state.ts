@@ -60,6 +60,11 @@ export interface CandidateRole {
   /** A pre-candidate collects pre-votes and has not incremented its term. */
   readonly kind: "pre-candidate" | "candidate";
   readonly votes: Map<NodeId, boolean>;
+  /**
+   * On a pre-candidate, the votes of its election in the current term, which timed out. They are never
+   * restored after a restart or another role, so no node wins one term twice.
+   */
+  readonly timedOutVotes?: Map<NodeId, boolean> | undefined;
 }
 
 export interface FollowerRole {

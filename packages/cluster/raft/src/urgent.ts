@@ -17,13 +17,20 @@ const urgentKinds: ReadonlySet<MessageBody["kind"]> = new Set<MessageBody["kind"
 
 /** Election timeouts after which the bypass stops, so that peers treat a stuck disk as a dead node. */
 const writeTimeoutsMax = 2;
+/**
+ * The limit for a follower that has a leader. It is higher, since a leader that needs this follower for its
+ * majority would only step down, and no successor would commit faster.
+ */
+const followerWriteTimeoutsMax = 9;
 
 /**
  * Removes the urgent messages from the outbox.
  * @param writingTicks age of the pending write.
  */
 export function takeUrgent(state: RaftState, writingTicks: number): readonly Message[] {
-  if (writingTicks >= writeTimeoutsMax * state.options.electionTicks) return [];
+  const isFollowing = state.role.kind === "follower" && state.leader !== undefined;
+  if (writingTicks >= (isFollowing ? followerWriteTimeoutsMax : writeTimeoutsMax) * state.options.electionTicks)
+    return [];
   const urgent = state.outbox.filter(({ kind }) => urgentKinds.has(kind));
   if (urgent.length > 0) state.outbox = state.outbox.filter(({ kind }) => !urgentKinds.has(kind));
   return urgent;

@@ -37,7 +37,7 @@ test("only urgent messages bypass a pending write, and only for a limited time",
   raft.ready();
   append();
   expect(beat(1)).toEqual(["heartbeat-response"]);
-  for (let tick = 0; tick < 20; tick += 1) raft.tick();
+  for (let tick = 0; tick < 90; tick += 1) raft.tick();
   expect(beat(2)).toEqual([]);
   raft.advance();
   expect(raft.ready().messages.map(({ kind }) => kind)).toEqual(
@@ -45,6 +45,37 @@ test("only urgent messages bypass a pending write, and only for a limited time",
   );
   // A later term has to be on the disk first.
   expect(beat(3, from.term + 1)).toEqual([]);
+});
+
+test("a follower that hears its leader responds through a write of up to nine election timeouts", () => {
+  const quorum = three();
+  const from = { from: 1, to: 2, term: quorum.elect(1).raft.term };
+  const { raft } = quorum.member(2);
+  const entries = [{ index: 2, term: from.term, content: { kind: "empty" } }] as const;
+  raft.step({ ...from, kind: "append", prevIndex: 1, prevTerm: from.term, entries, commitIndex: 1 });
+  raft.ready();
+  let responses = 0;
+  for (let round = 1; round <= 100; round += 1) {
+    raft.step({ ...from, kind: "heartbeat", commitIndex: 1, round });
+    responses += raft.takeUrgent().length;
+    raft.tick();
+  }
+  expect(responses).toBe(90);
+});
+
+test("a vote that arrives after the election timeout wins the term, but only once", () => {
+  const quorum = three();
+  const term = quorum.elect(1).raft.term + 1;
+  const { raft } = quorum.member(2);
+  const leadsAfterLateVote = () => {
+    for (let tick = 0; tick < 60; tick += 1) raft.tick();
+    raft.step({ from: 3, to: 2, term, kind: "vote-response", granted: true });
+    return raft.isLeader;
+  };
+  raft.step({ from: 1, to: 2, term: term - 1, kind: "timeout-now" });
+  expect(leadsAfterLateVote()).toBe(true);
+  // It steps down for lack of a quorum, and then gets a duplicate of the vote.
+  expect(leadsAfterLateVote()).toBe(false);
 });
 
 test("a follower's false suspicion does not depose the leader", () => {

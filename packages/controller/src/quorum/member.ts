@@ -174,8 +174,8 @@ export class QuorumMember implements Quorum {
 
   async resign(signal: AbortSignal, excluded: readonly NodeId[] = []): Promise<void> {
     signal.throwIfAborted();
-    const successor = this.raft.successors.find((voter) => !excluded.includes(voter));
-    if (this.lifecycle !== "open" || successor === undefined || !this.peers.isConnected(successor)) return;
+    const successor = this.raft.successors.find((voter) => !excluded.includes(voter) && this.peers.isConnected(voter));
+    if (this.lifecycle !== "open" || successor === undefined) return;
     if (this.raft.transfer(successor) !== undefined) return;
     this.successor = successor;
     this.resigning ??= Promise.withResolvers();
