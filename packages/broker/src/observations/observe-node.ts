@@ -19,13 +19,11 @@ export function observeNode(observers: Observers): NodeObservations {
   const { logs, stallMonitor, resourceMonitor, peerMonitor } = observers;
   const { pendingMs, isStalled } = logs.commitTotals;
   const clockErrorMs = observers.clockErrorMs?.();
-  // The text reaches callers who may not see the topic, so the stalled log is not named.
-  const logStall = stallMonitor.isStalled ? "the disk I/O of a partition makes no progress" : undefined;
   return {
     ...resourceMonitor.observations,
     ...peerMonitor.observations,
     pendingCommitMs: Math.round(pendingMs),
-    stall: isStalled ? `an fsync has been pending for ${Math.round(pendingMs / 1_000)} s` : logStall,
+    stall: isStalled ? `an fsync has been pending for ${Math.round(pendingMs / 1_000)} s` : stallMonitor.stall,
     clockErrorMs: clockErrorMs === undefined ? undefined : Math.round(clockErrorMs),
   };
 }

@@ -24,7 +24,7 @@ export interface StallMonitorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly partitions: Pick<Partitions, "get" | "count">;
-  readonly logs: Pick<LogStore, "takeBusy">;
+  readonly logs: Pick<LogStore, "takeBusy" | "oldestPendingRead">;
   /** Partitions that may still need to be created. */
   readonly pending: () => Iterable<PartitionId>;
   /** Partitions being created right now. */
@@ -40,8 +40,9 @@ export class StallMonitor {
   /** Logs being created at the last check, by partition key. */
   readonly #creating = new Map<string, StallDetector>();
   readonly #creationQueue = new StallDetector(0);
+  readonly #reads = new StallDetector(0);
   #problem: Failure | undefined;
-  #isStalled = false;
+  #stall: string | undefined;
   /** Checks since a stall was last found. */
   #healthyChecks = Number.POSITIVE_INFINITY;
   #healthyChecksNeeded = healthyChecksMin;
@@ -57,9 +58,9 @@ export class StallMonitor {
     return this.#problem;
   }
 
-  /** Whether the last check found a stall. `problem` outlasts it. */
-  get isStalled(): boolean {
-    return this.#isStalled;
+  /** What the last check found stalled. It names no topic, since any caller of health may see it. `problem` outlasts it. */
+  get stall(): string | undefined {
+    return this.#stall;
   }
 
   /** Sets the listener called when `problem` is set or cleared. */
@@ -79,9 +80,12 @@ export class StallMonitor {
   }
 
   #check(): void {
-    const [log, creating] = [this.#checkLogs(), this.#checkCreations()];
-    const found = log ?? creating;
-    this.#isStalled = found !== undefined;
+    const busy = this.#options.logs.takeBusy().map(({ id }) => id);
+    const [log, creating, read] = [this.#checkLogs(busy), this.#checkCreations(), this.#checkReads()];
+    this.#stall = read ?? ((log ?? creating) && "the disk I/O of a partition makes no progress");
+    // A hung read is always reported, but drains the broker only if that moves a reader to another replica.
+    const drains = read !== undefined && (this.#problem !== undefined || busy.some((id) => this.#canFailOver(id)));
+    const found = log ?? creating ?? (drains ? read : undefined);
     if (found !== undefined && this.#problem === undefined) this.#raise(found);
     this.#healthyChecks = found === undefined ? this.#healthyChecks + 1 : 0;
     if (this.#problem !== undefined && this.#healthyChecks >= this.#healthyChecksNeeded) this.#clear();
@@ -102,9 +106,9 @@ export class StallMonitor {
   }
 
   /** @returns a description of the first stalled log, if any. */
-  #checkLogs(): string | undefined {
-    const { partitions, logs } = this.#options;
-    for (const { id } of logs.takeBusy()) {
+  #checkLogs(busy: readonly PartitionId[]): string | undefined {
+    const { partitions } = this.#options;
+    for (const id of busy) {
       const partition = partitions.get(id);
       if (partition?.isBlocked === true && !this.#blocked.has(partition))
         this.#blocked.set(partition, new StallDetector(partition.log.logEnd));
@@ -117,6 +121,12 @@ export class StallMonitor {
       else if (isStalled) found ??= `disk I/O is stalled for ${topicName}-${id.partition}`;
     }
     return found;
+  }
+
+  /** Catches one read that hangs while appends and other reads complete. In a long queue, the oldest read keeps changing. */
+  #checkReads(): string | undefined {
+    const serial = this.#options.logs.oldestPendingRead;
+    return this.#reads.check(serial !== undefined, serial ?? 0, () => true) ? "a read of a segment hangs" : undefined;
   }
 
   /** Queued creations do not count as stalled while others complete. */

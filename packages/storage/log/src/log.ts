@@ -320,6 +320,8 @@ export interface LogStore {
   /** Set while fsyncs are abnormally slow. Clears automatically. */
   readonly syncStall: Failure | undefined;
   readonly commitTotals: CommitTotals;
+  /** The serial number, from 1, of the oldest segment read in progress. It stays the same while that read hangs. */
+  readonly oldestPendingRead?: number | undefined;
   /** Sets the one listener for changes of `syncStall`. */
   onSyncStall(listener: () => void): void;
   /**

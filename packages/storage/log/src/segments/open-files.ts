@@ -24,6 +24,9 @@ export class OpenFiles {
   readonly #closing = new Set<Promise<void>>();
   /** Paths whose handles close as soon as they are idle; see `bypass`. */
   readonly #bypassed = new Set<string>();
+  /** The serial numbers of the reads in progress, oldest first. */
+  readonly #pendingReads = new Set<number>();
+  #readCount = 0;
 
   /** @param filesMax at least 1; exceeded only while more files are being read concurrently. */
   constructor(disk: Disk, filesMax: number, verified?: VerifiedRanges, deferred?: DeferredWrites) {
@@ -35,6 +38,11 @@ export class OpenFiles {
 
   get count(): number {
     return this.#entries.size;
+  }
+
+  /** See `LogStore.oldestPendingRead`. */
+  get oldestPendingRead(): number | undefined {
+    return this.#pendingReads.values().next().value;
   }
 
   /**
@@ -60,6 +68,8 @@ export class OpenFiles {
 
   async #readFile(path: string, into: Uint8Array, position: number): Promise<number> {
     const entry = this.#acquire(path);
+    const serial = ++this.#readCount;
+    this.#pendingReads.add(serial);
     try {
       const file = await entry.opening;
       entry.pages = file.pages;
@@ -69,6 +79,7 @@ export class OpenFiles {
       if (!(error instanceof DiskError) || error.kind !== "not-found") throw error;
       throw new DiskError("unreadable", path, "the file is missing", { cause: error });
     } finally {
+      this.#pendingReads.delete(serial);
       this.#release(entry);
     }
   }

@@ -288,6 +288,10 @@ export class JournaledLogStore implements LogStore {
     return this.#journal.commitTotals;
   }
 
+  get oldestPendingRead(): number | undefined {
+    return this.#opened.context.files.oldestPendingRead;
+  }
+
   onSyncStall(listener: () => void): void {
     this.#onSyncStall = listener;
   }
