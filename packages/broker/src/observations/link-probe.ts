@@ -11,7 +11,7 @@ const noPadding = new Uint8Array();
 const routineProbesPerLarge = 16;
 /** The interval between the probes of a link that is in doubt. */
 const doubtIntervalMs = 500;
-/** After a large probe has returned slowly, probes stay small for this many times as long, to spare a slow link. */
+/** After two large probes have returned slowly, probes stay small for this many times as long, to spare a slow link. */
 const restFactor = 30;
 const restMsMax = 10_000;
 
@@ -27,6 +27,8 @@ export class LinkProbe {
   #routineProbes = 0;
   /** The time until the next large probe may be sent. */
   #restMs = 0;
+  /** The round trip of the previous large probe. A single slow one has probably waited out an outage. */
+  #lastLargeMs = 0;
   #sinceSentMs = doubtIntervalMs;
   /** Since the first unanswered probe was sent; undefined if the last probe has returned. */
   #failingMs: number | undefined;
@@ -39,6 +41,11 @@ export class LinkProbe {
   /** How long no probe has returned, without this process's own stalls. */
   get failingMs(): number {
     return this.#failingMs ?? 0;
+  }
+
+  /** Takes time off `failingMs`, because the fault during it was not this link's. */
+  excuse(durationMs: number): void {
+    if (this.#failingMs !== undefined) this.#failingMs = Math.max(0, this.#failingMs - durationMs);
   }
 
   /** @param awakeMs from `tickWhileAwake`. */
@@ -65,6 +72,8 @@ export class LinkProbe {
     this.#isPending = false;
     if (!hasReturned) return;
     this.#failingMs = undefined;
-    if (padding === largePadding) this.#restMs = Math.min(restMsMax, restFactor * this.#sinceSentMs);
+    if (padding !== largePadding) return;
+    this.#restMs = Math.min(restMsMax, restFactor * Math.min(this.#lastLargeMs, this.#sinceSentMs));
+    this.#lastLargeMs = this.#sinceSentMs;
   }
 }

@@ -1,6 +1,6 @@
 // Notices nodes that hang. It watches the followers that commits wait for, the controller that
 // streams the metadata, and the next brokers by id, so that every leader has observers even when idle.
-// It also probes the links to all brokers in turn, so the idle cost does not grow with the cluster.
+// It also probes the links to all brokers in turn, so the rate of idle probes does not grow with the cluster.
 
 import type { BrokerHeartbeat, ConnectPeer, FailingLink, NodeObservations } from "@varve/api";
 import type { BrokerImage, MetadataImage } from "@varve/metadata";
@@ -155,6 +155,7 @@ export class PeerMonitor {
         [nodeId, this.#options.nodeId].some((end) => isDemotedForNetwork(brokers.get(end)));
       peer.link.tick(awakeMs, isInDoubt ? "doubt" : nodeId === routine ? "routine" : undefined);
     }
+    this.#excuseSharedOutage();
     this.#publish([...waits.values()].some((waitMs = 0) => waitMs >= this.#options.timeoutMs));
   }
 
@@ -213,7 +214,21 @@ export class PeerMonitor {
     peer.state = state;
   }
 
-  /** @param isWaiting a commit is late. A controller that has just taken over acts only once most brokers have reported. */
+  /**
+   * After an outage of this node, its links recover one by one, and the peer of the last one would get the
+   * blame. So the time for which a recovered link had failed does not count against the others.
+   */
+  #excuseSharedOutage(): void {
+    const recovered = this.#failingLinks.filter(({ brokerId }) => this.#peers.get(brokerId)?.link.failingMs === 0);
+    if (recovered.length === 0) return;
+    const outageMs = Math.max(...recovered.map(({ failingMs }) => failingMs));
+    for (const { link } of this.#peers.values()) link.excuse(outageMs);
+  }
+
+  /**
+   * @param isWaiting a commit is late. Heartbeats are then repeated, since a new active controller
+   * demotes no broker until most have reported.
+   */
   #publish(isWaiting: boolean): void {
     const { clock, timeoutMs, onReport, onSilentFollowers } = this.#options;
     const followers = this.#brokersWhere(({ isBlocking }) => isBlocking);
