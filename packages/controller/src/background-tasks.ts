@@ -2,10 +2,11 @@
 // Both go through the decision loop.
 
 import type { BrokerImage, MetadataImage } from "@varve/metadata";
-import { InvariantError, type NodeId } from "@varve/model";
+import { type Demotion, InvariantError, type NodeId } from "@varve/model";
 import type { Clock, Logger } from "@varve/runtime";
 import { fenceBroker } from "./decide/fence-broker.ts";
 import type { DecisionLoop } from "./decision-loop.ts";
+import type { NodeJudge } from "./degraded/node-judge.ts";
 import { PreferredLeaders } from "./preferred-leaders.ts";
 import { type SessionOptions, Sessions } from "./sessions.ts";
 
@@ -18,8 +19,7 @@ const resignIntervalMs = 300_000;
 export interface BackgroundOptions extends SessionOptions {
   /** `auto.leader.rebalance.enable`. Default: true. */
   readonly autoLeaderRebalance?: boolean;
-  /** Whether the broker seems to hang, which shows long before it misses a heartbeat. */
-  readonly isOverdue: (brokerId: NodeId) => boolean;
+  readonly judge: Pick<NodeJudge, "isOverdue" | "demotionOnExpiry" | "noteDemoted">;
 }
 
 export class BackgroundTasks {
@@ -36,7 +36,7 @@ export class BackgroundTasks {
   /** Brokers with a fencing decision in flight. */
   private readonly fencing = new Set<NodeId>();
   private readonly autoLeaderRebalance: boolean;
-  private readonly isOverdue: BackgroundOptions["isOverdue"];
+  private readonly judge: BackgroundOptions["judge"];
   /** Aborted when this controller stops being active. */
   private leadership = new AbortController();
 
@@ -53,7 +53,7 @@ export class BackgroundTasks {
     this.logger = logger;
     this.resign = resign;
     this.autoLeaderRebalance = options.autoLeaderRebalance ?? true;
-    this.isOverdue = options.isOverdue;
+    this.judge = options.judge;
     this.sessions = new Sessions(clock, options, (broker) => void this.fence(broker));
   }
 
@@ -67,7 +67,7 @@ export class BackgroundTasks {
     this.sessions.start(image.brokers);
     const { loop, clock, logger, sessions, autoLeaderRebalance: isEnabled } = this;
     const isResponsive = (broker: BrokerImage) =>
-      sessions.isAlive(broker) && !sessions.isSuspect(broker) && !this.isOverdue(broker.id);
+      sessions.isAlive(broker) && !sessions.isSuspect(broker) && !this.judge.isOverdue(broker.id);
     this.preferredLeaders = new PreferredLeaders({ loop, clock, logger, isEnabled, isResponsive });
     this.preferredLeaders.follow(image);
   }
@@ -94,12 +94,17 @@ export class BackgroundTasks {
       // An isolated controller would keep healthy brokers fenced, so try to resign first.
       if (this.sessions.mayBeIsolated) await this.tryResign();
       let reason: string | undefined;
+      let demotion: Demotion | undefined;
       const partitions = await this.loop.submit((image) => {
         // A heartbeat may have arrived while this was queued.
         reason = this.sessions.expiryReason(broker);
-        return reason === undefined ? { records: [], response: undefined } : fenceBroker(image, id, epoch);
+        if (reason === undefined) return { records: [], response: undefined };
+        demotion = this.sessions.hasExited(id) ? undefined : this.judge.demotionOnExpiry(image, id);
+        return fenceBroker(image, id, epoch, demotion);
       }, signal);
-      if (partitions !== undefined) this.logger.warn("broker fenced", { broker: id, reason, partitions });
+      if (partitions === undefined) return;
+      this.logger.warn("broker fenced", { broker: id, reason, partitions });
+      if (demotion !== undefined) this.judge.noteDemoted(id, demotion);
     } catch (error) {
       // The next session check retries.
       if (error instanceof InvariantError) throw error;

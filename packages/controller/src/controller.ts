@@ -165,8 +165,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
     { ...options, loop, image: () => state.committed, handOver: resign },
   );
   const metrics = controllerMetrics(ports.metrics, loop, state, judge);
-  const isOverdue = (brokerId: NodeId) => judge.isOverdue(brokerId);
-  const tasks = new BackgroundTasks(loop, clock, logger, { ...options, isOverdue }, resign);
+  const tasks = new BackgroundTasks(loop, clock, logger, { ...options, judge }, resign);
   const { nodeId, connect, featureLevelMax: levelMax = supportedFeatureLevels.max } = options;
   const upgrade = new FeatureUpgrade({
     nodeId,

@@ -105,6 +105,12 @@ export class Sessions {
       : `it was silent for ${sessionTimeoutMs} ms`;
   }
 
+  /** Whether the broker's process has ended, as far as its liveness stream shows. */
+  hasExited(brokerId: NodeId): boolean {
+    const liveness = this.sessions.get(brokerId)?.liveness;
+    return liveness !== undefined && (liveness.hasStopped || liveness.isGone);
+  }
+
   /** Whether the broker's liveness stream is healthy, or it needs none. */
   isReachable(brokerId: NodeId): boolean {
     return this.sessions.get(brokerId)?.liveness?.isOpen ?? true;

@@ -51,6 +51,87 @@ test("one end of a cut link is demoted, so that all leaders and coordinators rea
     expect(cluster.logged("broker demoted")).toBe(1);
   }));
 
+test("a flapping node is demoted even if it is fenced before it counts as silent", () =>
+  inHangCluster(
+    { config: { "broker.session.timeout.ms": 1_000, "broker.heartbeat.interval.ms": 250 } },
+    async (cluster) => {
+      degrade(cluster, cluster.bystander, { kind: "flapping" });
+      await cluster.writeFor(4_000);
+      expect(await longestWait(cluster, 7_000)).toBeLessThan(quickMs);
+      expect(await nodeFindings(cluster)).toMatchObject([{ kind: "node-silent", brokerId: cluster.bystander.nodeId }]);
+    },
+  ));
+
+test.each([7, 8])(
+  "at feature level %i, a backlog is read although its leader's reads hang and its appends do not",
+  (level) =>
+    inHangCluster(
+      { config: { "tail.bytes": 16_384, "feature.level.max": level }, recordBytes: 1_000 },
+      async (cluster) => {
+        const { world, varve, bystander } = cluster;
+        await cluster.writeFor(8_000);
+        degrade(cluster, bystander, { kind: "hung-reads" });
+        const reading = Array.fromAsync(varve.consume("t", { from: "earliest", until: "end" }));
+        expect(await longestWait(cluster, 12_000)).toBeLessThan(1_000);
+        expect((await world.run(reading, 1)).length).toBeGreaterThanOrEqual(270);
+        await world.runFor(15_000);
+        expect(await nodeFindings(cluster)).toMatchObject([
+          {
+            brokerId: bystander.nodeId,
+            what: expect.stringContaining("has a stalled disk: a read of a segment hangs"),
+          },
+        ]);
+      },
+    ),
+);
+
+test("a node with a wrong clock leads nothing, and leaves the ISRs only while it has another fault too", () =>
+  inHangCluster({}, async (cluster) => {
+    const { world, bystander, partitions } = cluster;
+    const duties = () => ({
+      seats: seatsOf(cluster, bystander.nodeId),
+      led: partitions().filter(({ leader }) => leader === bystander.nodeId).length,
+    });
+    degrade(cluster, bystander, { kind: "wrong-clock", offsetMs: 60_000 });
+    await world.runFor(8_000);
+    expect(duties()).toEqual({ seats: 3, led: 0 });
+    bystander.node.pause(2_500);
+    await world.runFor(8_000);
+    expect(duties()).toEqual({ seats: 0, led: 0 });
+    await world.runFor(12_000);
+    expect(duties()).toEqual({ seats: 3, led: 0 });
+  }));
+
+test("a node that stops writes takes the place of one whose fsyncs take seconds", () =>
+  inHangCluster({}, async (cluster) => {
+    const third = thirdOf(cluster);
+    degrade(cluster, cluster.bystander, { kind: "slow-fsync", delayMs: 2_000 });
+    await cluster.writeFor(14_000);
+    degrade(cluster, third, { kind: "one-way" });
+    expect(await longestWait(cluster, 16_000)).toBeLessThan(25_000);
+    expect(cluster.partitions().map(({ leader }) => leader)).not.toContain(third.nodeId);
+  }));
+
+test("a node whose fsyncs take seconds elects a successor of the active controller", () =>
+  inHangCluster({}, async (cluster) => {
+    degrade(cluster, cluster.bystander, { kind: "slow-fsync", delayMs: 2_000 });
+    await cluster.writeFor(14_000);
+    cluster.observer.activeController!.kill("process", 120_000);
+    expect(await longestWait(cluster, 4_000)).toBeLessThan(50_000);
+    expect(seatsOf(cluster, cluster.bystander.nodeId)).toBe(3);
+  }));
+
+test("health warns of two slow disks of three, and demotes neither", () =>
+  inHangCluster({}, async (cluster) => {
+    await cluster.writeFor(4_000);
+    for (const server of cluster.servers.slice(0, 2)) degrade(cluster, server, slowDisk);
+    await cluster.writeFor(12_000);
+    expect(await nodeFindings(cluster)).toMatchObject(
+      [1, 2].map((brokerId) => ({ kind: "node-disk", severity: "warning", brokerId })),
+    );
+    expect(cluster.logged("broker demoted")).toBe(0);
+  }));
+
 test("an eligible replica replaces a leader that has already dropped all its followers", () =>
   inHangCluster({ config: { "replica.lag.time.max.ms": 1_000 } }, async (cluster) => {
     degrade(cluster, cluster.bystander, { kind: "one-way" });

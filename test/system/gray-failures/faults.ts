@@ -63,7 +63,7 @@ const frequentRetention = { "log.retention.check.interval.ms": 5_000, "offsets.r
 const badLink = { findings: ["node-link", "node-silent"], leavesIsr: true };
 const gone = { findings: ["node-silent", "down"], leavesIsr: true };
 const badDisk = { findings: ["node-disk"], leavesIsr: true };
-const badClock = { findings: ["node-clock"], leavesIsr: true, settings: frequentRetention };
+const badClock = { findings: ["node-clock"], settings: frequentRetention };
 
 export const faults: readonly Fault[] = [
   {

@@ -5,11 +5,11 @@
  * - `silent`: the broker responds to nothing.
  * - `stall`: its disk makes no progress.
  * - `link`: it cannot exchange data with other brokers, in one direction or both.
+ * - `operator`: an operator has demoted it, perhaps for one of the faults above.
  * - `disk`, `cpu`: its fsyncs, or its event loop, are far slower than those of its peers.
- * - `clock`: its wall clock disagrees with the majority.
- * - `operator`: an operator has demoted it.
+ * - `clock`: its wall clock disagrees with the majority. That delays no ack, so it stays in the ISRs.
  */
-export const demotionCauses = ["silent", "stall", "link", "disk", "cpu", "clock", "operator"] as const;
+export const demotionCauses = ["silent", "stall", "link", "operator", "disk", "cpu", "clock"] as const;
 export type DemotionCause = (typeof demotionCauses)[number];
 
 /** Whether a write that waits for such a broker stops, rather than slows. */

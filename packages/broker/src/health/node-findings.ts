@@ -3,7 +3,7 @@
 
 import type { DemotionObstacle, HealthFinding, Suspect } from "@varve/api";
 import type { BrokerImage, MetadataImage } from "@varve/metadata";
-import { type DemotionCause, featureLevels, type NodeId, nodeOfBroker } from "@varve/model";
+import { countNodes, type DemotionCause, featureLevels, type NodeId, nodeOfBroker } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 import { gather, type LocalFinding, sourceMsMax } from "./health-sources.ts";
 
@@ -48,9 +48,9 @@ export async function nodeFindings(
   const { image } = metadata;
   return [...image.brokers.values()].flatMap((broker) => {
     const suspect = verdict?.suspects.find(({ brokerId, cause }) => brokerId === broker.id && cause in texts);
-    if (broker.demotion === undefined) return suspect === undefined ? [] : [suspectFinding(suspect)];
+    if (broker.demotion === undefined) return suspect === undefined ? [] : [suspectFinding(image, suspect)];
     const remainingMs = verdict?.recovering.find(({ brokerId }) => brokerId === broker.id)?.remainingMs;
-    return [demotedFinding(image, broker, suspect?.obstacle === undefined ? suspect : undefined, remainingMs)];
+    return [demotedFinding(image, broker, suspect, remainingMs)];
   });
 }
 
@@ -61,11 +61,14 @@ export function stallFindings(nodeId: NodeId, stall: string | undefined): readon
   return [{ kind, severity: "problem", what: `broker ${nodeId} ${state}: ${stall}`, next: advice, resources: [] }];
 }
 
-function suspectFinding({ brokerId, cause, evidence, obstacle }: Suspect): HealthFinding {
+function suspectFinding(image: MetadataImage, { brokerId, cause, evidence, obstacle }: Suspect): HealthFinding {
   const isInconclusive = obstacle === "inconclusive";
   const { kind, state, advice } = texts[cause];
-  const action = obstacle === undefined ? "It is being demoted" : `It is not demoted, since ${obstacles[obstacle]}`;
-  const command = `; \`varve cluster demote ${nodeOfBroker(brokerId)}\` stops acks from waiting for it`;
+  const isSmall = countNodes(image.brokers.keys()) < 3;
+  const reason = isSmall ? "automatic demotion needs three nodes" : obstacle && obstacles[obstacle];
+  const action = reason === undefined ? "It is being demoted" : `It is not demoted, since ${reason}`;
+  const isUpToOperator = (isSmall || isInconclusive || obstacle === "disabled") && canDemote(image, brokerId);
+  const command = `; \`varve cluster demote ${nodeOfBroker(brokerId)}\` moves its work to the other nodes`;
   const check =
     isInconclusive && cause === "link"
       ? "check the latency, bandwidth and packet loss of its network, and its load"
@@ -74,19 +77,26 @@ function suspectFinding({ brokerId, cause, evidence, obstacle }: Suspect): Healt
     kind,
     severity: isInconclusive ? "warning" : "problem",
     what: `broker ${brokerId} ${isInconclusive ? "delays acks" : state}: ${evidence}. ${action}`,
-    next: isInconclusive || obstacle === "disabled" ? check + command : check,
+    next: isUpToOperator ? check + command : check,
     brokerId,
     resources: [],
   };
 }
 
+function canDemote({ brokers, featureLevel }: MetadataImage, brokerId: NodeId): boolean {
+  const canTakeOver = ({ id, isFenced, demotion }: BrokerImage) =>
+    nodeOfBroker(id) !== nodeOfBroker(brokerId) && !isFenced && demotion === undefined;
+  return featureLevel >= featureLevels.demotions && [...brokers.values()].some(canTakeOver);
+}
+
 /** @param remainingMs what is left of the quiet period, if the broker is healthy again. */
 function demotedFinding(
   image: MetadataImage,
-  { id, demotion }: BrokerImage,
-  suspect: Suspect | undefined,
+  { id, isFenced, demotion }: BrokerImage,
+  current: Suspect | undefined,
   remainingMs: number | undefined,
 ): HealthFinding {
+  const suspect = current?.obstacle === undefined ? current : undefined;
   const { cause, evidence } = suspect ?? demotion!;
   const { kind, state, advice } = texts[cause];
   const duties = remainingDuties(image, id);
@@ -94,10 +104,17 @@ function demotedFinding(
   const finding = { kind, severity: "problem", brokerId: id, resources: [] } as const;
   if (cause === "operator")
     return { ...finding, severity: "warning", what: `broker ${id} ${state}, ${duties}`, next: `${readmit} ends this` };
-  if (suspect === undefined && remainingMs !== undefined) {
+  if (isFenced && cause !== "silent")
     return {
       ...finding,
-      what: `broker ${id} looks healthy again, but is still demoted, ${duties}. The evidence was: ${evidence}`,
+      what: `broker ${id} is down, and was demoted before. The evidence was: ${evidence}`,
+      next: `${advice}; a restart ends the demotion`,
+    };
+  if (suspect === undefined && remainingMs !== undefined) {
+    const outlook = current === undefined ? "looks healthy again" : `no longer stands out (${current.evidence})`;
+    return {
+      ...finding,
+      what: `broker ${id} ${outlook}, but is still demoted, ${duties}. The evidence was: ${evidence}`,
       next: `it is readmitted in ${seconds(remainingMs)}, or at once by ${readmit}; if this recurs, ${advice}`,
     };
   }
@@ -113,7 +130,7 @@ function demotedFinding(
 }
 
 /** Says which partitions still depend on a demoted broker. */
-function remainingDuties({ topics }: MetadataImage, id: NodeId): string {
+function remainingDuties({ topics, brokers }: MetadataImage, id: NodeId): string {
   let [seats, led] = [0, 0];
   for (const { partitions } of topics.values()) {
     for (const { inSyncReplicas, leader } of partitions.values()) {
@@ -122,6 +139,7 @@ function remainingDuties({ topics }: MetadataImage, id: NodeId): string {
     }
   }
   if (seats === 0) return "so it leads no partition and no ack waits for it";
+  if (led === 0 && brokers.get(id)?.demotion?.cause === "clock") return "so it leads no partition";
   return `yet ${seats === 1 ? "1 partition needs" : `${seats} partitions need`} it in the ISR, of which it leads ${led}`;
 }
 

@@ -7,12 +7,12 @@ import type { PartitionState } from "./record.ts";
 
 const demotedByBrokers = new WeakMap<MetadataImage["brokers"], readonly NodeId[]>();
 
-/** The brokers that give up their ISR seats, the most harmful first. */
+/** The demoted brokers that leave the ISRs, the most harmful first. A wrong clock is not worth a replica. */
 export function unseatedBrokers({ brokers }: Pick<MetadataImage, "brokers">): readonly NodeId[] {
   let ids = demotedByBrokers.get(brokers);
   if (ids === undefined) {
     ids = [...brokers.values()]
-      .filter(({ demotion }) => demotion?.isRecalled === false)
+      .filter(({ demotion }) => demotion?.isRecalled === false && demotion.cause !== "clock")
       .sort((one, other) => compareCauses(one.demotion!.cause, other.demotion!.cause))
       .map(({ id }) => id);
     demotedByBrokers.set(brokers, ids);

@@ -19,7 +19,7 @@ export type BrokerState = "up" | "draining" | "down";
 /** Broker states and topic config that affect a partition change. */
 export interface PartitionRules {
   readonly brokerState: (node: NodeId) => BrokerState;
-  /** From `unseatedBrokers`. */
+  /** The demoted brokers that leave the ISRs, the most harmful first; see `unseatedBrokers`. */
   readonly demoted?: readonly NodeId[];
   /** Whether a broker is demoted because it was silent, and has no other reason not to lead. */
   readonly isOnlySilent?: (node: NodeId) => boolean;

@@ -51,8 +51,10 @@ export function planDemotions(input: PlanInput): DemotionPlan {
     }
     const isBlocking = suspect !== undefined && stopsWrites(suspect);
     const isRecalled = isAnyStopping && !isBlocking && !isFenced;
-    // The stored cause follows the evidence only where it stops writes, since each change is a metadata record.
-    if (demotion === undefined || (isBlocking && !isKept && suspect.cause !== demotion.cause)) {
+    // Each change is a metadata record, so the stored cause follows the evidence only if the new fault stops
+    // writes, or must take the broker out of the ISRs.
+    const isWorse = suspect !== undefined && (isBlocking || demotion?.cause === "clock");
+    if (demotion === undefined || (isWorse && !isKept && suspect.cause !== demotion.cause)) {
       const { cause, evidence } = suspect!;
       changes.set(id, { cause, evidence, quietMs: demotion?.quietMs ?? nextQuietMs(id), isRecalled });
     } else if (demotion.isRecalled !== isRecalled) changes.set(id, { ...demotion, isRecalled });
@@ -62,7 +64,8 @@ export function planDemotions(input: PlanInput): DemotionPlan {
 
 /**
  * The unfenced brokers to demote, on a minority of the nodes. A broker that stops writes displaces one
- * that does not. Otherwise the demoted brokers keep their places, so that demotions do not wander.
+ * that slows them, and either displaces one with a wrong clock. Otherwise the demoted brokers keep their
+ * places, so that demotions do not wander.
  */
 function chooseMinority(
   { brokers, isWidespread, hasRecovered }: PlanInput,
@@ -72,8 +75,9 @@ function chooseMinority(
     const suspect = suspects.get(id);
     if (isFenced || demotion?.cause === "operator") return [];
     if (demotion === undefined ? suspect === undefined || isWidespread : hasRecovered(id)) return [];
-    const rank = (suspect !== undefined && stopsWrites(suspect) ? 0 : 2) + (demotion === undefined ? 1 : 0);
-    return [{ id, rank, cause: (suspect ?? demotion!).cause }];
+    const { cause } = suspect ?? demotion!;
+    const harm = suspect !== undefined && stopsWrites(suspect) ? 0 : cause === "clock" ? 4 : 2;
+    return [{ id, rank: harm + (demotion === undefined ? 1 : 0), cause }];
   });
   candidates.sort((one, other) => one.rank - other.rank || compareCauses(one.cause, other.cause));
   const nodesMax = minorityOf(brokers.map(({ id }) => id));

@@ -3,13 +3,20 @@
 
 import type { BrokerHeartbeat, VerdictDescription } from "@varve/api";
 import { effectiveSetting, type MetadataImage } from "@varve/metadata";
-import { countNodes, featureLevels, type NodeId, rethrowInvariantError } from "@varve/model";
+import {
+  countNodes,
+  type Demotion,
+  featureLevels,
+  type NodeId,
+  rethrowInvariantError,
+  roundedDuration,
+} from "@varve/model";
 import type { Counter, Ports } from "@varve/runtime";
 import { changeDemotions } from "../decide/demote-broker.ts";
 import { deposeSilentLeader, replaceStrandedLeader } from "../decide/depose-leader.ts";
 import type { DecisionLoop } from "../decision-loop.ts";
 import { BrokerReports, type BrokerReportsOptions } from "./broker-reports.ts";
-import { type DemotionPlan, minorityOf, planDemotions } from "./demotion-plan.ts";
+import { type DemotionPlan, minorityOf, type PlanInput, planDemotions } from "./demotion-plan.ts";
 import { QuietPeriods } from "./quiet-periods.ts";
 import { judgeBrokers, stopsWrites } from "./verdict.ts";
 
@@ -87,6 +94,27 @@ export class NodeJudge {
     return this.#reports.isOverdue(id);
   }
 
+  /**
+   * The demotion, if any, of a broker whose session is expiring. With a short session timeout, a broker is
+   * fenced before a verdict finds it silent, and a flapping one would return to the ISRs after each outage.
+   */
+  demotionOnExpiry(image: MetadataImage, id: NodeId): Demotion | undefined {
+    const { silenceTimeoutMs = 0, sessionTimeoutMs } = this.#options;
+    if (silenceTimeoutMs === 0 || image.brokers.get(id)?.demotion || this.#obstacleIn(image)) return undefined;
+    const absent = [...image.brokers.values()].flatMap((broker) =>
+      broker.demotion || !this.#reports.heartbeatOf(broker.id, sessionTimeoutMs / 2) ? broker.id : [],
+    );
+    if (countNodes([id, ...absent]) > minorityOf(image.brokers.keys())) return undefined;
+    const evidence = `the active controller got no heartbeat from it for ${roundedDuration(sessionTimeoutMs)}`;
+    return { cause: "silent", evidence, quietMs: this.#quiet.nextQuietMs(id), isRecalled: false };
+  }
+
+  /** Logs and counts an automatic demotion, once it is committed. */
+  noteDemoted(id: NodeId, { cause, evidence, quietMs }: Demotion): void {
+    this.#demotions.add(1, { cause });
+    this.#ports.logger.warn("broker demoted", { broker: id, cause, evidence, quietMs });
+  }
+
   /** Empty unless this controller is active. */
   describe(): VerdictDescription {
     const { suspects } = this.#plan();
@@ -99,7 +127,7 @@ export class NodeJudge {
 
   /** Judges the latest reports, and updates the timers that depend on the verdict. */
   #plan(): DemotionPlan {
-    const { nodeId, autoDemotion = true } = this.#options;
+    const { nodeId } = this.#options;
     const image = this.#options.image();
     const nowMs = this.#ports.clock.monotonicMs();
     const brokers = [...image.brokers.values()];
@@ -110,14 +138,15 @@ export class NodeJudge {
     const unheard = brokers.flatMap(({ id, isFenced }) => (isFenced || this.#reports.heartbeatOf(id) ? [] : id));
     for (const { id, isFenced, demotion } of brokers) {
       if (demotion === undefined) continue;
-      const isSuspect = doubtful.includes(id) || suspects.some((one) => one.brokerId === id && !one.obstacle);
+      const cause = suspects.find((one) => one.brokerId === id && !one.obstacle)?.cause;
+      // A wrong clock is no reason to stay out of the ISRs, so it does not prolong a demotion for another cause.
+      const isSuspect = doubtful.includes(id) || (cause === "clock" ? demotion.cause === cause : cause !== undefined);
       this.#quiet.note(id, !isFenced && !isSuspect && this.#reports.heartbeatOf(id) !== undefined);
     }
-    const isEnabled = effectiveSetting(image, { "auto.demotion.enable": autoDemotion }, "auto.demotion.enable");
     return planDemotions({
       brokers,
       suspects,
-      obstacle: image.featureLevel < featureLevels.demotions ? "feature-level" : isEnabled ? undefined : "disabled",
+      obstacle: this.#obstacleIn(image),
       isWidespread: nowMs < this.#widespreadUntilMs || countNodes([...troubled, ...unheard]) > minority,
       isAnyStopping: brokers.some(
         ({ id, isFenced, demotion }) => !isFenced && !demotion && this.#reports.heartbeatOf(id)?.isStopping,
@@ -125,6 +154,12 @@ export class NodeJudge {
       hasRecovered: (id) => this.#quiet.remainingMs(id) === 0,
       nextQuietMs: (id) => this.#quiet.nextQuietMs(id),
     });
+  }
+
+  #obstacleIn(image: MetadataImage): PlanInput["obstacle"] {
+    if (image.featureLevel < featureLevels.demotions) return "feature-level";
+    const key = "auto.demotion.enable";
+    return effectiveSetting(image, { [key]: this.#options.autoDemotion ?? true }, key) ? undefined : "disabled";
   }
 
   #review(): void {
@@ -151,9 +186,10 @@ export class NodeJudge {
     const own = demotionOf(nodeId);
     const nowMs = this.#ports.clock.monotonicMs();
     if (own === undefined || nowMs < this.#nextHandOverMs) return undefined;
+    const isSuspect = (id: NodeId) => suspects.some((one) => one.brokerId === id && one.obstacle !== "inconclusive");
     const excluded = controllers
       .map((voter) => voter.nodeId)
-      .filter((id) => demotionOf(id) || brokers.get(id)?.isFenced || suspects.some((one) => one.brokerId === id));
+      .filter((id) => demotionOf(id) || brokers.get(id)?.isFenced || isSuspect(id));
     if (excluded.length === controllers.length) return undefined;
     this.#nextHandOverMs = nowMs + handOverIntervalMs;
     this.#ports.logger.warn("this node is degraded or demoted; handing over to another controller", {
@@ -199,11 +235,7 @@ export class NodeJudge {
       for (const id of await loop.submit((latest) => changeDemotions(latest, judged, changes), signal)) {
         const demotion = changes.get(id);
         if (demotion === undefined) this.#ports.logger.info("broker readmitted", { broker: id });
-        else if (judged.get(id)?.demotion === undefined) {
-          const { cause, evidence, quietMs } = demotion;
-          this.#demotions.add(1, { cause });
-          this.#ports.logger.warn("broker demoted", { broker: id, cause, evidence, quietMs });
-        }
+        else if (judged.get(id)?.demotion === undefined) this.noteDemoted(id, demotion);
       }
     };
     return [write()];

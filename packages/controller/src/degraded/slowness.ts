@@ -13,10 +13,10 @@ const recoveredFraction = 0.6;
 const workFactor = 1.5;
 /** A follower that confirms sooner is never named. */
 const slowConfirmMsMin = 500;
-/** A disk whose commits take this long is named even if its peers are as slow, or its work explains it. */
-const notableCommitMs = 1_000;
-/** The same for a disk that is `slowFactor` times as slow as the fastest. */
-const unevenCommitMs = 100;
+/** A broker with this latency gets a warning even if its peers are as slow, or its work explains it. */
+const notableDelayMs = 1_000;
+/** A broker with this latency gets a warning if it is also `slowFactor` times as slow as the fastest. */
+const unevenDelayMs = 100;
 
 interface Resource {
   readonly latency: (observed: NodeObservations) => RecentLatency | undefined;
@@ -24,7 +24,7 @@ interface Resource {
   readonly slowMsMin: (observed: NodeObservations) => number;
   readonly work: (observed: NodeObservations) => number;
   readonly workMargin: number;
-  /** At full speed, the queue builds up at one of several equal nodes. So this much work excuses any latency. */
+  /** This much work excuses any latency. In a saturated cluster, all waiting can occur at one of several equal nodes. */
   readonly busyWork: number;
   readonly describe: (own: string) => string;
 }
@@ -74,17 +74,21 @@ export function slownessEvidence(
   return `${describe(roundedDuration(ownMs))}, against ${roundedDuration(peersMs)} on its peers`;
 }
 
-/** The evidence of a disk that delays acks, although it may be no worse than most others. */
-export function slowCommitEvidence(
+/** The evidence of a CPU or disk that delays acks, although it may be busy, or no worse than most others. */
+export function delayEvidence(
+  cause: keyof typeof resources,
   { observations }: ObservedBroker,
   brokers: readonly ObservedBroker[],
 ): string | undefined {
-  const ownMs = observations?.commit?.sustainedMs ?? 0;
-  if (ownMs < unevenCommitMs) return undefined;
-  const own = resources.disk.describe(roundedDuration(ownMs));
-  const fastestMs = Math.min(...brokers.flatMap((peer) => peer.observations?.commit?.peakMs ?? []));
+  const { latency, describe } = resources[cause];
+  const ownMs = (observations && latency(observations)?.sustainedMs) ?? 0;
+  if (ownMs < unevenDelayMs) return undefined;
+  const own = describe(roundedDuration(ownMs));
+  const fastestMs = Math.min(
+    ...brokers.flatMap((peer) => (peer.observations && latency(peer.observations)?.peakMs) ?? []),
+  );
   if (ownMs >= slowFactor * fastestMs) return `${own}, against ${roundedDuration(fastestMs)} on the fastest broker`;
-  return ownMs >= notableCommitMs ? own : undefined;
+  return ownMs >= notableDelayMs ? own : undefined;
 }
 
 /** The evidence against each follower that confirms far later than the other followers of a leader. */

@@ -2,11 +2,18 @@
 // evidence. A pure function; demotion-plan.ts decides what follows from it.
 
 import type { Suspect } from "@varve/api";
-import { type DemotionCause, evidenceLengthMax, isBlockingCause, type NodeId, roundedDuration } from "@varve/model";
+import {
+  type DemotionCause,
+  evidenceLengthMax,
+  isBlockingCause,
+  type NodeId,
+  nodeOfBroker,
+  roundedDuration,
+} from "@varve/model";
 import { namedNodes } from "./evidence-text.ts";
 import { blameLinks } from "./link-blame.ts";
 import type { ObservedBroker } from "./observed-broker.ts";
-import { slowCommitEvidence, slowFollowerEvidence, slownessEvidence } from "./slowness.ts";
+import { delayEvidence, slowFollowerEvidence, slownessEvidence } from "./slowness.ts";
 
 /** A disk with a commit this old may be about to report a stall. */
 const doubtfulCommitMs = 1_000;
@@ -16,7 +23,7 @@ export interface Verdict {
   readonly suspects: readonly Suspect[];
   /** Brokers with early signs of a stall or a blocked link. That demotes no broker, but delays a return. */
   readonly doubtful: readonly NodeId[];
-  /** The brokers that stop writes, or are doubtful. */
+  /** The brokers that stop writes, or may be about to. If they are no minority, the fault is a shared one. */
   readonly troubled: readonly NodeId[];
 }
 
@@ -40,7 +47,8 @@ export function judgeBrokers(brokers: readonly ObservedBroker[], controllerId: N
   name("cpu", (broker) => slownessEvidence("cpu", broker, brokers));
   name("disk", (broker) => slownessEvidence("disk", broker, brokers));
   name("clock", ({ observations }) => clockEvidence(observations?.clockErrorMs));
-  name("disk", (broker) => slowCommitEvidence(broker, brokers), { obstacle: "inconclusive" });
+  for (const cause of ["cpu", "disk"] as const)
+    name(cause, (broker) => delayEvidence(cause, broker, brokers), { obstacle: "inconclusive" });
   const slowFollowers = slowFollowerEvidence(brokers);
   name("link", ({ id }) => slowFollowers.get(id), { obstacle: "inconclusive" });
 
@@ -48,7 +56,11 @@ export function judgeBrokers(brokers: readonly ObservedBroker[], controllerId: N
     .filter(({ id, observations }) => links.has(id) || (observations?.pendingCommitMs ?? 0) >= doubtfulCommitMs)
     .map(({ id }) => id);
   const blocking = [...suspects.values()].filter(stopsWrites).map(({ brokerId }) => brokerId);
-  return { suspects: [...suspects.values()], doubtful, troubled: [...new Set([...blocking, ...doubtful])] };
+  // A long commit on a disk that is known to be slow is no sign of a new fault.
+  const isExplained = (id: NodeId) =>
+    !links.has(id) && suspects.get(id)?.cause === "disk" && suspects.get(id)?.obstacle === undefined;
+  const troubled = new Set([...blocking, ...doubtful.filter((id) => !isExplained(id))]);
+  return { suspects: [...suspects.values()], doubtful, troubled: [...troubled] };
 }
 
 /** Whether a write that waits for the suspect stops, rather than slows. */
@@ -57,8 +69,8 @@ export function stopsWrites({ cause, obstacle }: Suspect): boolean {
 }
 
 /**
- * Silence takes two witnesses: the controller's node and another broker. The broker on the
- * controller's node shares its links, so it is the second witness only if there is no third broker.
+ * Silence takes two witnesses: the controller's node and another broker. A broker on the
+ * controller's node shares its links, so it is the second witness only if there is no other.
  */
 function silenceEvidence(
   { id, isSilentToController }: ObservedBroker,
@@ -68,8 +80,8 @@ function silenceEvidence(
 ): string | undefined {
   const isSilentToLocal = local?.silentPeers.includes(id) === true;
   if (!isSilentToController && !isSilentToLocal) return undefined;
-  const others = brokers.filter((other) => other.id !== id && other !== local);
-  const witnesses = others.filter(({ silentPeers }) => silentPeers.includes(id)).map((other) => other.id);
+  const others = brokers.filter((other) => other.id !== id && nodeOfBroker(other.id) !== controllerId);
+  const witnesses = others.filter(({ silentPeers }) => silentPeers.includes(id)).map((other) => nodeOfBroker(other.id));
   const isSilent = others.length > 0 ? witnesses.length > 0 : isSilentToController && isSilentToLocal;
   return isSilent ? `${namedNodes([controllerId, ...witnesses])} got no response from it` : undefined;
 }
