@@ -26,7 +26,7 @@ const samples: readonly (readonly [name: string, preset: Preset, inEveryRun: num
   ["sim backups", "backups", 1, 4],
   ["sim mirrors", "mirrors", 1, 4],
   ["sim state", "state", 1, 4],
-  ["sim gray", "gray", 1, 14],
+  ["sim gray", "gray", 1, 15],
 ];
 
 export const firstSeeds: readonly SeedSample[] = samples

@@ -47,7 +47,7 @@ const steps: Readonly<Record<string, Step>> = {
   tiered: seedsOf("tiered", 100),
   secure: seedsOf("secure", 50),
   brokers: seedsOf("broker", 200),
-  gray: seedsOf("gray", 56),
+  gray: seedsOf("gray", 60),
   state: seedsOf("state", 50),
   backups: seedsOf("backups", 50),
   mirrors: seedsOf("mirrors", 50),

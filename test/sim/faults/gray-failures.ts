@@ -15,6 +15,8 @@ export type GrayFailure =
   | { readonly kind: "hung-reads" }
   /** Peers cannot reach the node's cluster port, but the connections that the node dials work. */
   | { readonly kind: "one-way" }
+  /** The node cannot reach its peers' cluster ports, but the connections that they dial work. */
+  | { readonly kind: "no-outbound" }
   /** The node and one peer cannot talk. */
   | { readonly kind: "cut-link"; readonly peer: SupervisedServer }
   /** The node reaches its clients, but no peer. */
@@ -27,7 +29,7 @@ export type GrayFailure =
   | { readonly kind: "flapping" }
   /** The node's open connections go silent, as behind a NAT that restarts. New ones work. */
   | { readonly kind: "dropped-connections" }
-  /** The node's look-ups of other hosts get no response. */
+  /** The node's look-ups of other hosts get no response. Its connections are reset, so that it has to dial. */
   | { readonly kind: "dead-dns" }
   /** The node's process runs for 25 ms in every 100 ms. */
   | { readonly kind: "starved-cpu" }
@@ -49,7 +51,8 @@ export function degrade({ world, servers }: Cluster, victim: SupervisedServer, f
   const { name, node } = victim;
   const { network } = world;
   const { degradation } = node.disk;
-  const clusterPort = splitAddress(victim.config["cluster.listener"]).port;
+  const clusterPortOf = ({ config }: SupervisedServer) => splitAddress(config["cluster.listener"]).port;
+  const clusterPort = clusterPortOf(victim);
   const between =
     (peers: readonly SupervisedServer[]): PacketFilter =>
     ({ from, to }) =>
@@ -74,6 +77,11 @@ export function degrade({ world, servers }: Cluster, victim: SupervisedServer, f
       return block("read");
     case "one-way":
       return network.links.drop(({ to, port }) => to === name && port === clusterPort);
+    case "no-outbound":
+      return network.links.drop(
+        ({ from, to, port }) =>
+          from === name && servers.some((peer) => to === peer.name && port === clusterPortOf(peer)),
+      );
     case "cut-link":
       return network.links.drop(between([failure.peer]));
     case "isolated":
@@ -89,6 +97,7 @@ export function degrade({ world, servers }: Cluster, victim: SupervisedServer, f
       return () => {};
     case "dead-dns":
       network.setDns(name, "down");
+      network.breakConnections("heard", name);
       return () => network.setDns(name, "up");
     case "starved-cpu":
       return repeat(world, 100, () => node.pause(75));

@@ -83,6 +83,7 @@ export class Canary {
     const waitsMs = this.between(fromMs, this.#world.nowMs)
       .filter(isCounted)
       .map((sample) => this.waitMs(sample, "ack"));
+    if (waitsMs.length === 0) throw new Error("no record was sent while acks were timed");
     return waitsMs.sort((one, other) => one - other)[waitsMs.length >> 1]!;
   }
 
@@ -99,10 +100,16 @@ export class Canary {
     this.#isSending = false;
   }
 
+  /** Reads the topic from its start, with a new consumer. */
+  readBacklog(): Promise<readonly string[]> {
+    const consumer = this.#varve.consume(canaryTopic, { from: "earliest", until: "end" });
+    return Array.fromAsync(consumer, (record) => record.text());
+  }
+
   /** Call it once every send is acknowledged. */
   async whyNotStoredOnce(): Promise<string | undefined> {
-    const records = await Array.fromAsync(this.#varve.consume(canaryTopic, { from: "earliest", until: "end" }));
-    const distinct = new Set(records.map((record) => record.text())).size;
+    const records = await this.readBacklog();
+    const distinct = new Set(records).size;
     const acked = this.samples.length;
     if (distinct < acked) return `${acked - distinct} of ${acked} acknowledged records are lost`;
     return records.length > acked ? `${records.length - acked} records are stored twice` : undefined;

@@ -2,6 +2,7 @@
 // TigerBeetle's liveness mode does. Then it heals the node, and checks its return.
 
 import type { Varve } from "@varve/client";
+import type { NodeId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { Random, SimPorts, World } from "@varve/sim";
 import type { ClusterObserver } from "../cluster-observer.ts";
@@ -37,6 +38,8 @@ const healthIntervalMs = 3_000;
 /** A gateway's client may pick the sick node several times, and waits for its timeout each time. */
 const workloadsMsMax = 90_000;
 const secondFailureMs = 20_000;
+/** An election, a fencing and the ISR changes each wait for several fsyncs of a slow node that is needed. */
+const failoverFsyncs = 25;
 const recoveryMsMax = 120_000;
 /** Leaderships have returned this long after the ISRs are complete. */
 const leadersReturnMs = 8_000;
@@ -80,9 +83,10 @@ class Episode {
     await this.#sleep(baselineMs + random.below(1_000));
 
     this.#ports.logger.info("a gray failure begins", { what: describeEpisode(this.#plan) });
+    using _watch = this.#watchDemotions();
     const heal = degrade({ world, servers: observer.servers }, victim, failure);
     if (hasTargets) await this.#checkWhileSick();
-    else await this.#sleep(settledMs);
+    else await this.#sleep(settledMs).then(() => this.#checkHealth([]));
     if (secondVictim !== undefined) await this.#crash(secondVictim, random);
     this.#ports.logger.info("the gray failure ends");
     heal();
@@ -104,10 +108,16 @@ class Episode {
     const { resumeMs } = this.#target;
     const startMs = this.#nowMs;
     const normalMs = this.#canary.medianAckMs(startMs - baselineMs);
+    let backlogProblem: string | undefined = "a new consumer has not finished its backlog";
+    void this.#canary.readBacklog().then(
+      () => (backlogProblem = undefined),
+      (error: unknown) => (backlogProblem = `a new consumer failed: ${error}`),
+    );
     await this.#sleep(settledMs + slackMs);
     const whyStalled = this.#host.watchWorkloads();
     await this.#watchHealth();
     if (resumeMs === undefined) return;
+    this.#note(backlogProblem);
     const { assignments, victim } = this.#plan;
     const isAffected = ({ partition }: Sample) =>
       !this.#isVictimBroker || assignments[partition]!.includes(victim.nodeId);
@@ -122,28 +132,41 @@ class Episode {
   }
 
   async #watchHealth(): Promise<void> {
-    const { failure, victim } = this.#plan;
-    const suspects = [victim.nodeId, ...(failure.kind === "cut-link" ? [failure.peer.nodeId] : [])];
     // Only brokers are compared with each other.
     const kinds = this.#isVictimBroker ? this.#target.findings : [];
-    let problem: string | undefined;
     for (const untilMs = this.#nowMs + watchMs; this.#nowMs < untilMs; await this.#sleep(healthIntervalMs))
-      problem ??= whyMisdiagnosed(await this.#varve.admin.describeHealth(), suspects, kinds);
-    this.#note(problem);
+      if (this.problems.length === 0) await this.#checkHealth(kinds);
+  }
+
+  async #checkHealth(kinds: readonly string[]): Promise<void> {
+    this.#note(whyMisdiagnosed(await this.#varve.admin.describeHealth(), this.#suspects, kinds));
+  }
+
+  /** Notes the first demotion of a healthy node, which is likeliest as the fault begins or ends. */
+  #watchDemotions(): Disposable {
+    const { world, observer } = this.#host;
+    const allowed = [...this.#suspects, this.#plan.secondVictim?.nodeId];
+    const look = () => {
+      const brokers = [...observer.committed!.image.brokers.values()];
+      const wrong = brokers.find(({ id, demotion }) => demotion !== undefined && !allowed.includes(id));
+      if (wrong === undefined) timer = world.after(pollMs, look);
+      else this.#note(`the healthy node ${wrong.id} is demoted at ${this.#nowMs} ms: ${wrong.demotion!.evidence}`);
+    };
+    let timer = world.after(pollMs, look);
+    return { [Symbol.dispose]: () => timer.cancel() };
   }
 
   /** A demoted node must return to the ISRs that need it, if it can replicate at all. */
   async #crash(server: SupervisedServer, random: Random): Promise<void> {
     const { failure, hasTargets } = this.#plan;
-    const downMs = secondFailureMs + this.#host.slackMs;
+    const downMs =
+      secondFailureMs + this.#host.slackMs + failoverFsyncs * (failure.kind === "slow-fsync" ? failure.delayMs! : 0);
     this.#ports.logger.info("a second node fails", { node: server.name });
     this.#host.world.trace.count("fault.gray.second-failure");
     server.kill(random.pick(["process", "power"] as const), downMs);
     const startMs = this.#nowMs;
     await this.#sleep(downMs);
-    // Raft cannot elect a leader if a needed voter takes longer than the election timeout to store its vote.
-    const canVote = failure.kind !== "slow-fsync" || failure.delayMs! < 1_000;
-    if (!hasTargets || !this.#target.canReplicate || !canVote) return;
+    if (!hasTargets || !this.#target.canReplicate) return;
     const pending = this.#canary.whyPending(startMs, startMs + downMs / 2, ["ack"]);
     this.#note(pending && `while ${server.name} is down too: ${pending}`);
   }
@@ -201,6 +224,12 @@ class Episode {
 
   #sleep(durationMs: number): Promise<void> {
     return sleep(this.#ports.clock, durationMs);
+  }
+
+  /** The nodes that may be blamed: the sick one, or both ends of a cut link. */
+  get #suspects(): readonly NodeId[] {
+    const { failure, victim } = this.#plan;
+    return [victim.nodeId, ...(failure.kind === "cut-link" ? [failure.peer.nodeId] : [])];
   }
 
   get #isVictimBroker(): boolean {

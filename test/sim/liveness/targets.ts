@@ -19,7 +19,7 @@ const unreachable = ["node-link", "node-silent", "down"];
 export const targets: Readonly<Record<GrayFailure["kind"], Target>> = {
   "one-way": { resumeMs: 10_000, findings: ["node-link"] },
   "large-packets": { resumeMs: 10_000, findings: unreachable },
-  "wrong-clock": { resumeMs: 10_000, findings: ["node-clock"] },
+  "wrong-clock": { resumeMs: 10_000, findings: ["node-clock"], canReplicate: true },
   "slow-fsync": { resumeMs: 15_000, findings: ["node-disk"], canReplicate: true },
   "stalling-disk": { resumeMs: 5_000, findings: ["node-disk"] },
   "stalled-disk": { resumeMs: 5_000, findings: ["node-disk"] },
@@ -31,6 +31,7 @@ export const targets: Readonly<Record<GrayFailure["kind"], Target>> = {
   "dropped-connections": { resumeMs: 10_000, findings: [], canReplicate: true },
   "dead-dns": { resumeMs: 10_000, findings: [], canReplicate: true },
   "hung-reads": { resumeMs: 15_000, findings: [] },
+  "no-outbound": { resumeMs: 10_000, findings: unreachable },
 };
 
 /** Groups and jobs have at least this long to resume, since their coordinators move too. */
