@@ -26,6 +26,9 @@ async function main(cell: Cell): Promise<number> {
     : startVarve(machines, fault, { log() {} }));
   const result = await runTrial(subject, fault, await sceneOf(subject, cell.role), cell);
   if (cell.restoreMs > 0 && !(await subject.isRestored())) throw new Error("the node has not returned");
+  const { failed, lost, duplicated, violations } = result;
+  // A send that fails at once would count as a short wait.
+  if (cell.system === "Varve" && failed + lost + duplicated > 0) throw new Error(violations.join("; "));
   process.stdout.write(JSON.stringify(result));
   return 0;
 }

@@ -15,8 +15,9 @@ import { kafkaJvmOptions } from "../versus/cluster.ts";
 import { until } from "../versus/polling.ts";
 
 const properties = {
-  // Varve's default.
+  // Varve's defaults.
   "min.insync.replicas": 2,
+  "replica.lag.time.max.ms": 10_000,
   // kafkajs would create the topic with one replica by asking for it.
   "auto.create.topics.enable": false,
   // By default, retention starts after 30 s, and a node gets its leaderships back after up to 5 minutes.

@@ -105,6 +105,9 @@ export const grayFailures: Row = rowOfPairs(
         const label = `${own.fault}: ${name}`;
         samples[label] = { value: read(ours, "librdkafka", faultMs), floor: read(kafkas, "librdkafka", faultMs) };
         if (!isShared) samples[`${label}, SDK`] = { value: read(ours, "SDK", faultMs) };
+        const figures = [samples[label].value, samples[label].floor, samples[`${label}, SDK`]?.value];
+        const [varve, kafka, sdk] = figures.map((figure) => figure?.toFixed(1) ?? "the same");
+        process.stderr.write(`gray-failures: ${label} is ${varve}, on Kafka ${kafka}, with the SDK ${sdk}\n`);
       }
     }
     return samples;
