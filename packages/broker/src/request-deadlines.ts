@@ -9,10 +9,13 @@ export interface PendingRequest {
   readonly deadlineMs: number;
   /** Called once if the request is still pending after its deadline, or with the `failure` that ends it sooner. */
   expire(failure?: Failure): void;
+  /** Called in each sweep once the request has been pending for a second. */
+  onLate?(): void;
 }
 
 /** A request may expire up to this much late. */
 export const sweepIntervalMs = 100;
+const lateMs = 1_000;
 
 export class RequestDeadlines {
   readonly #clock: Clock;
@@ -56,9 +59,10 @@ export class RequestDeadlines {
     this.#timer = undefined;
     const nowMs = this.#clock.monotonicMs();
     for (const request of [...this.#pending]) {
-      if (request.deadlineMs > nowMs) continue;
-      this.#pending.delete(request);
-      request.expire();
+      if (request.deadlineMs <= nowMs) {
+        this.#pending.delete(request);
+        request.expire();
+      } else if (nowMs - request.startedMs >= lateMs) request.onLate?.();
     }
     if (this.#pending.size > 0) this.#timer = this.#clock.setTimer(sweepIntervalMs, () => this.#sweep());
   }

@@ -4,7 +4,7 @@
 
 import type { Acks, ProduceEntry, ProduceRequest, ProduceResult } from "@varve/api";
 import type { WriteClass } from "@varve/log";
-import { appended, type Failure, featureLevels, type Offset, type Steps } from "@varve/model";
+import { type Failure, featureLevels, type Offset, type Steps } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import {
   attributesOf,
@@ -19,9 +19,9 @@ import { finishInSteps, release, releaseAll, retain, retainAll, TimeSlicer } fro
 import type { BrokerContext } from "../context.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
 import { confirmReadOnly, readOnlyFailure } from "../mirror/read-only.ts";
-import type { PendingRequest } from "../request-deadlines.ts";
 import type { GatedBatch, WriteGate } from "../transactions/write-gate.ts";
 import { classOfBatch } from "../write-class.ts";
+import { PendingProduce } from "./pending-produce.ts";
 import { delayWrite, hasDelayedWrite } from "./produce-order.ts";
 
 type Target = Pick<GatedBatch, "partition" | "leadership">;
@@ -36,10 +36,6 @@ const outsideTransaction: Failure = {
 const beforeFirstBatch: Failure = {
   code: "NOT_LEADER_OR_FOLLOWER",
   message: "the producer's first batch failed and must be retried first",
-};
-const timedOut: Failure = {
-  code: "REQUEST_TIMED_OUT",
-  message: "the write did not complete within the request timeout; it may still be stored",
 };
 const mixedProducers: Failure = {
   code: "INVALID_RECORD",
@@ -169,64 +165,6 @@ function failEntry(
   void confirmReadOnly(context, id).then((confirmed) => pending.isSettled(index) || pending.fail(index, confirmed));
 }
 
-/** Collects a request's per-partition results until all are in or the request times out. */
-class PendingProduce implements PendingRequest {
-  readonly startedMs: number;
-  readonly deadlineMs: number;
-  readonly #context: BrokerContext;
-  readonly #results: Array<ProduceResult | undefined>;
-  readonly #resolve: (results: readonly ProduceResult[]) => void;
-  /** Pending waits for log capacity or for a commit. */
-  #waits: { cancel(): void }[] = [];
-  #remaining: number;
-  #isSubmitted = false;
-
-  constructor(context: BrokerContext, request: ProduceRequest, resolve: (results: readonly ProduceResult[]) => void) {
-    this.#context = context;
-    this.startedMs = context.clock.monotonicMs();
-    this.deadlineMs = this.startedMs + request.timeoutMs;
-    this.#remaining = request.entries.length;
-    this.#results = new Array(request.entries.length).fill(undefined);
-    this.#resolve = resolve;
-  }
-
-  isSettled(entry: number): boolean {
-    return this.#results[entry] !== undefined;
-  }
-
-  settle(entry: number, result: ProduceResult): void {
-    if (this.isSettled(entry)) return;
-    this.#results[entry] = result;
-    this.#remaining -= 1;
-    if (this.#remaining === 0 && this.#isSubmitted) {
-      this.#context.deadlines.remove(this);
-      this.#resolve(this.#results as ProduceResult[]);
-    }
-  }
-
-  fail(entry: number, failure: Failure): void {
-    this.#context.metrics.rejectedBatches.add(1, { code: failure.code });
-    this.settle(entry, { kind: "failed", failure });
-  }
-
-  /** Marks all entries as submitted, which allows the response to complete. */
-  markSubmitted(): void {
-    this.#isSubmitted = true;
-    if (this.#remaining === 0) this.#resolve(this.#results as ProduceResult[]);
-    else this.#context.deadlines.add(this);
-  }
-
-  /** Registers a wait to cancel on timeout. A cancelled append never runs and releases its batch. */
-  waitsFor(wait: { cancel(): void }): void {
-    this.#waits = appended(this.#waits, wait);
-  }
-
-  expire(failure: Failure = timedOut): void {
-    for (const wait of this.#waits) wait.cancel();
-    for (let entry = 0; entry < this.#results.length; entry += 1) this.settle(entry, { kind: "failed", failure });
-  }
-}
-
 function isSameProducer(one: Uint8Array, other: Uint8Array): boolean {
   return producerIdOf(one, 0) === producerIdOf(other, 0) && producerEpochOf(one, 0) === producerEpochOf(other, 0);
 }
@@ -350,7 +288,8 @@ function append(
     appendTimeMs,
     logStart: partition.history.logStart,
   };
-  if (acks === "all") whenCommitted(leadership, result.lastOffset, stored, index, pending);
+  if (acks === "all")
+    whenCommitted(leadership, result.lastOffset, stored, index, pending, producerIdOf(entry.batch, 0) >= 0);
   else pending.settle(index, stored);
 }
 
@@ -360,10 +299,14 @@ function whenCommitted(
   stored: ProduceResult,
   index: number,
   pending: PendingProduce,
+  isIdempotent: boolean,
 ): void {
-  const wait = leadership.whenCommitted((lastOffset + 1) as Offset, (failure) => {
+  const end = (lastOffset + 1) as Offset;
+  const wait = leadership.whenCommitted(end, (failure) => {
     if (failure === undefined) pending.settle(index, stored);
     else pending.fail(index, failure);
   });
-  if (wait !== undefined) pending.waitsFor(wait);
+  if (wait === undefined) return;
+  if (isIdempotent) pending.waitsForRetriable({ entry: index, leadership, end, wait });
+  else pending.waitsFor(wait);
 }
