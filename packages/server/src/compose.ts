@@ -22,7 +22,7 @@ import { reportedFeatureLevels, watchFeatureLevel } from "./feature-level.ts";
 import { Gateways } from "./gateways.ts";
 import { DuplicateSearch } from "./lifecycle/duplicate-id.ts";
 import { NodeStatus } from "./lifecycle/node-status.ts";
-import { leaveCluster } from "./lifecycle/shutdown.ts";
+import { leaveCluster, warnWhileClosing } from "./lifecycle/shutdown.ts";
 import { followLogLevel } from "./log-level.ts";
 import { MetricTap } from "./monitoring/metric-tap.ts";
 import { nodeFigures } from "./monitoring/node-figures.ts";
@@ -322,7 +322,7 @@ async function start(
       stopping ??= leaveCluster(clock, config["shutdown.grace.ms"], {
         ...targets,
         clusterListener: hasOthers ? clusterListener : undefined,
-      }).then(() => components.close());
+      }).then(() => warnWhileClosing(ports, components.close()));
       return stopping;
     },
   };

@@ -107,7 +107,7 @@ function demotedFinding(
   if (isFenced && cause !== "silent")
     return {
       ...finding,
-      what: `broker ${id} is down, and was demoted before. The evidence was: ${evidence}`,
+      what: `broker ${id} was demoted, and is now fenced. The evidence was: ${evidence}`,
       next: `${advice}; a restart ends the demotion`,
     };
   if (suspect === undefined && remainingMs !== undefined) {

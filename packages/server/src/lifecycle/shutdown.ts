@@ -1,8 +1,8 @@
-// The steps of a controlled shutdown that come before closing the components.
+// The steps of a controlled shutdown, around the closing of the components.
 
 import type { Broker } from "@varve/broker";
 import type { Controller } from "@varve/controller";
-import type { Clock } from "@varve/runtime";
+import type { Clock, Ports } from "@varve/runtime";
 import type { PeerListener } from "@varve/transport-grpc";
 import type { ClientListeners } from "../client-listeners.ts";
 import type { Gateways } from "../gateways.ts";
@@ -13,6 +13,7 @@ import type { NodeStatus } from "./node-status.ts";
 const handOverMs = 10_000;
 /** Once the other nodes are gone, a write that waits for them can never be acked. */
 const lastRequestsMs = 2_000;
+const closingWarningMs = 10_000;
 
 export interface ShutdownTargets {
   readonly status: NodeStatus;
@@ -48,6 +49,21 @@ export async function leaveCluster(
   if (controller?.leadership.kind === "leader") return;
   clusterListener.endPresence();
   await broker?.waitForRelease();
+}
+
+/** Settles as `closing` does. No deadline applies, since a process cannot exit while one of its threads hangs in an fsync. */
+export async function warnWhileClosing(
+  { clock, logger }: Pick<Ports, "clock" | "logger">,
+  closing: Promise<void>,
+): Promise<void> {
+  const warn = () => {
+    logger.warn(
+      "shutdown is still closing the logs; if the disk hangs, send SIGKILL, and the next start recovers them",
+    );
+    timer = clock.setTimer(closingWarningMs, warn);
+  };
+  let timer = clock.setTimer(closingWarningMs, warn);
+  await closing.finally(() => timer.cancel());
 }
 
 async function atMost(clock: Clock, waitMs: number, event: Promise<void>): Promise<void> {

@@ -34,7 +34,9 @@ export function healthProblems(health: ClusterHealth): readonly HealthProblem[] 
   if (fenced.length > 0)
     add(
       `${named("broker", fenced)} down`,
-      fenced.length === 1 ? "start it; its log says why it stopped" : "start them; their logs say why they stopped",
+      fenced.length === 1
+        ? "start it; its log says why it stopped. If it is running, check its link to the active controller"
+        : "start them; their logs say why they stopped. If they are running, check their links to the active controller",
     );
   if (leaderless.count > 0)
     add(
@@ -44,7 +46,7 @@ export function healthProblems(health: ClusterHealth): readonly HealthProblem[] 
   if (belowMinInSync.count > 0)
     add(
       `${partitions(belowMinInSync)} too few replicas in sync for writes`,
-      "start the brokers that hold the other replicas; writes wait until then",
+      `${fenced.length > 0 ? "start" : "check the disks and links of"} the brokers that hold the other replicas; writes wait until they are in sync`,
     );
   problems.push(...findingsOf(health, "problem"));
   if (underReplicated.count > 0)
