@@ -1,23 +1,32 @@
-// `varve cluster demote`: takes a node's leaderships and ISR seats, so that acks no longer wait for it.
+// `varve cluster demote`: moves a node's leaderships and removes it from the ISRs, so that acks no longer wait for it.
 
 import { nodeOfBroker } from "@varve/model";
 import { withCluster } from "../cluster/connection.ts";
-import { listPartitions } from "../cluster/list-partitions.ts";
+import { listPartitions, type TopicPartitionDescription } from "../cluster/list-partitions.ts";
+import { pollUntil } from "../cluster/polling.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { parseNodeId } from "../parsing/ids.ts";
 import { exitCodes } from "../process/exit-codes.ts";
+
+/** Within this time, a broker that lags has the demotion, or reports a stale view so that the SDK asks another. */
+const catchUpMsMax = 5_000;
 
 export async function run(
   invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>,
 ): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const nodeId = parseNodeId(args[0]!);
+  const isOnNode = (id: number | undefined) => id !== undefined && (id === nodeId || nodeOfBroker(id) === nodeId);
+  const mayLeave = ({ inSyncReplicas }: TopicPartitionDescription) =>
+    inSyncReplicas.length > 1 && inSyncReplicas.some(isOnNode);
   const partitions = await withCluster(invocation, async (varve) => {
     await varve.admin.setDemoted(nodeId, true, { signal });
-    return listPartitions(varve, undefined, signal);
+    // The listing can predate the demotion, above all if the sick node itself took the request.
+    const list = () => listPartitions(varve, undefined, signal);
+    const timeoutMs = Math.min(flags.timeout, catchUpMsMax);
+    return pollUntil(list, (listed) => !listed.some(mayLeave), { timeoutMs, signal });
   });
-  const isOnNode = (id: number | undefined) => id !== undefined && (id === nodeId || nodeOfBroker(id) === nodeId);
   const leads = partitions.filter(({ leader }) => isOnNode(leader)).length;
   const inSync = partitions.filter(({ inSyncReplicas }) => inSyncReplicas.some(isOnNode)).length;
   if (flags.format === "json") output.json({ nodeId, isDemoted: true, leads, inSync });

@@ -121,8 +121,9 @@ async function planMoves(
   if (!brokers.some(({ id }) => id === nodeId))
     throw new ClusterError("BROKER_ID_NOT_REGISTERED", `no broker ${nodeId} is registered`);
   try {
-    const fresh = planEvacuation(nodeId, partitions, brokers, ({ id, isFenced, isDraining }) => {
-      return !isFenced && !isDraining && (to === undefined || to.includes(id));
+    const fresh = planEvacuation(nodeId, partitions, brokers, ({ id, isFenced, isDraining, demotedFor }) => {
+      // A demoted broker gets replicas only if the operator names it.
+      return !isFenced && !isDraining && (to === undefined ? demotedFor === undefined : to.includes(id));
     });
     return { fresh, running: runningEvacuation(nodeId, partitions) };
   } catch (error) {
