@@ -221,8 +221,8 @@ export class Brokers {
     }
   }
 
-  /** Makes `callAny` try this broker among the unresponsive ones, which come last. */
-  demote(address: string): void {
+  /** Makes `callAny` try this broker after the responsive ones, since another must confirm its response. */
+  doubt(address: string): void {
     this.#order.setBack(address, "doubted");
   }
 

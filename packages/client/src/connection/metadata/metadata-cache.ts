@@ -248,7 +248,7 @@ export class MetadataCache {
       if (isStale && known?.kind === "known") return;
       const outcome = isStale ? deletedTopic : response;
       const { hasChanged, topic, isDoubted } = mergeTopic(known, name, outcome, origin, missingResetMs);
-      if (isDoubted) brokers.demote(address);
+      if (isDoubted) brokers.doubt(address);
       if (topic.kind === "known") this.#ids.found(name, topic.topicId, address, nowMs);
       this.#topics.delete(name);
       this.#topics.set(name, topic);
