@@ -13,6 +13,8 @@ export interface Cell {
   readonly system: System;
   readonly fault: string;
   readonly role: Exclude<Role, "follower">;
+  /** Set it where the waits before the fault are a baseline. */
+  readonly warmUpMs?: number;
   readonly faultMs: number;
   /** How long the node may take to lead again; 0 if its return is not measured. */
   readonly restoreMs: number;

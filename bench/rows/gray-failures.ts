@@ -51,8 +51,8 @@ const losses: readonly Reading[] = [
 const plan: readonly (Partial<Cell> & { readonly fault: string; readonly readings: readonly Reading[] })[] = [
   { fault: "one-way", readings: gap },
   { fault: "large-packets", readings: gap },
-  { fault: "slow-disk", readings: slowdown },
-  { fault: "starved-cpu", readings: slowdown },
+  { fault: "slow-disk", warmUpMs: 20_000, readings: slowdown },
+  { fault: "starved-cpu", warmUpMs: 20_000, readings: slowdown },
   { fault: "stalling-disk", readings: relapses },
   { fault: "flapping-link", readings: relapses },
   { fault: "cut-link", readings: gap },

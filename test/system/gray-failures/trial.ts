@@ -19,6 +19,8 @@ export interface Subject extends AsyncDisposable {
 }
 
 export interface TrialOptions {
+  /** How long the load runs before anything is measured. Default: 3 s, after which acks are still slow. */
+  readonly warmUpMs?: number;
   /** How long the fault lasts at least. */
   readonly faultMs: number;
   /** Lists what has yet to happen during the fault, which lasts up to `patienceMs` longer for it. */
@@ -41,7 +43,6 @@ export interface TrialResult extends Audit {
   readonly violations: readonly string[];
 }
 
-const warmUpMs = 3_000;
 /** The warm-up goes on while the load is further behind than this. */
 const backlogMsMax = 2_000;
 const beforeMs = 4_000;
@@ -72,7 +73,7 @@ export async function runTrial(
     await wait(fromMs);
     spans.set(phase, { fromMs, toMs: performance.now() });
   };
-  await sleep(warmUpMs);
+  await sleep(options.warmUpMs ?? 3_000);
   const recentStalls = () => load.stalls(performance.now() - backlogMsMax);
   if (!(await until(() => recentStalls().length === 0, settleMsMax)))
     throw new Error(`before the fault, ${recentStalls().join("; ")}`);
