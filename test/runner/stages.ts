@@ -2,7 +2,7 @@
 
 import { packageDirectories } from "../../scripts/workspace.mjs";
 import { whyNoEngine } from "../system/compose/compose-engine.ts";
-import { grayFailurePrograms } from "../system/gray-failures/programs.ts";
+import { grayFailurePrograms, moreGrayFailurePrograms } from "../system/gray-failures/programs.ts";
 import { fileSystemPrograms } from "./file-systems.ts";
 import { longScenarios, longTests } from "./long-tests.ts";
 import { type Program, vitestProgram } from "./run-program.ts";
@@ -304,15 +304,26 @@ export const parts: readonly Part[] = [
     name: "gray-failures",
     tier: "system",
     load: "processes",
-    budgetSeconds: 2700,
+    budgetSeconds: 1700,
     programs: grayFailurePrograms,
     paths: [
       "packages/broker/src/membership/",
+      "packages/broker/src/observations/",
       "packages/controller/src/",
       "packages/server/src/clocks/",
+      "packages/transports/grpc/src/dead-connections/",
       "test/system/cycles/",
       "test/system/gray-failures/",
     ],
+    tools: ["namespaces"],
+  },
+  {
+    name: "more-gray-failures",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 1700,
+    programs: moreGrayFailurePrograms,
+    paths: ["packages/broker/src/observations/", "packages/controller/src/degraded/", "test/system/gray-failures/"],
     tools: ["namespaces"],
   },
   {

@@ -15,8 +15,8 @@ const neverAborted = new AbortController().signal;
 export interface ClusterOptions {
   /** By default the brokers are also the controllers. */
   readonly controllers?: readonly NodeId[];
-  /** The script of the `varve` command; by default this checkout's. */
-  readonly script?: string | undefined;
+  /** The script of a node's `varve` command; by default this checkout's. */
+  readonly scriptOf?: ((nodeId: NodeId) => string | undefined) | undefined;
   /** A node's environment variables, each as `NAME=value`. */
   readonly variablesOf?: (nodeId: NodeId) => readonly string[];
   /** The host name that a node advertises in place of its address. */
@@ -31,6 +31,8 @@ export class NamespacedCluster {
   readonly brokers: readonly NodeId[] = brokers;
   readonly controllers: readonly NodeId[];
   readonly supervisor: Supervisor;
+  /** Describes each exit that neither `stop` nor `kill` caused. The supervisor may have restarted the node. */
+  readonly crashes: string[] = [];
   readonly #network: Network;
   readonly #directory = new ScratchDirectory();
   readonly #hostOf: (nodeId: NodeId) => string;
@@ -44,7 +46,7 @@ export class NamespacedCluster {
       nodeId,
       args: [
         ...network.programOn(nodeId),
-        ...["env", ...(options.variablesOf?.(nodeId) ?? []), process.execPath, options.script ?? varve],
+        ...["env", ...(options.variablesOf?.(nodeId) ?? []), process.execPath, options.scriptOf?.(nodeId) ?? varve],
         ...this.#argumentsOf(nodeId),
         ...(options.flags ?? []),
       ],
@@ -54,6 +56,8 @@ export class NamespacedCluster {
       nodes,
       (nodeId, event) => {
         if (event.kind === "line") options.onLine(nodeId, event.text);
+        else if (event.kind === "ended" && event.next !== undefined)
+          this.crashes.push(`node ${nodeId} crashed: ${JSON.stringify(event.end)}`);
       },
     );
   }

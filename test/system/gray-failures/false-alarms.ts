@@ -84,7 +84,12 @@ async function check(name: string, { apply, roundTripMs, floodedPartitions }: St
     `${name}: ${Math.round((toMs - fromMs) / 1_000)} s${rate}, median ack ${Math.round(medianMs)} ms, longest ${Math.round(longestMs)} ms`,
   );
   await until(() => load.stalls(toMs).length === 0, 60_000);
-  return [...demotions, ...load.stalls(toMs), ...load.flows.flatMap(({ errors }) => errors.slice(0, 1))];
+  return [
+    ...demotions,
+    ...subject.crashes,
+    ...load.stalls(toMs),
+    ...load.flows.flatMap(({ errors }) => errors.slice(0, 1)),
+  ];
 }
 
 async function main(): Promise<number> {

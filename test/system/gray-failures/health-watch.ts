@@ -1,12 +1,13 @@
 // Polls a cluster's health and ISRs during a trial, prints each change, and checks them against the fault.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ClusterHealth } from "@varve/api";
-import type { Varve } from "@varve/client";
+import type { ClusterHealth, HealthFinding } from "@varve/api";
+import type { PartitionDescription, Varve } from "@varve/client";
 import { healthProblems, healthWarnings } from "@varve/client/tooling";
 import type { NodeId } from "@varve/model";
 import type { Fault, Scene } from "./faults.ts";
 import { topic } from "./load/steady-load.ts";
+import { until } from "./trial.ts";
 import type { VarveSubject } from "./varve-subject.ts";
 
 const unhealthyCode = 7;
@@ -15,17 +16,25 @@ const timeoutMs = 10_000;
 
 export class HealthWatch implements Disposable {
   #health: ClusterHealth | undefined;
-  /** The nodes that are in any ISR of the load's topic. */
-  #inSync: ReadonlySet<NodeId> | undefined;
+  /** The first problem for which health has blamed each node. */
+  readonly #blames = new Map<NodeId, HealthFinding>();
+  #partitions: readonly PartitionDescription[] | undefined;
   #commandErrors: readonly string[] = [];
   #isOver = false;
   readonly #print: (text: string) => void;
 
-  constructor({ admin }: Varve, print: (text: string) => void) {
+  constructor(
+    { admin }: Varve,
+    print: (text: string) => void,
+    describeHealth = (signal: AbortSignal) => admin.describeHealth({ signal }),
+  ) {
     this.#print = print;
     void this.#poll(async (signal) => {
-      const health = await admin.describeHealth({ signal });
+      const health = await describeHealth(signal);
       this.#health = health;
+      for (const finding of health.findings ?? [])
+        if (finding.kind.startsWith("node-") && finding.severity === "problem" && !this.#blames.has(finding.brokerId))
+          this.#blames.set(finding.brokerId, finding);
       const problems = healthProblems(health).map(({ what }) => what);
       const lines = [
         ...(problems.length === 0 ? ["healthy"] : problems),
@@ -35,7 +44,7 @@ export class HealthWatch implements Disposable {
     });
     void this.#poll(async (signal) => {
       const { partitions } = await admin.describeTopic(topic, { signal });
-      this.#inSync = new Set(partitions.flatMap(({ inSyncReplicas }) => inSyncReplicas));
+      this.#partitions = partitions;
       const states = partitions.map(
         ({ leader, inSyncReplicas }) => `${leader ?? "-"}/${inSyncReplicas.toSorted().join("")}`,
       );
@@ -57,10 +66,25 @@ export class HealthWatch implements Disposable {
 
   /** Lists where the latest responses differ from what the fault calls for. */
   unmet(fault: Fault, scene: Scene): readonly string[] {
+    const isInSync = this.#partitions?.some(({ inSyncReplicas }) => inSyncReplicas.includes(scene.sick)) ?? true;
+    const isLeading = this.#partitions?.some(({ leader }) => leader === scene.sick) ?? true;
     return [
       ...errorsIn(this.#health, fault, scene).map((what) => `health ${what}`),
       ...this.#commandErrors.map((what) => `\`varve cluster health\` ${what}`),
-      ...(fault.leavesIsr && this.#inSync?.has(scene.sick) !== false ? [`node ${scene.sick} stays in an ISR`] : []),
+      ...(fault.leavesIsr && isInSync ? [`node ${scene.sick} stays in an ISR`] : []),
+      ...(fault.stopsLeading && isLeading ? [`node ${scene.sick} still leads`] : []),
+    ];
+  }
+
+  /** Call it after the fault. Lists each good node that health has ever blamed, and the problems that outlast `withinMs`. */
+  async finalErrors(fault: Fault, scene: Scene, withinMs: number): Promise<readonly string[]> {
+    this.#health = undefined;
+    const problems = () => (this.#health ? healthProblems(this.#health).map(({ what }) => what) : ["no response"]);
+    await until(() => problems().length === 0, withinMs);
+    const wrong = [...this.#blames.values()].filter(({ brokerId }) => !suspectsOf(fault, scene).includes(brokerId));
+    return [
+      ...wrong.map(({ what }) => `health blamed a good node: ${what}`),
+      ...problems().map((what) => `health after the fault: ${what}`),
     ];
   }
 
@@ -79,13 +103,15 @@ export class HealthWatch implements Disposable {
   }
 }
 
+/** The nodes that health may name. */
+function suspectsOf({ blamesEitherEnd }: Fault, { sick, peers }: Scene): readonly NodeId[] {
+  return blamesEitherEnd ? [sick, peers[0]!] : [sick];
+}
+
 /** Health must name the sick node for the right cause, and no good node. */
-function errorsIn(
-  health: ClusterHealth | undefined,
-  { findings: kinds, blamesEitherEnd }: Fault,
-  scene: Scene,
-): readonly string[] {
-  const suspects = blamesEitherEnd ? [scene.sick, scene.peers[0]!] : [scene.sick];
+function errorsIn(health: ClusterHealth | undefined, fault: Fault, scene: Scene): readonly string[] {
+  const { findings: kinds } = fault;
+  const suspects = suspectsOf(fault, scene);
   const { findings = [], brokers = [], controllers = [] } = health ?? {};
   const down = [...brokers.filter(({ isFenced }) => isFenced), ...controllers.filter(({ isUp }) => !isUp)];
   const named = [...findings, ...down.map(({ id }) => ({ kind: "down", brokerId: id }))];

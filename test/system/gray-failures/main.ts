@@ -5,11 +5,12 @@ import { join, resolve } from "node:path";
 import process from "node:process";
 import { formatTally, nothing } from "../../runner/tally.ts";
 import { countOf, parseFlags, usageError } from "../../support/flags.ts";
+import { brokers } from "../cycles/layout.ts";
 import { whyNoLibrdkafka } from "../cycles/librdkafka.ts";
 import { inOwnNetwork, whyNoNamespaces } from "../cycles/network.ts";
 import { ScratchDirectory } from "../cycles/scratch-directory.ts";
-import { extractRelease } from "../upgrade/release.ts";
-import { type Fault, faults, type Role, roles } from "./faults.ts";
+import { extractRelease, level7ReleaseCommit } from "../upgrade/release.ts";
+import { type Fault, faults, type Role, roles, withoutDemotion } from "./faults.ts";
 import { HealthWatch } from "./health-watch.ts";
 import { readBacklog } from "./load/sdk-load.ts";
 import { Machines } from "./machines/machines.ts";
@@ -21,6 +22,8 @@ const usage = `node test/system/gray-failures/main.ts FAULT… | all
   --seconds N      how long a fault lasts at least (default: 24)
   --patience N     how many more seconds it lasts while a check is unmet (default: 60)
   --commit COMMIT  runs the server and SDK of that commit
+  --older ID,…     only these nodes run that commit (default: the latest release), as in a rolling upgrade;
+                   node 3 is then the active controller, and in the other roles node 1 is sick
   --checkout DIR   runs the server of that checkout
   --logs           also prints the nodes' log lines and the SDK's warnings
 
@@ -33,12 +36,18 @@ const { values: flags, positionals: names } = parseFlags(usage, {
     seconds: { type: "string", default: "24" },
     patience: { type: "string", default: "60" },
     commit: { type: "string" },
+    older: { type: "string" },
     checkout: { type: "string" },
     logs: { type: "boolean", default: false },
   },
 });
 const faultMs = countOf("seconds", flags.seconds) * 1_000;
 const patienceMs = countOf("patience", flags.patience) * 1_000;
+const older = flags.older?.split(",").map(Number);
+/** The node to ask for health beside older ones, which know no findings about nodes. */
+const witness = older && brokers.findLast((nodeId) => !older.includes(nodeId));
+if (older !== undefined && (witness === undefined || !older.every((nodeId) => brokers.includes(nodeId))))
+  usageError(`--older takes one or two of the nodes ${brokers.join(", ")}`);
 /** Outlasts the quiet period of a node that has relapsed twice. */
 const restoreMs = 150_000;
 
@@ -51,10 +60,11 @@ async function check(fault: Fault, role: Role, release: Omit<VarveOptions, "log"
   await using subject = await startVarve(machines, fault, { ...release, log });
   const scene = await sceneOf(subject, role);
   if (role === "follower") await subject.makeFollower(scene.sick);
-  using health = new HealthWatch(subject.observer, note);
+  const askWitness = witness === undefined ? undefined : (signal: AbortSignal) => subject.healthAt(witness, signal);
+  using health = new HealthWatch(subject.observer, note, askWitness);
   let backlogProblems = fault.readsBacklog ? ["the backlog is not read"] : [];
   const onPhase = (phase: Phase) => {
-    if (phase === "lasting") void health.checkCommand(subject, fault, scene);
+    if (phase === "lasting" && older === undefined) void health.checkCommand(subject, fault, scene);
     note(`--- ${phase}${phase === "onset" ? `, on node ${scene.sick}` : ""}`);
   };
   const inject = async () => {
@@ -78,7 +88,12 @@ async function check(fault: Fault, role: Role, release: Omit<VarveOptions, "log"
     onPhase,
   });
   printResult(result);
-  return [...result.violations, ...(await subject.checkPlantedState())];
+  return [
+    ...result.violations,
+    ...(await subject.checkPlantedState()),
+    ...(await health.finalErrors(fault, scene, restoreMs)),
+    ...subject.crashes,
+  ];
 }
 
 function printResult({ waits, acked, lost, duplicated, failed }: TrialResult): void {
@@ -100,16 +115,19 @@ async function main(): Promise<number> {
   );
   const chosenRoles = flags.on.split(",").map((name) => roles.find((role) => role === name) ?? unknown(`role ${name}`));
   using directory = new ScratchDirectory();
-  const release = flags.commit === undefined ? undefined : await extractRelease(directory.path, flags.commit);
+  const commit = flags.commit ?? (older && level7ReleaseCommit);
+  const release = commit === undefined ? undefined : await extractRelease(directory.path, commit);
   const script =
     flags.checkout === undefined ? release?.cli : join(resolve(flags.checkout), "packages/cli/src/main.ts");
+  const options: Omit<VarveOptions, "log"> =
+    older === undefined
+      ? { scriptOf: () => script, connect: release?.connect }
+      : { scriptOf: (nodeId) => (older.includes(nodeId) ? script : undefined), controllerId: brokers.at(-1) };
   const tally = { ...nothing };
-  for (const fault of chosen) {
+  for (const fault of older === undefined ? chosen : chosen.map(withoutDemotion)) {
     for (const role of chosenRoles) {
       print(`\n=== ${fault.name} on a ${role}: ${fault.about}`);
-      const violations = await check(fault, role, { script, connect: release?.connect }).catch((error: Error) => [
-        `${error.stack}`,
-      ]);
+      const violations = await check(fault, role, options).catch((error: Error) => [`${error.stack}`]);
       for (const what of violations) print(`FAILED: ${what}`);
       tally[violations.length === 0 ? "passed" : "failed"] += 1;
     }

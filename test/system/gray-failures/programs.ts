@@ -1,17 +1,42 @@
-// The programs of the part `gray-failures`: one for each fault, and a short run of the tests for false alarms.
+// The programs of the parts `gray-failures` and `more-gray-failures`. A node in either of their roles also
+// follows two thirds of the partitions, so neither runs the role `follower`.
 
 import type { Program } from "../../runner/run-program.ts";
+import { whyNoLibrdkafka } from "../cycles/librdkafka.ts";
 import { whyNoNamespaces } from "../cycles/network.ts";
-import { faults } from "./faults.ts";
+import { faults, type Role } from "./faults.ts";
 
-const shared = { countedBy: "last line", skipReason: whyNoNamespaces } as const;
+/** By fault, the nodes that run the latest release. Node 1 is sick, and node 3 is the active controller. */
+const olderNodes = { "one-way": "1,2", "cut-off": "2", "stalled-disk": "3" };
 
+/** Each fault in its harder role, and three of them in the middle of an upgrade. */
 export const grayFailurePrograms: readonly Program[] = [
-  // A node in either role also follows two thirds of the partitions.
-  ...faults.map(({ name }) => ({
-    name: `gray ${name}`,
-    args: ["test/system/gray-failures/main.ts", name, "--on", "leader,controller", "--logs"],
-    ...shared,
-  })),
-  { name: "false alarms", args: ["test/system/gray-failures/false-alarms.ts", "--minutes", "1", "--logs"], ...shared },
+  ...faults.map(({ name }) => trial(name, rolesOf(name)[0])),
+  ...Object.entries(olderNodes).map(([name, ids]) =>
+    program(`gray ${name} in an upgrade`, "main.ts", name, "--older", ids),
+  ),
 ];
+
+/** Each fault in its other role, and a minute of each test for false alarms. */
+export const moreGrayFailurePrograms: readonly Program[] = [
+  ...faults.map(({ name }) => trial(name, rolesOf(name)[1])),
+  program("false alarms", "false-alarms.ts", "--minutes", "1"),
+];
+
+/** The harder role first. A sick controller must also hand over, but a cut link to it simply ends in fencing. */
+function rolesOf(fault: string): readonly [Role, Role] {
+  return fault === "cut-link" ? ["leader", "controller"] : ["controller", "leader"];
+}
+
+function trial(fault: string, role: Role): Program {
+  return program(`gray ${fault} on a ${role}`, "main.ts", fault, "--on", role);
+}
+
+function program(name: string, script: string, ...args: readonly string[]): Program {
+  return {
+    name,
+    args: [`test/system/gray-failures/${script}`, ...args, "--logs"],
+    countedBy: "last line",
+    skipReason: () => whyNoNamespaces() ?? whyNoLibrdkafka(),
+  };
+}

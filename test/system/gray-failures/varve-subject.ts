@@ -2,20 +2,24 @@
 
 import { type ClusterHealth, connect, type Varve } from "@varve/client";
 import type { NodeId } from "@varve/model";
+import { nodeClock } from "@varve/runtime/node";
+import { grpcCaller, loadGrpcNetwork } from "@varve/transport-grpc";
 import { Subprocess } from "../../peers/subprocess.ts";
 import { bareEnvironment, varve as ownScript } from "../../support/processes/server-process.ts";
 import { type ClusterOptions, NamespacedCluster } from "../cycles/cluster.ts";
 import { brokers, ports } from "../cycles/layout.ts";
-import type { Fault } from "./faults.ts";
+import type { Fault, Processes } from "./faults.ts";
 import { startSdkLoad, writeBacklog } from "./load/sdk-load.ts";
 import { partitionCount, SteadyLoad, topic } from "./load/steady-load.ts";
 import type { Machines } from "./machines/machines.ts";
 import { hostOf } from "./machines/name-server.ts";
 import { type Subject, until } from "./trial.ts";
 
-export interface VarveOptions extends Pick<ClusterOptions, "script"> {
-  /** The SDK of the release that `script` belongs to. */
+export interface VarveOptions extends Pick<ClusterOptions, "scriptOf"> {
+  /** The SDK of the release that the nodes run. */
   readonly connect?: typeof connect | undefined;
+  /** The node that is the active controller at the start; by default any. */
+  readonly controllerId?: NodeId | undefined;
   /** Gets the nodes' log lines and the SDK's warnings. */
   readonly log: (source: string, text: string) => void;
 }
@@ -23,6 +27,10 @@ export interface VarveOptions extends Pick<ClusterOptions, "script"> {
 export interface VarveSubject extends Subject {
   /** A client of its own, so that observing the cluster does not refresh the load's metadata. */
   readonly observer: Varve;
+  /** See `NamespacedCluster`. */
+  readonly crashes: readonly string[];
+  /** Asks this node for health, and no other. */
+  healthAt(nodeId: NodeId, signal: AbortSignal): Promise<ClusterHealth>;
   /** Runs `varve cluster health`, with that node first in its bootstrap list. */
   runHealthCommand(nodeId: NodeId): Promise<{ readonly exitCode: number | null; readonly health: ClusterHealth }>;
   /** Lists what has happened to the stopped groups and waiting jobs. */
@@ -38,7 +46,7 @@ export async function startVarve(
 ): Promise<VarveSubject> {
   await using starting = new AsyncDisposableStack();
   const cluster = new NamespacedCluster(machines.network, {
-    script: options.script,
+    scriptOf: options.scriptOf,
     variablesOf: (nodeId) => machines.variablesOf(nodeId),
     hostOf: needs.usesHostNames ? hostOf : undefined,
     flags: Object.entries(needs.settings ?? {}).map(([key, value]) => `--${key.replaceAll(".", "-")}=${value}`),
@@ -53,6 +61,13 @@ export async function startVarve(
       await (options.connect ?? connect)(cluster.bootstrap, { onWarning: (text) => options.log(name, text) }),
     );
   const [early] = await Promise.all([needs.connectsEarly ? open("SDK") : undefined, cluster.start()]);
+  const network = await loadGrpcNetwork();
+  const healthAt: VarveSubject["healthAt"] = (nodeId, signal) => {
+    const address = `${machines.network.addressOf(nodeId)}:${ports.client}`;
+    const caller = grpcCaller({ network, address, clock: nodeClock, isData: true });
+    return caller.admin.describeHealth(signal).finally(() => caller.close());
+  };
+  if (options.controllerId !== undefined) await electController(options.controllerId, cluster.supervisor, healthAt);
   const varve = early ?? (await open("SDK"));
   const observer = await open("observer");
   const { admin } = observer;
@@ -72,6 +87,8 @@ export async function startVarve(
     processes: cluster.supervisor,
     load,
     observer,
+    crashes: cluster.crashes,
+    healthAt,
     checkPlantedState,
     isRestored,
     activeController: async () => (await admin.describeCluster()).controllerId,
@@ -79,7 +96,13 @@ export async function startVarve(
       const bootstrap = [...new Set([nodeId, ...brokers])].map(
         (id) => `${machines.network.addressOf(id)}:${ports.client}`,
       );
-      const args = [options.script ?? ownScript, "cluster", "health", "--format=json", `--bootstrap=${bootstrap}`];
+      const args = [
+        options.scriptOf?.(nodeId) ?? ownScript,
+        "cluster",
+        "health",
+        "--format=json",
+        `--bootstrap=${bootstrap}`,
+      ];
       const command = new Subprocess(process.execPath, args, bareEnvironment());
       const exitCode = await command.exited;
       if (command.stdout === "") throw new Error(command.stderr);
@@ -103,4 +126,26 @@ export async function startVarve(
     },
     [Symbol.asyncDispose]: () => owned.disposeAsync(),
   };
+}
+
+/** Pauses each other active controller until it is replaced, since no command transfers that role. */
+async function electController(
+  wanted: NodeId,
+  processes: Processes,
+  healthAt: VarveSubject["healthAt"],
+): Promise<void> {
+  let paused: NodeId | undefined;
+  const isElected = async () => {
+    const { controllerId, brokers } = await healthAt(wanted, AbortSignal.timeout(10_000));
+    if (controllerId === undefined || controllerId === paused) return false;
+    if (paused !== undefined) {
+      processes.resume(paused);
+      paused = undefined;
+    }
+    if (controllerId === wanted) return !brokers.some(({ isFenced }) => isFenced);
+    paused = controllerId;
+    processes.pause(paused);
+    return false;
+  };
+  if (!(await until(isElected, 120_000))) throw new Error(`node ${wanted} does not become the active controller`);
 }
