@@ -163,6 +163,20 @@ test("a shutdown that waits for a hung disk says so", () =>
     );
   }));
 
+test("health warns of a follower behind a slow link", () =>
+  inHangCluster({ config: { "broker.silence.timeout.ms": 2_000 } }, async (cluster) => {
+    const { world, servers, bystander } = cluster;
+    const clog = () => {
+      for (const { name } of servers) world.network.links.clog(bystander.name, name, 1_000);
+      world.after(1_010, clog);
+    };
+    clog();
+    await cluster.writeFor(14_000);
+    expect(await nodeFindings(cluster)).toMatchObject([
+      { kind: "node-link", severity: "warning", brokerId: bystander.nodeId },
+    ]);
+  }));
+
 test("health warns of two slow disks of three, and demotes neither", () =>
   inHangCluster({}, async (cluster) => {
     await cluster.writeFor(4_000);

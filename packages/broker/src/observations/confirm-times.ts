@@ -19,6 +19,10 @@ export class ConfirmTimes {
     return all.some(({ sustainedMs }) => sustainedMs >= notableMs) ? all : [];
   }
 
+  forget(follower: NodeId): void {
+    this.#followers.delete(follower);
+  }
+
   /** @param waits from `AwaitedFollowers.collect`. */
   tick(elapsedMs: number, waits: ReadonlyMap<NodeId, number | undefined>): void {
     for (const [id, waitMs = 0] of waits) {

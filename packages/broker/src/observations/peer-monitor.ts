@@ -148,6 +148,9 @@ export class PeerMonitor {
       peer.isBlocking = peer.state === "silent" && (peer.isBlocking || waitMs !== undefined);
       if (nodeId === source?.nodeId && peer.state === "silent") source.onSilent();
       if (peer.brokerEpoch === undefined) continue;
+      // An outage may be this node's own, so it is no evidence that the follower is slow.
+      if (peer.state === "silent" || peer.link.failingMs >= peer.detector.timeoutMs + blockedExtraMs)
+        this.#confirmTimes.forget(nodeId);
       // No commit waits for a demoted broker, so only probes can show whether its links have recovered.
       const isInDoubt =
         (waitMs ?? 0) >= doubtfulWaitMs ||
