@@ -28,6 +28,7 @@ export function brokerView(options: BrokerViewOptions): BrokerView {
   const view: ViewMonitor = new ViewMonitor({
     ...options,
     connect: cluster.connect,
+    committedIndex: link.committedIndex,
     isOrphaned: () => link.orphaned !== undefined,
     onTick() {
       feed.check(view.stalledMs);

@@ -19,6 +19,8 @@ export interface ViewMonitorOptions extends Pick<Ports, "clock" | "logger" | "me
   /** Undefined in a cluster of one node, whose view is always current. */
   readonly connect: ConnectPeer | undefined;
   readonly metadata: Pick<AppliedMetadata, "image" | "committedIndex">;
+  /** Asks the active controller. */
+  readonly committedIndex: (signal: AbortSignal) => Promise<number>;
   readonly heartbeatIntervalMs: number;
   /** An orphaned broker's indexes are those of another log. */
   readonly isOrphaned: () => boolean;
@@ -45,6 +47,7 @@ export class ViewMonitor {
   #sinceHeartbeatMs = 0;
   #sinceSurveyMs = 0;
   #isSurveying = false;
+  #isAskingIndex = false;
   #separation: Separation | undefined;
   #staleness: Staleness | undefined;
   #timer: Timer | undefined;
@@ -91,11 +94,12 @@ export class ViewMonitor {
     this.#timer = clock.setTimer(viewTickMs, tick);
   }
 
-  /** @param committedIndex an older controller reports none. */
-  onHeartbeat(committedIndex = 0): void {
+  /** @param committedIndex an older controller reports none, and is asked for it. */
+  onHeartbeat(committedIndex: number | undefined): void {
     this.#sinceHeartbeatMs = 0;
     this.#separation = undefined;
-    this.#age.report(committedIndex);
+    if (committedIndex !== undefined) this.#age.report(committedIndex);
+    else if (this.#timer !== undefined && !this.#isAskingIndex) void this.#askIndex();
   }
 
   *findings(): Iterable<LocalFinding> {
@@ -147,6 +151,14 @@ export class ViewMonitor {
       ...(rejecting.length > 0 ? [`connections rejected by ${rejecting.join(", ")}`] : []),
     ];
     return stale(isQuorumSilent ? "cut-off" : "rejected", `it reaches no majority of the nodes (${causes.join("; ")})`);
+  }
+
+  async #askIndex(): Promise<void> {
+    const { committedIndex, closeSignal } = this.#options;
+    this.#isAskingIndex = true;
+    const index = await committedIndex(closeSignal).catch(() => undefined);
+    this.#isAskingIndex = false;
+    if (index !== undefined) this.#age.report(index);
   }
 
   async #survey(connect: ConnectPeer): Promise<void> {
