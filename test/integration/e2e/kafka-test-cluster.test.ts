@@ -95,3 +95,31 @@ test("options that Kafka clients cannot work with are rejected", async () => {
     "feature.level.max of at least 2",
   );
 });
+
+test(
+  "after a leader has moved, kafkajs drops records unless it sends to one partition per call",
+  patiently,
+  async () => {
+    await using cluster = await startCluster({ kafka: true });
+    const { admin } = await cluster.connect();
+    const topic = "orders";
+    await admin.createTopic({ name: topic, partitions: 2, replicationFactor: 1 });
+    const leaders = async () => (await admin.describeTopic(topic)).partitions.map(({ leader }) => leader!);
+    const kafka = new kafkajs.Kafka({ brokers: cluster.kafkaBootstrap, logLevel: kafkajs.logLevel.NOTHING });
+    // The backoff lets the other broker respond before the retry.
+    const [together, apart] = [kafka.producer({ retry: { initialRetryTime: 1_000 } }), kafka.producer()];
+    const messagesOf = (name: string) => [0, 1].map((partition) => ({ partition, value: `${name} ${partition}` }));
+    await using producers = new AsyncDisposableStack();
+    for (const producer of [together, apart]) {
+      await producers.adopt(producer, () => producer.disconnect()).connect();
+      await producer.send({ topic, messages: messagesOf("before") });
+    }
+
+    const target = (await leaders())[1]!;
+    await admin.reassignPartitions([{ topic, partition: 0, replicas: [target] }]);
+    await expect.poll(leaders, patiently).toEqual([target, target]);
+    for (const message of messagesOf("apart")) await apart.send({ topic, messages: [message] });
+    await together.send({ topic, messages: messagesOf("together") });
+    expect((await storedValues(cluster)).sort()).toEqual(["apart 0", "apart 1", "before 0", "before 1", "together 1"]);
+  },
+);
