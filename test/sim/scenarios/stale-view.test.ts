@@ -92,7 +92,10 @@ test("clients leave a node behind a firewall that rejects connections", () =>
     const kafka = await dialKafka(cluster, bystander);
     expect(longest(await cluster.measure(10_000))).toBeLessThan(5_000);
     expect(kafka.isClosed).toBe(true);
+    // Stopped nodes reject connections too, so health gives both explanations.
     expect(healthProblems(await healthFrom(cluster, bystander))).toMatchObject([
+      { what: expect.stringContaining("no controller is active") },
+      { what: expect.stringMatching(/^controllers .* are down/) },
       { what: expect.stringMatching(/s old: .*connections rejected by/), next: expect.stringContaining("firewall") },
     ]);
   }));

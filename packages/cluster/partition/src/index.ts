@@ -1,7 +1,7 @@
 // A replicated partition: leader and follower roles, the high watermark and replication streams.
 // Storage, transport and leader election belong to other packages.
 
-export type { CommitCallback } from "./commit-waiters.ts";
+export type { CommitCallback, CommitWait } from "./commit-waiters.ts";
 export { type Truncation, truncationFor } from "./divergence.ts";
 export { type FollowerState, Followership } from "./followership.ts";
 export { leastSecuredEnd } from "./high-watermark.ts";
