@@ -16,7 +16,7 @@ const timeoutMs = 10_000;
 
 export class HealthWatch implements Disposable {
   #health: ClusterHealth | undefined;
-  /** The first problem for which health has blamed each node. */
+  /** The first finding with which health has blamed each node. */
   readonly #blames = new Map<NodeId, HealthFinding>();
   #partitions: readonly PartitionDescription[] | undefined;
   #commandErrors: readonly string[] = [];
@@ -33,8 +33,7 @@ export class HealthWatch implements Disposable {
       const health = await describeHealth(signal);
       this.#health = health;
       for (const finding of health.findings ?? [])
-        if (finding.kind.startsWith("node-") && finding.severity === "problem" && !this.#blames.has(finding.brokerId))
-          this.#blames.set(finding.brokerId, finding);
+        if (isBlame(finding) && !this.#blames.has(finding.brokerId)) this.#blames.set(finding.brokerId, finding);
       const problems = healthProblems(health).map(({ what }) => what);
       const lines = [
         ...(problems.length === 0 ? ["healthy"] : problems),
@@ -101,6 +100,11 @@ export class HealthWatch implements Disposable {
       known = lines.map(withoutTimes);
     }
   }
+}
+
+/** A warning about a disk or a CPU may be true of any node, since all share this machine. */
+function isBlame({ kind, severity }: HealthFinding): boolean {
+  return kind === "node-link" || (kind.startsWith("node-") && severity === "problem");
 }
 
 /** The nodes that health may name. */
