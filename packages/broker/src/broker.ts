@@ -34,7 +34,7 @@ import { corruptionFindings, corruptLogs } from "./health/corruption-findings.ts
 import { diskFindings } from "./health/disk-findings.ts";
 import { DuplicateFindings } from "./health/duplicate-findings.ts";
 import { HealthSources } from "./health/health-sources.ts";
-import { stallFindings } from "./health/node-findings.ts";
+import { idleDiskFindings, stallFindings } from "./health/node-findings.ts";
 import { leftoverThrottleFindings } from "./health/throttle-findings.ts";
 import { holdUntil } from "./hold-until.ts";
 import { type DrainingOptions, drain, waitForRelease } from "./membership/draining.ts";
@@ -224,6 +224,7 @@ export function createBroker(
   context.health.add(() => duplicates.findings());
   context.health.add(() => diskFindings(context));
   context.health.add(() => stallFindings(nodeId, observeNode(observers).stall));
+  context.health.add((signal) => idleDiskFindings(context, signal));
   context.health.add(() => corruptionFindings(context));
   context.health.add(() => replication.findings());
   context.health.add(() => leftoverThrottleFindings(metadata.image, options.settings, nodeId));

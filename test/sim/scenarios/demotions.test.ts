@@ -177,6 +177,19 @@ test("health warns of a follower behind a slow link", () =>
     ]);
   }));
 
+test("health finds a hung disk on an idle cluster", () =>
+  inHangCluster({}, async (cluster) => {
+    const { world, bystander } = cluster;
+    await world.runFor(60_000);
+    expect(await nodeFindings(cluster)).toEqual([]);
+    degrade(cluster, bystander, { kind: "stalled-disk" });
+    for (const severity of ["warning", "problem"]) {
+      await world.runFor(6_000);
+      expect(await nodeFindings(cluster)).toMatchObject([{ kind: "node-disk", severity, brokerId: bystander.nodeId }]);
+    }
+    expect(await longestWait(cluster, 1_000)).toBeLessThan(1_000);
+  }));
+
 test("health warns of two slow disks of three, and demotes neither", () =>
   inHangCluster({}, async (cluster) => {
     await cluster.writeFor(4_000);

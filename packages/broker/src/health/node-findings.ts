@@ -4,9 +4,11 @@
 import type { DemotionObstacle, HealthFinding, Suspect } from "@varve/api";
 import type { BrokerImage, MetadataImage } from "@varve/metadata";
 import { countNodes, type DemotionCause, featureLevels, type NodeId, nodeOfBroker } from "@varve/model";
+import { untilAborted } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { gather, type LocalFinding, sourceMsMax } from "./health-sources.ts";
 
+const probeMsMax = sourceMsMax - 50;
 const diskAdvice = "check the device, its I/O limits, and other programs that use it";
 
 const texts: Readonly<Record<DemotionCause, { kind: string; state: string; advice: string }>> = {
@@ -59,6 +61,24 @@ export function stallFindings(nodeId: NodeId, stall: string | undefined): readon
   if (stall === undefined) return [];
   const { kind, state, advice } = texts.stall;
   return [{ kind, severity: "problem", what: `broker ${nodeId} ${state}: ${stall}`, next: advice, resources: [] }];
+}
+
+/** Tests an idle disk. If the write stays pending, it becomes a stall like any commit. */
+export async function idleDiskFindings(
+  { nodeId, clock, logs }: Pick<BrokerContext, "nodeId" | "clock" | "logs">,
+  signal: AbortSignal,
+): Promise<readonly LocalFinding[]> {
+  const probe = logs.probeDisk();
+  if (probe === undefined) return [];
+  const finding: LocalFinding = {
+    kind: texts.disk.kind,
+    severity: "warning",
+    what: `broker ${nodeId} is idle, and a test write to its disk takes over ${probeMsMax} ms`,
+    next: `run health again in a few seconds; if this stays, ${diskAdvice}`,
+    resources: [],
+  };
+  const wait = (_: unknown, within: AbortSignal) => untilAborted(probe, within).then(() => []);
+  return gather<unknown, LocalFinding>(clock, probeMsMax, signal, [probe], wait, () => [finding]);
 }
 
 function suspectFinding(image: MetadataImage, { brokerId, cause, evidence, obstacle }: Suspect): HealthFinding {

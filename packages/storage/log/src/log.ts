@@ -322,6 +322,11 @@ export interface LogStore {
   readonly commitTotals: CommitTotals;
   /** The serial number, from 1, of the oldest segment read in progress. It stays the same while that read hangs. */
   readonly oldestPendingRead?: number | undefined;
+  /**
+   * If no commit has run for some seconds, makes a small synced write, which counts as a commit in `commitTotals`.
+   * @returns the end of that write, which never rejects; undefined if none is running.
+   */
+  probeDisk(): Promise<void> | undefined;
   /** Sets the one listener for changes of `syncStall`. */
   onSyncStall(listener: () => void): void;
   /**

@@ -8,6 +8,7 @@ import { CommitPacer } from "./commit-pacer.ts";
 import { Committer } from "./committer.ts";
 import type { Control } from "./committer-options.ts";
 import { DirectCommitter } from "./direct-committer.ts";
+import { DiskProbe } from "./disk-probe.ts";
 import { Flusher } from "./flusher.ts";
 import { commitAlignmentBytes, partitionBytes } from "./frame.ts";
 import { journalMetrics } from "./journal-metrics.ts";
@@ -54,6 +55,7 @@ export class Journal {
   readonly #direct: DirectCommitter;
   readonly #flusher: Flusher;
   readonly #stallDetector: StallDetector;
+  readonly #probe: DiskProbe;
   readonly #clock: Clock;
   readonly #tuning: JournalTuning;
   /** False until the store has finished opening the data directory. */
@@ -76,6 +78,7 @@ export class Journal {
     this.#onFailure = onFailure;
     const stallDetector = new StallDetector({ clock, logger: ports.logger, onStall: options.onStall });
     this.#stallDetector = stallDetector;
+    this.#probe = new DiskProbe(ports.disk, stallDetector, onFailure);
     const metrics = journalMetrics(ports.metrics, ring, stallDetector);
     this.#pacer = new CommitPacer(tuning, () => this.#committer.resumePaced());
     this.#committer = new Committer({
@@ -248,6 +251,12 @@ export class Journal {
     return this.#committer.isStarved || this.#direct.isStuck;
   }
 
+  /** See `LogStore.probeDisk`. */
+  probeDisk(): Promise<void> | undefined {
+    if (!this.#isClosing) this.#probe.startIfIdle();
+    return this.#probe.running;
+  }
+
   get commitTotals(): CommitTotals {
     return this.#stallDetector.totals;
   }
@@ -281,7 +290,13 @@ export class Journal {
   async fail(): Promise<void> {
     this.#isClosing = true;
     this.#growthTimer?.cancel();
-    await Promise.all([this.#committer.fail(), this.#direct.fail(), this.#flusher.stop(), this.#growth]);
+    await Promise.all([
+      this.#committer.fail(),
+      this.#direct.fail(),
+      this.#flusher.stop(),
+      this.#growth,
+      this.#probe.running,
+    ]);
   }
 
   /** Commits the queued appends and frames, and stops background syncs. No frame may be queued afterwards. */
@@ -292,6 +307,7 @@ export class Journal {
     this.#growthTimer?.cancel();
     await this.#flusher.stop();
     await this.#growth;
+    await this.#probe.running;
   }
 
   async close(): Promise<void> {

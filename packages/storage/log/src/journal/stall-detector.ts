@@ -36,6 +36,7 @@ export class StallDetector {
   /** Each owner's latest commit. A poll removes those that have ended. */
   readonly #commits = new Map<object, Commit>();
   readonly #totals = { count: 0, durationMs: 0, bytes: 0 };
+  #lastEndedMs: number;
   #polls = 0;
   /** Polls since the last one that found a slow commit. */
   #healthyPolls = 0;
@@ -44,6 +45,12 @@ export class StallDetector {
 
   constructor(options: StallDetectorOptions) {
     this.#options = options;
+    this.#lastEndedMs = options.clock.monotonicMs();
+  }
+
+  /** How long no commit has been running. */
+  get idleMs(): number {
+    return this.#oldestRunning() === undefined ? this.#options.clock.monotonicMs() - this.#lastEndedMs : 0;
   }
 
   /** The age of the oldest running commit, including any wait for a journal file; 0 if idle. */
@@ -83,7 +90,8 @@ export class StallDetector {
     if (commit?.isRunning !== true) return;
     commit.isRunning = false;
     this.#totals.count += 1;
-    this.#totals.durationMs += this.#options.clock.monotonicMs() - commit.startedMs;
+    this.#lastEndedMs = this.#options.clock.monotonicMs();
+    this.#totals.durationMs += this.#lastEndedMs - commit.startedMs;
   }
 
   close(): void {

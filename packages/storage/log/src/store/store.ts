@@ -292,6 +292,10 @@ export class JournaledLogStore implements LogStore {
     return this.#opened.context.files.oldestPendingRead;
   }
 
+  probeDisk(): Promise<void> | undefined {
+    return this.#journal.probeDisk();
+  }
+
   onSyncStall(listener: () => void): void {
     this.#onSyncStall = listener;
   }
