@@ -54,7 +54,7 @@ function stalled(status: BalanceStatus | undefined): LocalFinding | undefined {
 /** Looks for one replica that could move to a much emptier broker, since racks may rule that out. */
 async function uneven({ brokers, topics }: MetadataImage, clock: Clock): Promise<LocalFinding | undefined> {
   const all = [...brokers.values()];
-  if (all.length < 2 || all.some(({ isFenced }) => isFenced)) return undefined;
+  if (all.length < 2 || all.some(({ isFenced, demotion }) => isFenced || demotion)) return undefined;
   const slicer = new TimeSlicer(clock);
   const counts = new Map<NodeId, number>(all.map(({ id }) => [id, 0]));
   for (const { partitions } of topics.values()) {

@@ -37,7 +37,8 @@ const unregisteredCodes: readonly ErrorCode[] = ["STALE_BROKER_EPOCH", "BROKER_I
 const leaderless: Failure = {
   code: "NOT_CONTROLLER",
   message:
-    "the controller in this process knows of no leader. If it was removed from the quorum, add it again with `varve controller add`, " +
+    "the controller in this process knows of no leader. Check that most controllers are up and can reach this node's cluster listener. " +
+    "If it was removed from the quorum, add it again with `varve controller add`, " +
     "or remove the controller role from this node",
 };
 const staleDirectory =
@@ -198,7 +199,11 @@ export class Membership {
           continue;
         }
         if (!errorTable[failure.code].retriable && !transientCodes.includes(failure.code)) throw error;
-        this.#report("waiting to register with the controller", failure);
+        const hint =
+          failure.code === "NOT_CONTROLLER"
+            ? "; check that most controllers are up, and this node's DNS and routes to them"
+            : "";
+        this.#report("waiting to register with the controller", { ...failure, message: failure.message + hint });
       }
       await sleep(clock, backoff.delayMs(++backoffs), signal);
     }

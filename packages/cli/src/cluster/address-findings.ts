@@ -53,7 +53,7 @@ export async function addressFindings(
     if (failure === undefined || other === undefined || (isLocal(address) && !failure.isSilent)) return [];
     const severity = options.bootstrap.some(isLocal) && !isLocal(address) ? "warning" : "problem";
     const what = `broker ${brokerId}'s ${protocol} address ${address} is unreachable from here, unlike ${other.address}: ${failure.message}`;
-    const next = `check its firewall and its advertised address; meanwhile \`varve cluster demote ${nodeOfBroker(brokerId)}\` moves its leaderships away`;
+    const next = `check its firewall and its advertised address; meanwhile \`varve cluster demote ${nodeOfBroker(brokerId)}\` keeps leaderships off it`;
     return [{ kind: "address-unreachable", severity, what, next, brokerId, resources: [] }];
   });
 }

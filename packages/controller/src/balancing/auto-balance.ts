@@ -59,6 +59,8 @@ export class AutoBalance {
     if (isRestarting || running?.goal === "decommission") return undefined;
     const hasJoined =
       running?.isAutomatic !== false &&
+      // Evening out can wait until no replica would move onto a degraded broker.
+      [...image.brokers.values()].every(({ isFenced, demotion }) => isFenced || demotion === undefined) &&
       brokers.some(({ id, isFenced }) => !isFenced && !balancedBrokers.includes(id)) &&
       brokers.every(({ sinceMs }) => sinceMs >= setting("auto.balance.join.delay.ms"));
     const isNewlyLost = (id: NodeId) =>

@@ -1,7 +1,7 @@
 // The `replication` readiness check: after a start it fails until the broker is back in its ISRs,
 // and then passes for good, so that a later ISR change does not take a serving node out of use.
 
-import type { MetadataImage } from "@varve/metadata";
+import { type MetadataImage, unseatedBrokers } from "@varve/metadata";
 import { type NodeId, type PartitionId, partitionKey } from "@varve/model";
 import { type Ports, sleep } from "@varve/runtime";
 import type { PeerCalls } from "./peer-calls.ts";
@@ -39,7 +39,11 @@ export class IsrRejoin {
   /** Names no topic. */
   get problem(): string | undefined {
     const { count } = this.#behind();
-    return count === 0 ? undefined : `catching up; partitions whose ISR this broker has yet to rejoin: ${count}`;
+    const { nodeId, image } = this.#options;
+    const state = unseatedBrokers(image()).includes(nodeId)
+      ? "demoted, as `varve cluster health` explains"
+      : "catching up";
+    return count === 0 ? undefined : `${state}; partitions whose ISR this broker has yet to rejoin: ${count}`;
   }
 
   /** Resolves once the check has passed, or `signal` has aborted. */

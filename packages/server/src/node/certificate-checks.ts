@@ -49,9 +49,10 @@ function parseKey({ label, text }: PemFile): KeyObject {
 /** Undefined if the file's first certificate is valid now. */
 export function validityProblem(cert: PemFile): string | undefined {
   const { validFrom, validTo } = parseCertificates(cert)[0]!;
-  if (Date.now() > Date.parse(validTo)) return `${cert.label} expired on ${new Date(validTo).toISOString()}`;
+  const now = `this machine's clock says ${new Date().toISOString()}`;
+  if (Date.now() > Date.parse(validTo)) return `${cert.label} expired on ${new Date(validTo).toISOString()}; ${now}`;
   return Date.now() < Date.parse(validFrom)
-    ? `${cert.label} is not valid until ${new Date(validFrom).toISOString()}`
+    ? `${cert.label} is not valid until ${new Date(validFrom).toISOString()}; ${now}`
     : undefined;
 }
 

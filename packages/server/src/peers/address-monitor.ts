@@ -92,7 +92,7 @@ export class AddressMonitor {
       const { failures = 0, message } = this.#known.get(address) ?? {};
       if (failures < failuresMin) return [];
       const what = `broker ${watched.id}'s address ${address} is no longer reachable from broker ${this.#nodeId}: ${message}`;
-      const next = `check its firewall; if clients cannot reach it either, \`varve cluster demote ${nodeOfBroker(watched.id)}\` moves its leaderships away`;
+      const next = `check its firewall; if clients cannot reach it either, \`varve cluster demote ${nodeOfBroker(watched.id)}\` keeps leaderships off it`;
       return { kind: "address-unreachable", severity: "warning", what, next, brokerId: watched.id, resources: [] };
     });
   }
