@@ -2,7 +2,7 @@
 // the operator. Demotions come from the metadata, and the current evidence from the active controller.
 
 import type { DemotionObstacle, HealthFinding, Suspect } from "@varve/api";
-import type { BrokerImage, MetadataImage } from "@varve/metadata";
+import { type BrokerImage, effectiveMinInSync, type MetadataImage } from "@varve/metadata";
 import { countNodes, type DemotionCause, featureLevels, type NodeId, nodeOfBroker } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
@@ -152,9 +152,11 @@ function demotedFinding(
 /** Says which partitions still depend on a demoted broker. */
 function remainingDuties({ topics, brokers }: MetadataImage, id: NodeId): string {
   let [seats, led] = [0, 0];
-  for (const { partitions } of topics.values()) {
-    for (const { inSyncReplicas, leader } of partitions.values()) {
-      if (inSyncReplicas.includes(id)) seats += 1;
+  for (const { partitions, config } of topics.values()) {
+    for (const state of partitions.values()) {
+      const { replicas, inSyncReplicas, leader } = state;
+      const isNeeded = inSyncReplicas.length < effectiveMinInSync(config["min.insync.replicas"], state);
+      if (inSyncReplicas.includes(id) || (isNeeded && replicas.includes(id))) seats += 1;
       if (leader === id) led += 1;
     }
   }

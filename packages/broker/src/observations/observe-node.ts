@@ -19,11 +19,13 @@ export function observeNode(observers: Observers): NodeObservations {
   const { logs, stallMonitor, resourceMonitor, peerMonitor } = observers;
   const { pendingMs, isStalled } = logs.commitTotals;
   const clockErrorMs = observers.clockErrorMs?.();
+  // Hung reads can fill the thread pool and so block fsyncs, or the reverse, so both are named.
+  const stalls = [isStalled && `an fsync has been pending for ${Math.round(pendingMs / 1_000)} s`, stallMonitor.stall];
   return {
     ...resourceMonitor.observations,
     ...peerMonitor.observations,
     pendingCommitMs: Math.round(pendingMs),
-    stall: isStalled ? `an fsync has been pending for ${Math.round(pendingMs / 1_000)} s` : stallMonitor.stall,
+    stall: stalls.filter(Boolean).join(", and ") || undefined,
     clockErrorMs: clockErrorMs === undefined ? undefined : Math.round(clockErrorMs),
   };
 }

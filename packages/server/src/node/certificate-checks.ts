@@ -49,10 +49,10 @@ function parseKey({ label, text }: PemFile): KeyObject {
 /** Undefined if the file's first certificate is valid now. */
 export function validityProblem(cert: PemFile): string | undefined {
   const { validFrom, validTo } = parseCertificates(cert)[0]!;
-  const now = `this machine's clock says ${new Date().toISOString()}`;
-  if (Date.now() > Date.parse(validTo)) return `${cert.label} expired on ${new Date(validTo).toISOString()}; ${now}`;
+  if (Date.now() > Date.parse(validTo))
+    return `${cert.label} expired on ${new Date(validTo).toISOString()}, by this machine's clock`;
   return Date.now() < Date.parse(validFrom)
-    ? `${cert.label} is not valid until ${new Date(validFrom).toISOString()}; ${now}`
+    ? `${cert.label} is not valid until ${new Date(validFrom).toISOString()}; check this machine's clock`
     : undefined;
 }
 
