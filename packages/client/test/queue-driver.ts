@@ -94,6 +94,7 @@ export class QueueDriver {
       builders,
     } as const;
     this.queue = new BatchQueue("orders", 0, queueOptions, {
+      firstEpoch: 0,
       split: () => {},
       charged: () => {},
       settled: () => {},

@@ -17,27 +17,32 @@ import type { Brokers } from "../../connection/brokers/brokers.ts";
 import { BatchQueue } from "./batch-queue.ts";
 import { ticketOf } from "./batch-records.ts";
 import { FlushTracker } from "./flush-tracker.ts";
+import { IdleTopics, rememberedTopicsMax } from "./idle-topics.ts";
 import { StickyPartition } from "./partitioner.ts";
 import type { PendingBatch } from "./pending-batch.ts";
 import { ProducerTopic } from "./producer-topic.ts";
 import type { QueueOwner } from "./queue-owner.ts";
 import { type PlacerOptions, type PlacerOwner, type RecordBuffer, RecordPlacer } from "./record-placer.ts";
 import { type PartitionName, skippedError } from "./settlement.ts";
+import type { TransactionLink } from "./transaction-link.ts";
 import type { WholeBatch } from "./whole-batch.ts";
 
-/** Bounds memory, since sequence numbers must be kept for every topic ever written. */
-const producerTopicsMax = 10_000;
+/** Bounds the memory of the topics that cannot be forgotten. */
+const producerTopicsMax = 2 * rememberedTopicsMax;
 
 export interface AccumulatorOptions extends PlacerOptions {
   readonly entropy: Entropy;
   readonly brokers: Brokers;
   readonly bufferBytes: number;
   readonly batchBytes: number;
+  readonly transaction: TransactionLink | undefined;
 }
 
 export interface AccumulatorOwner extends PlacerOwner {
   /** Whether the stream to this broker was lost and it has not responded since. */
   isDisconnected(address: string): boolean;
+  /** An idle topic was dropped. */
+  forgotten(topicName: string): void;
   /** A batch was acknowledged. */
   stored(): void;
   /** A fatal error. */
@@ -56,12 +61,20 @@ export class Accumulator implements QueueOwner, RecordBuffer {
   readonly #owner: AccumulatorOwner;
   readonly #topics = new Map<string, ProducerTopic>();
   readonly #placer: RecordPlacer;
+  readonly #idleTopics: IdleTopics;
   #usedBytes = 0;
 
   constructor(options: AccumulatorOptions, owner: AccumulatorOwner) {
     this.#options = options;
     this.#owner = owner;
     this.#placer = new RecordPlacer(options, this.#topics, this, owner);
+    this.#idleTopics = new IdleTopics(options.clock, this.#topics, options.transaction, (name) =>
+      owner.forgotten(name),
+    );
+  }
+
+  get firstEpoch(): number {
+    return this.#idleTopics.firstEpoch;
   }
 
   get usedBytes(): number {
@@ -151,13 +164,15 @@ export class Accumulator implements QueueOwner, RecordBuffer {
 
   /** Makes the topic known to `stop` before any of its records is taken. @throws as `add`. */
   register(topicName: string): void {
-    if (!this.#topics.has(topicName)) this.#newTopic(topicName);
+    const topic = this.#topics.get(topicName) ?? this.#newTopic(topicName);
+    topic.mayBeStopped = this.#options.queue.stopOnError;
   }
 
   /** See `Producer.pin`. @throws as `add`. */
   pin(topicName: string, topicId: TopicId): boolean {
     const known = this.#topics.get(topicName);
     if (known !== undefined) return known.pinnedId === topicId;
+    if (this.#topics.size >= rememberedTopicsMax) return false;
     const topic = this.#newTopic(topicName);
     topic.pinnedId = topicId;
     if (topic.metadata?.topicId !== topicId) topic.metadata = topic.placedBy = undefined;
@@ -266,10 +281,12 @@ export class Accumulator implements QueueOwner, RecordBuffer {
   #newTopic(name: string): ProducerTopic {
     validateTopicName(name);
     const { entropy, batchBytes, metadata } = this.#options;
-    if (this.#topics.size >= producerTopicsMax) {
+    const isFull = this.#topics.size >= producerTopicsMax;
+    this.#idleTopics.noteNewTopic(isFull);
+    if (isFull) {
       throw new ClusterError(
         "POLICY_VIOLATION",
-        `topic ${name}: one producer writes to ${producerTopicsMax} topics at most`,
+        `topic ${name}: one producer writes to ${producerTopicsMax} topics at most at a time; flush it, or use another`,
       );
     }
     const known = metadata.get(name);

@@ -52,6 +52,15 @@ export class BatchQueue {
     return this.#batches.isActive;
   }
 
+  /** With `stopOnError`: whether a batch has failed. */
+  get isStopped(): boolean {
+    return this.#batches.stoppedBy !== undefined;
+  }
+
+  get sequenceRun(): SequenceRun | undefined {
+    return this.#batches.run;
+  }
+
   get isLeaderSuspect(): boolean {
     return this.#batches.retry.suspectSinceMs !== undefined;
   }
@@ -353,7 +362,12 @@ export class BatchQueue {
    * @returns false while a broken run drains, or if epochs run out.
    */
   #ensureRun(topicId: TopicId, producer: ProducerIdentity | undefined): boolean {
-    this.#batches.run ??= new SequenceRun(topicId, producer?.producerId, producer?.producerEpoch ?? 0, 0);
+    this.#batches.run ??= new SequenceRun(
+      topicId,
+      producer?.producerId,
+      Math.max(producer?.producerEpoch ?? 0, this.#owner.firstEpoch),
+      0,
+    );
     if (!this.#batches.run.isBroken && this.#batches.run.matches(topicId, producer?.producerId)) return true;
     if (this.#batches.sent.length > 0) return false;
     const next = this.#batches.run.successor(topicId, producer?.producerId);

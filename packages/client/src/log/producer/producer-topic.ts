@@ -18,6 +18,8 @@ export class ProducerTopic {
   pinnedId: TopicId | undefined;
   /** With `stopOnError`: a record failed before it had a partition, so no further one is taken. */
   stoppedBy: Failure | undefined;
+  /** With `stopOnError`: a record has waited outside the buffer, where it can fail and so stop the topic. */
+  mayBeStopped = false;
   /** In order. While the topic is known: those whose partition is not, and with `stopOnError` all later ones. */
   held: HeldRecord[] = [];
   /** Records accepted so far. */
@@ -36,6 +38,12 @@ export class ProducerTopic {
     this.placedBy = metadata;
     this.sticky = sticky;
     this.#isAvailable = isAvailable;
+  }
+
+  /** Whether it has no unsettled record, and nothing to remember but its sequence numbers. */
+  get isIdle(): boolean {
+    if (this.pinnedId !== undefined || this.stoppedBy !== undefined || this.mayBeStopped) return false;
+    return this.held.length === 0 && !this.queues.some((queue) => queue?.isActive || queue?.isStopped);
   }
 
   /** @returns undefined if the topic or the requested partition is unknown. */

@@ -33,6 +33,8 @@ export interface QueueOptions {
 }
 
 export interface QueueOwner {
+  /** The lowest producer epoch for a partition's first batch. */
+  readonly firstEpoch: number;
   /** Buffer usage changed by `bytes`, which may be negative. */
   charged(bytes: number): void;
   /** The batch is replaced by these, which hold its records. */

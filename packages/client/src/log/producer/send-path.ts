@@ -74,11 +74,23 @@ export function createSendPath(
     waits: context.waits,
   };
   const accumulator: Accumulator = new Accumulator(
-    { clock, entropy, brokers, metadata, bufferBytes, batchBytes, deliveryTimeoutMs, unknownTopicMs, queue },
+    {
+      clock,
+      entropy,
+      brokers,
+      metadata,
+      bufferBytes,
+      batchBytes,
+      deliveryTimeoutMs,
+      unknownTopicMs,
+      queue,
+      transaction,
+    },
     {
       ready: (ready: BatchQueue) => sender.wake(ready),
       leaderChanged: (moved: BatchQueue) => sender.leaderChanged(moved),
       isDisconnected: (address) => sender.isDisconnected(address),
+      forgotten: (topic) => sender.forget(topic),
       stored: progressed,
       released: options.released,
       unreported: options.unreported,

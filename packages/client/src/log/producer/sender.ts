@@ -102,6 +102,10 @@ export class Sender {
     }
   }
 
+  forget(topic: string): void {
+    this.#limits.forget(topic);
+  }
+
   isDisconnected(address: string): boolean {
     return this.#routes.get(address)?.stream.isDisconnected ?? false;
   }

@@ -47,6 +47,10 @@ export class TopicLimits {
     return true;
   }
 
+  forget(topic: string): void {
+    this.#known.delete(topic);
+  }
+
   /** @param compressibleBytes the size of the batch that waits, if its producer compresses. */
   async #lookUp(topic: string, compressibleBytes: number): Promise<void> {
     const asOfMs = this.#clock.monotonicMs();

@@ -1,0 +1,62 @@
+// Forgets a producer's idle topics once it has many. Their sequence numbers are lost, so every
+// partition that is written afterwards for the first time starts in a higher producer epoch.
+
+import type { Clock } from "@varve/runtime";
+import { producerEpochMax, type SequenceRun } from "./idempotence.ts";
+import type { ProducerTopic } from "./producer-topic.ts";
+import type { TransactionLink } from "./transaction-link.ts";
+
+/** A producer with no more topics than this forgets none. */
+export const rememberedTopicsMax = 10_000;
+/** Each sweep visits every topic and uses up an epoch, so it waits for this many new topics. */
+const newTopicsPerSweep = 1_000;
+/** Leaves half of the epochs to each partition's own retries. */
+const forgottenEpochMax = producerEpochMax >> 1;
+
+export class IdleTopics {
+  /** Above the epoch of every forgotten partition, so that no broker takes a new batch for a duplicate. */
+  firstEpoch = 0;
+  readonly #clock: Clock;
+  readonly #topics: Map<string, ProducerTopic>;
+  readonly #transaction: TransactionLink | undefined;
+  readonly #onForgotten: (name: string) => void;
+  #newTopics = 0;
+
+  constructor(
+    clock: Clock,
+    topics: Map<string, ProducerTopic>,
+    transaction: TransactionLink | undefined,
+    onForgotten: (name: string) => void,
+  ) {
+    this.#clock = clock;
+    this.#topics = topics;
+    this.#transaction = transaction;
+    this.#onForgotten = onForgotten;
+  }
+
+  /** Call before a topic is added. @param isRejected the producer has no space for it. */
+  noteNewTopic(isRejected: boolean): void {
+    this.#newTopics += 1;
+    const isDue = isRejected || (this.#topics.size >= rememberedTopicsMax && this.#newTopics >= newTopicsPerSweep);
+    // The caller may be a callback that runs while another topic's records are between two lists.
+    if (isDue) this.#clock.defer(() => this.#newTopics > 0 && this.#sweep());
+  }
+
+  #sweep(): void {
+    this.#newTopics = 0;
+    for (const topic of this.#topics.values()) {
+      const runs = topic.queues.flatMap((queue) => queue?.sequenceRun ?? []);
+      if (!topic.isIdle || !runs.every((run) => this.#canRestart(run))) continue;
+      if (this.#transaction === undefined)
+        for (const { epoch, producerId } of runs)
+          if (producerId !== undefined) this.firstEpoch = Math.max(this.firstEpoch, epoch + 1);
+      this.#topics.delete(topic.name);
+      this.#onForgotten(topic.name);
+    }
+  }
+
+  /** A transactional producer cannot choose its epoch, but each transaction has a new one. */
+  #canRestart(run: SequenceRun): boolean {
+    return this.#transaction === undefined ? run.epoch < forgottenEpochMax : run.isOutdated(this.#transaction.identity);
+  }
+}
