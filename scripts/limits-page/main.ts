@@ -10,6 +10,7 @@ import * as remoteFetches from "../../packages/broker/src/tiering/remote-fetches
 import { concurrentUploadsMax } from "../../packages/broker/src/tiering/tiering.ts";
 import { flowBytesMax } from "../../packages/client/src/jobs/queue-object/flow-sender.ts";
 import { pendingRequestsMax } from "../../packages/client/src/jobs/request-reply/requester.ts";
+import { producerTopicsMax, rememberedTopicsMax } from "../../packages/client/src/log/producer/idle-topics.ts";
 import { schemaCacheLimits } from "../../packages/client/src/log/schemas/schema-cache.ts";
 import { passwordBytesMax } from "../../packages/client/src/log/security-admin/requests.ts";
 import { pipelineIdLengthMax } from "../../packages/client/src/log/transaction/pipeline.ts";
@@ -86,6 +87,7 @@ ${header}
 | Deleted topics that a broker, even a dead one, has yet to clean up | ${count(cluster.removedTopicsMax)} | POLICY_VIOLATION on creation |
 | Batch size, \`max.message.bytes\` | ${size(batchSize.default)} by default, at most ${size(batchSize.max)} | MESSAGE_TOO_LARGE |
 | Batch, decompressed | ${size(record.decompressedBytesMax)} | MESSAGE_TOO_LARGE |
+| Topics that one SDK producer writes to at a time | ${count(producerTopicsMax)}. Above ${count(rememberedTopicsMax)}, it forgets idle ones. | POLICY_VIOLATION |
 | Idempotent producers | ${count(producersMax)} per partition, ${count(brokerProducersMax)} per broker | Idle ones are [evicted](../formats/segment.md#producer-eviction) |
 
 ## Requests

@@ -39,6 +39,7 @@ beforeAll(async () => {
       metrics: nodeMetrics(),
       logger: { info() {}, error: console.error },
     },
+    cluster: {},
     topic: async () => ({ partitionCount: 1, config: defaults(topicConfigTable) }),
     node: { isUsable: true, connected: { producer: () => producer } },
   } as unknown as Gateway;

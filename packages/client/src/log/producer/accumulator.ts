@@ -17,7 +17,7 @@ import type { Brokers } from "../../connection/brokers/brokers.ts";
 import { BatchQueue } from "./batch-queue.ts";
 import { ticketOf } from "./batch-records.ts";
 import { FlushTracker } from "./flush-tracker.ts";
-import { IdleTopics, rememberedTopicsMax } from "./idle-topics.ts";
+import { IdleTopics, producerTopicsMax, rememberedTopicsMax } from "./idle-topics.ts";
 import { StickyPartition } from "./partitioner.ts";
 import type { PendingBatch } from "./pending-batch.ts";
 import { ProducerTopic } from "./producer-topic.ts";
@@ -26,9 +26,6 @@ import { type PlacerOptions, type PlacerOwner, type RecordBuffer, RecordPlacer }
 import { type PartitionName, skippedError } from "./settlement.ts";
 import type { TransactionLink } from "./transaction-link.ts";
 import type { WholeBatch } from "./whole-batch.ts";
-
-/** Bounds the memory of the topics that cannot be forgotten. */
-const producerTopicsMax = 2 * rememberedTopicsMax;
 
 export interface AccumulatorOptions extends PlacerOptions {
   readonly entropy: Entropy;
@@ -281,6 +278,7 @@ export class Accumulator implements QueueOwner, RecordBuffer {
   #newTopic(name: string): ProducerTopic {
     validateTopicName(name);
     const { entropy, batchBytes, metadata } = this.#options;
+    if (this.#topics.size >= producerTopicsMax && this.#usedBytes === 0) this.#idleTopics.sweep();
     const isFull = this.#topics.size >= producerTopicsMax;
     this.#idleTopics.noteNewTopic(isFull);
     if (isFull) {

@@ -8,6 +8,8 @@ import type { TransactionLink } from "./transaction-link.ts";
 
 /** A producer with no more topics than this forgets none. */
 export const rememberedTopicsMax = 10_000;
+/** Bounds the memory of the topics that cannot be forgotten. */
+export const producerTopicsMax: number = 2 * rememberedTopicsMax;
 /** Each sweep visits every topic and uses up an epoch, so it waits for this many new topics. */
 const newTopicsPerSweep = 1_000;
 /** Leaves half of the epochs to each partition's own retries. */
@@ -39,10 +41,11 @@ export class IdleTopics {
     this.#newTopics += 1;
     const isDue = isRejected || (this.#topics.size >= rememberedTopicsMax && this.#newTopics >= newTopicsPerSweep);
     // The caller may be a callback that runs while another topic's records are between two lists.
-    if (isDue) this.#clock.defer(() => this.#newTopics > 0 && this.#sweep());
+    if (isDue) this.#clock.defer(() => this.#newTopics > 0 && this.sweep());
   }
 
-  #sweep(): void {
+  /** Call it only from a new turn of the event loop, or while the producer holds no record. */
+  sweep(): void {
     this.#newTopics = 0;
     for (const topic of this.#topics.values()) {
       const runs = topic.queues.flatMap((queue) => queue?.sequenceRun ?? []);
