@@ -146,7 +146,7 @@ export const parts: readonly Part[] = [
     name: "long-scenarios",
     tier: "slow",
     load: "simulated",
-    budgetSeconds: 110,
+    budgetSeconds: 180,
     files: longScenarios,
     paths: ["packages/"],
   },

@@ -100,19 +100,21 @@ test("a node of a cluster has every metric that docs/reference/metrics.md lists"
   expect(documented).toEqual(scraped.sort());
 });
 
-test("a demoted node is in no ISR until it is readmitted", async () => {
+test("a demoted node stays only in the ISRs that have no spare replica, until it is readmitted", async () => {
+  expect((await run(["topic", "create", "spare", "--partitions", "4", "--replication-factor", "3"])).code).toBe(0);
   expect(await run(["cluster", "demote", "2"])).toMatchObject({
     code: 0,
-    out: "node 2 is demoted until `varve cluster readmit 2`\n",
+    out: "node 2 is demoted until `varve cluster readmit 2`\npartitions that still need it in the ISR: 2, of which it leads 0\n",
   });
   expect((await run(["cluster", "nodes"])).out).toContain("demoted (operator)");
   expect(await run(["cluster", "health"])).toMatchObject({
     code: 7,
-    out: expect.stringContaining("broker 2 was demoted by an operator, so it leads no partition"),
+    out: expect.stringContaining("broker 2 was demoted by an operator, yet 2 partitions need it in the ISR"),
   });
   expect((await run(["cluster", "readmit", "2"])).code).toBe(0);
   expect((await run(["cluster", "health", "--wait"])).code).toBe(0);
   expect((await run(["partition", "elect"])).code).toBe(0);
+  expect((await run(["topic", "rm", "spare", "--yes"])).code).toBe(0);
 });
 
 test("a drained broker leads nothing until the drain is undone and an election runs", async () => {
