@@ -4,7 +4,6 @@ import { type ClusterHealth, connect, type Varve } from "@varve/client";
 import type { NodeId } from "@varve/model";
 import { nodeClock } from "@varve/runtime/node";
 import { grpcCaller, loadGrpcNetwork } from "@varve/transport-grpc";
-import { withDeadline } from "../../../packages/client/src/base/retries/deadline.ts";
 import { Subprocess } from "../../peers/subprocess.ts";
 import { bareEnvironment, varve as ownScript } from "../../support/processes/server-process.ts";
 import { type ClusterOptions, NamespacedCluster } from "../cycles/cluster.ts";
@@ -137,9 +136,9 @@ async function electController(
 ): Promise<void> {
   let paused: NodeId | undefined;
   const isElected = async () => {
-    const { controllerId, brokers } = await withDeadline(nodeClock, 10_000, "reading health", undefined, (signal) =>
-      healthAt(wanted, signal),
-    );
+    const deadline = new AbortController();
+    const timer = nodeClock.setTimer(10_000, () => deadline.abort());
+    const { controllerId, brokers } = await healthAt(wanted, deadline.signal).finally(() => timer.cancel());
     if (controllerId === undefined || controllerId === paused) return false;
     if (paused !== undefined) {
       processes.resume(paused);
