@@ -32,6 +32,12 @@ export function describeSettings({ set, unset }: Pick<ConfigChange, "set" | "uns
 /** Longer descriptions are shortened, since they hold text from the client. */
 const targetLengthMax = 1_000;
 
+/** A call that its client has cancelled may still take effect, like one that has timed out. It is no server error. */
+export function auditedFailure(error: unknown): Failure {
+  const isCancelled = error instanceof Error && error.name === "AbortError";
+  return isCancelled ? { code: "REQUEST_TIMED_OUT", message: error.message } : toFailure(error);
+}
+
 /** Writes one audit record per target, with the result at the same position. */
 export async function auditEach<Result extends Outcome<unknown>>(
   caller: Caller,
@@ -48,7 +54,7 @@ export async function auditEach<Result extends Outcome<unknown>>(
     audit((at) => (results[at]?.kind === "failed" ? results[at].failure : undefined));
     return results;
   } catch (error) {
-    audit(() => toFailure(error));
+    audit(() => auditedFailure(error));
     throw error;
   }
 }

@@ -2,9 +2,10 @@
 // knows the topic name that stands for an exchange or a queue.
 
 import type { DeclareOutcome, DeclareRequest, ExchangeApi } from "@varve/api";
-import { type ErrorCode, toFailure } from "@varve/model";
+import type { ErrorCode } from "@varve/model";
 import type { Caller } from "../acl/caller.ts";
 import type { Session } from "../gatekeeper.ts";
+import { auditedFailure } from "./batches.ts";
 
 /** Acts with the session's permissions. */
 export type ExchangeApiFor = (session: Pick<Session<unknown>, "principal" | "permissions" | "quotasOf">) => ExchangeApi;
@@ -24,7 +25,7 @@ export function guardExchanges(apiFor: ExchangeApiFor, caller: Caller): Exchange
           audit((at) => resultOf(outcomes[at]!));
           return outcomes;
         } catch (error) {
-          audit(() => toFailure(error).code);
+          audit(() => auditedFailure(error).code);
           throw error;
         }
       },
