@@ -121,36 +121,46 @@ test("a node whose fsyncs take seconds elects a successor of the active controll
     expect(seatsOf(cluster, cluster.bystander.nodeId)).toBe(3);
   }));
 
-test("topics that need a stalled node do not hold up the same producer's other topics", () =>
-  inHangCluster({}, async (cluster) => {
-    const { world, varve, bystander } = cluster;
-    for (const replicationFactor of [1, 2])
-      await world.run(varve.admin.createTopic({ name: `rf${replicationFactor}`, partitions: 3, replicationFactor }));
-    const sends: Promise<unknown>[] = [];
-    let longestMs = 0;
-    const write = async (rounds: number) => {
-      for (let round = 0; round < rounds; round += 1, await world.runFor(250)) {
-        const sentMs = world.nowMs;
-        for (const partition of [0, 1, 2]) {
-          const [healthy, ...others] = ["t", "rf1", "rf2"].map((topic) => varve.send(topic, { partition, value: "x" }));
-          sends.push(
-            ...others,
-            healthy!.then(() => (longestMs = Math.max(longestMs, world.nowMs - sentMs))),
-          );
+test.each([true, false])(
+  "topics that need a stalled node do not hold up a producer's other topics (idempotent: %s)",
+  (idempotent) =>
+    inHangCluster({}, async (cluster) => {
+      const { world, varve, bystander } = cluster;
+      for (const replicationFactor of [1, 2])
+        await world.run(varve.admin.createTopic({ name: `rf${replicationFactor}`, partitions: 3, replicationFactor }));
+      const sends: Promise<unknown>[] = [];
+      const producer = varve.producer({ idempotent });
+      let longestMs = 0;
+      const write = async (rounds: number) => {
+        for (let round = 0; round < rounds; round += 1, await world.runFor(250)) {
+          const sentMs = world.nowMs;
+          for (const partition of [0, 1, 2]) {
+            const [healthy, ...others] = ["t", "rf1", "rf2"].map((topic) =>
+              producer.send(topic, { partition, value: `${sentMs}/${partition}` }),
+            );
+            sends.push(
+              ...others,
+              healthy!.then(() => (longestMs = Math.max(longestMs, world.nowMs - sentMs))),
+            );
+          }
         }
+      };
+      await write(4);
+      const heal = degrade(cluster, bystander, { kind: "stalled-disk" });
+      await write(64);
+      heal();
+      await world.run(Promise.all(sends));
+      expect(longestMs).toBeLessThan(5_000);
+      for (const topic of ["t", "rf1", "rf2"]) {
+        const records = await world.run(Array.fromAsync(varve.consume(topic, { from: "earliest", until: "end" })));
+        const values = records.map((record) => record.text()).filter((value) => value !== "record");
+        const copies = Array.from(Map.groupBy(values, String).values(), ({ length }) => length);
+        expect(copies).toHaveLength(3 * 68);
+        // The old and the new leader may each keep a copy of a batch that they have failed.
+        expect(Math.max(...copies)).toBeLessThanOrEqual(idempotent ? 1 : 3);
       }
-    };
-    await write(4);
-    const heal = degrade(cluster, bystander, { kind: "stalled-disk" });
-    await write(64);
-    heal();
-    await world.run(Promise.all(sends));
-    expect(longestMs).toBeLessThan(5_000);
-    for (const topic of ["t", "rf1", "rf2"]) {
-      const records = await world.run(Array.fromAsync(varve.consume(topic, { from: "earliest", until: "end" })));
-      expect(records.filter((record) => record.text() === "x").length).toBe(3 * 68);
-    }
-  }));
+    }),
+);
 
 test("a shutdown that waits for a hung disk says so", () =>
   inHangCluster({}, async (cluster) => {

@@ -11,12 +11,25 @@ const timedOut: Failure = {
   message: "the write did not complete within the request timeout; it may still be stored",
 };
 
-/** An appended batch of an idempotent producer, which can send it again without storing it twice. */
-interface RetriableCommit {
+/** An appended batch that waits for its commit. */
+interface PendingCommit {
   readonly entry: number;
   readonly leadership: Leadership;
   readonly end: Offset;
   readonly wait: CommitWait;
+}
+
+/** For each leadership, the end of a batch that was failed because it could not commit, and the reason. */
+const stuckCommits = new WeakMap<Leadership, { readonly end: Offset; readonly obstacle: string }>();
+
+/**
+ * The error for an `acks=all` batch without a producer id, while an earlier batch is known to be stuck.
+ * Otherwise each retry of such a batch would append another copy.
+ */
+export function stuckCommitFailure(leadership: Leadership): Failure | undefined {
+  const stuck = stuckCommits.get(leadership);
+  if (stuck === undefined || leadership.highWatermark >= stuck.end) return undefined;
+  return { code: "NOT_ENOUGH_REPLICAS", message: stuck.obstacle };
 }
 
 export class PendingProduce implements PendingRequest {
@@ -25,9 +38,9 @@ export class PendingProduce implements PendingRequest {
   readonly #context: BrokerContext;
   readonly #results: Array<ProduceResult | undefined>;
   readonly #resolve: (results: readonly ProduceResult[]) => void;
-  /** Pending waits for log capacity or for a commit. */
+  /** Pending waits for log capacity. */
   #waits: { cancel(): void }[] = [];
-  #retriable: RetriableCommit[] = [];
+  #commits: PendingCommit[] = [];
   #remaining: number;
   #isSubmitted = false;
 
@@ -72,8 +85,8 @@ export class PendingProduce implements PendingRequest {
   }
 
   /** As `waitsFor`, but `onLate` may end the wait. */
-  waitsForRetriable(commit: RetriableCommit): void {
-    this.#retriable = appended(this.#retriable, commit);
+  waitsForCommit(commit: PendingCommit): void {
+    this.#commits = appended(this.#commits, commit);
   }
 
   /**
@@ -81,10 +94,11 @@ export class PendingProduce implements PendingRequest {
    * so they would hold up the healthy ones until the timeout.
    */
   onLate(): void {
-    for (const commit of this.#retriable) {
+    for (const commit of this.#commits) {
       const obstacle = this.isSettled(commit.entry) ? undefined : this.#obstacleTo(commit);
       if (obstacle === undefined) continue;
       commit.wait.cancel();
+      stuckCommits.set(commit.leadership, { end: commit.end, obstacle });
       const message = `${obstacle}; the write may still be stored`;
       this.settle(commit.entry, { kind: "failed", failure: { code: "NOT_ENOUGH_REPLICAS_AFTER_APPEND", message } });
     }
@@ -92,11 +106,11 @@ export class PendingProduce implements PendingRequest {
 
   expire(failure: Failure = timedOut): void {
     for (const wait of this.#waits) wait.cancel();
-    for (const { wait } of this.#retriable) wait.cancel();
+    for (const { wait } of this.#commits) wait.cancel();
     for (let entry = 0; entry < this.#results.length; entry += 1) this.settle(entry, { kind: "failed", failure });
   }
 
-  #obstacleTo({ leadership, end }: RetriableCommit): string | undefined {
+  #obstacleTo({ leadership, end }: PendingCommit): string | undefined {
     if (leadership.tooFewInSync !== undefined) return leadership.tooFewInSync.message;
     const { nodeId, metadata } = this.#context;
     const stopsWrites = (id: NodeId) => {

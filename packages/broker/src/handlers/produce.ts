@@ -21,7 +21,7 @@ import { internalTopicFailure, isInternal } from "../coordinators/internal-topic
 import { confirmReadOnly, readOnlyFailure } from "../mirror/read-only.ts";
 import type { GatedBatch, WriteGate } from "../transactions/write-gate.ts";
 import { classOfBatch } from "../write-class.ts";
-import { PendingProduce } from "./pending-produce.ts";
+import { PendingProduce, stuckCommitFailure } from "./pending-produce.ts";
 import { delayWrite, hasDelayedWrite } from "./produce-order.ts";
 
 type Target = Pick<GatedBatch, "partition" | "leadership">;
@@ -267,6 +267,7 @@ function append(
   const failure =
     readOnlyFailure(context.metadata.image, partition) ??
     (acks === "all" ? leadership.tooFewInSync : undefined) ??
+    (acks === "all" && producerIdOf(entry.batch, 0) < 0 ? stuckCommitFailure(leadership) : undefined) ??
     check?.(partition, leadership);
   if (failure !== undefined) return pending.fail(index, failure);
   if (entry.awaitsFirstBatch && !knowsProducer(partition, entry.batch)) return pending.fail(index, beforeFirstBatch);
@@ -288,8 +289,7 @@ function append(
     appendTimeMs,
     logStart: partition.history.logStart,
   };
-  if (acks === "all")
-    whenCommitted(leadership, result.lastOffset, stored, index, pending, producerIdOf(entry.batch, 0) >= 0);
+  if (acks === "all") whenCommitted(leadership, result.lastOffset, stored, index, pending);
   else pending.settle(index, stored);
 }
 
@@ -299,14 +299,11 @@ function whenCommitted(
   stored: ProduceResult,
   index: number,
   pending: PendingProduce,
-  isIdempotent: boolean,
 ): void {
   const end = (lastOffset + 1) as Offset;
   const wait = leadership.whenCommitted(end, (failure) => {
     if (failure === undefined) pending.settle(index, stored);
     else pending.fail(index, failure);
   });
-  if (wait === undefined) return;
-  if (isIdempotent) pending.waitsForRetriable({ entry: index, leadership, end, wait });
-  else pending.waitsFor(wait);
+  if (wait !== undefined) pending.waitsForCommit({ entry: index, leadership, end, wait });
 }
