@@ -111,6 +111,11 @@ test("a demoted node stays only in the ISRs that have no spare replica, until it
     code: 7,
     out: expect.stringContaining("broker 2 was demoted by an operator, yet 2 partitions need it in the ISR"),
   });
+  // For one partition of "spare", only the demoted node could replace node 4.
+  expect(await run(["partition", "move", "--from", "4"])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("nothing was moved"),
+  });
   expect((await run(["cluster", "readmit", "2"])).code).toBe(0);
   expect((await run(["cluster", "health", "--wait"])).code).toBe(0);
   expect((await run(["partition", "elect"])).code).toBe(0);
