@@ -22,10 +22,10 @@ function rejectConnections({ world: { network } }: HangCluster, { name }: Superv
 }
 
 /** Opens a connection that sends nothing. */
-async function dialKafka({ world }: HangCluster, { name }: SupervisedServer): Promise<{ isClosed: boolean }> {
+async function dial({ world }: HangCluster, { name }: SupervisedServer, port = 9092): Promise<{ isClosed: boolean }> {
   const connection = { isClosed: false };
   const events = { data() {}, closed: () => Object.assign(connection, { isClosed: true }) };
-  await world.run(world.node("client").ports.tcp.connect(`${name}:9092`, events, new AbortController().signal));
+  await world.run(world.node("client").ports.tcp.connect(`${name}:${port}`, events, new AbortController().signal));
   return connection;
 }
 
@@ -73,15 +73,15 @@ test.each(["with", "without"])("clients leave two nodes of five that are cut off
     const others = servers.filter((server) => server !== observer.activeController);
     const minority = [others[0]!, how === "with" ? observer.activeController! : others[1]!];
     const majority = servers.filter((server) => !minority.includes(server));
-    const kafka = await dialKafka(cluster, minority[0]!);
+    const kafka = await dial(cluster, minority[0]!);
     world.network.partition(...[minority, majority].map((side) => side.map(({ name }) => name)));
     expect(longest(await cluster.measure(10_000))).toBeLessThan(10_000);
     expect(kafka.isClosed).toBe(true);
     for (const server of minority) expect(viewProblem(server)).toContain("reaches no majority");
     for (const server of majority) expect(viewProblem(server)).toBeUndefined();
     const health = await healthFrom(cluster, minority[0]!);
-    expect(health.view).toMatchObject({ isStale: true });
-    expect(health.controllers.filter(({ isUp }) => !isUp)).toEqual([]);
+    expect(health.view).toMatchObject({ isStale: true, isCutOff: true });
+    for (const { what } of healthProblems(health)) expect(what).toContain("reaches no majority");
   }),
 );
 
@@ -89,7 +89,7 @@ test("clients leave a node behind a firewall that rejects connections", () =>
   inTraffic({ config: withKafka }, async (cluster) => {
     const { bystander } = cluster;
     rejectConnections(cluster, bystander);
-    const kafka = await dialKafka(cluster, bystander);
+    const kafka = await dial(cluster, bystander);
     expect(longest(await cluster.measure(10_000))).toBeLessThan(5_000);
     expect(kafka.isClosed).toBe(true);
     // Stopped nodes reject connections too, so health gives both explanations.
@@ -104,11 +104,50 @@ test("a node that its peers reject stays ready, and keeps its Kafka clients whil
   inHangCluster({ config: withKafka }, async (cluster) => {
     const { world, bystander } = cluster;
     rejectConnections(cluster, bystander);
-    const kafka = await dialKafka(cluster, bystander);
+    const kafka = await dial(cluster, bystander);
     await world.runFor(8_000);
     expect(kafka.isClosed).toBe(false);
     expect(viewProblem(bystander)).toBeUndefined();
   }));
+
+test.each(["drops", "rejects"])("a node behind a firewall that %s turns away the clients that arrive late", (how) =>
+  inHangCluster({ config: { "mqtt.listener": "0.0.0.0:1883" } }, async (cluster) => {
+    const { world, bystander } = cluster;
+    if (how === "drops") degrade(cluster, bystander, { kind: "isolated" });
+    else rejectConnections(cluster, bystander);
+    await world.runFor(58_000);
+    const late = await dial(cluster, bystander, 1883);
+    await world.runFor(1_000);
+    expect(late.isClosed).toBe(false);
+    await world.runFor(7_000);
+    expect(late.isClosed).toBe(true);
+    const next = await dial(cluster, bystander, 1883);
+    await world.runFor(7_000);
+    expect(next.isClosed).toBe(false);
+  }),
+);
+
+test("a broker that is cut off from a cluster with one controller says so", () =>
+  inHangCluster({ shape: [bothRoles, ["broker"], ["broker"]] }, async (cluster) => {
+    degrade(cluster, cluster.bystander, { kind: "isolated" });
+    await cluster.world.runFor(5_000);
+    expect(viewProblem(cluster.bystander)).toContain("reaches no majority");
+  }));
+
+test("most brokers without the quorum report a stale view, and stay in service", () => {
+  const shape: Roles[] = [bothRoles, ["broker"], ["broker"]];
+  return inHangCluster({ shape, config: withKafka }, async (cluster) => {
+    const { world, bystander } = cluster;
+    const kafka = await dial(cluster, bystander);
+    degrade(cluster, cluster.observer.activeController!, { kind: "isolated" });
+    await world.runFor(8_000);
+    expect(kafka.isClosed).toBe(false);
+    expect(viewProblem(bystander)).toBeUndefined();
+    const health = await healthFrom(cluster, bystander);
+    expect(health.view).toMatchObject({ isStale: true, isCutOff: false });
+    expect(health.findings).toContainEqual(expect.objectContaining({ kind: "stale-view", brokerId: bystander.nodeId }));
+  });
+});
 
 test("health comes from a current view if there is one, and a stale view calls no node down", () =>
   inHangCluster({}, async (cluster) => {
@@ -126,7 +165,7 @@ test("health comes from a current view if there is one, and a stale view calls n
     const stale = await world.run(healthThrough());
     expect(stale.view).toMatchObject({ brokerId: bystander.nodeId, isStale: true });
     expect(stale.view!.ageMs).toBeGreaterThan(6_000);
-    expect(stale.controllers.filter(({ isUp }) => !isUp)).toEqual([]);
+    expect(stale.controllers.filter(({ isUp }) => isUp)).toMatchObject([{ id: bystander.nodeId }]);
     expect(stale.findings).toMatchObject([{ kind: "stale-view", brokerId: bystander.nodeId }]);
     expect(healthProblems(stale)).toMatchObject([{ what: expect.stringContaining("reaches no majority") }]);
   }));
@@ -183,6 +222,19 @@ test("the last node stays in service when the other processes have ended", () =>
       await pass(1_000);
       expect(gateway(1).cluster.unavailable!()).toBeUndefined();
     }
+  }));
+
+test("the last node never turns clients away when the others have ended one after another", () =>
+  inHangCluster({ config: { "mqtt.listener": "0.0.0.0:1883" } }, async (cluster) => {
+    const { world, servers, bystander } = cluster;
+    for (const server of servers.filter((other) => other !== bystander)) {
+      server.kill("process", 600_000);
+      await world.runFor(10_000);
+    }
+    await world.runFor(48_000);
+    const late = await dial(cluster, bystander, 1883);
+    await world.runFor(8_000);
+    expect(late.isClosed).toBe(false);
   }));
 
 test("calls that any broker serves leave the demoted end of a cut link", () =>

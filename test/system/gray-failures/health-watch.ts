@@ -117,7 +117,9 @@ function errorsIn(health: ClusterHealth | undefined, fault: Fault, scene: Scene)
   const { findings: kinds } = fault;
   const suspects = suspectsOf(fault, scene);
   const { findings = [], brokers = [], controllers = [] } = health ?? {};
-  const down = [...brokers.filter(({ isFenced }) => isFenced), ...controllers.filter(({ isUp }) => !isUp)];
+  // A node that says that it is cut off makes no claim about the controllers that it cannot reach.
+  const unreached = health?.view?.isCutOff ? [] : controllers.filter(({ isUp }) => !isUp);
+  const down = [...brokers.filter(({ isFenced }) => isFenced), ...unreached];
   const named = [...findings, ...down.map(({ id }) => ({ kind: "down", brokerId: id }))];
   const errors = named
     .filter(({ kind, brokerId }) => /^(node-|down$)/.test(kind) && !suspects.includes(brokerId))

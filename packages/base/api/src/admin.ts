@@ -52,10 +52,7 @@ export interface AffectedPartitions {
 /** A member of the controller quorum. Its process may also run a broker. */
 export interface ControllerHealth {
   readonly id: NodeId;
-  /**
-   * Whether the responding broker can reach this controller. A broker that is itself cut off or behind
-   * (see `ClusterHealth.view`) presumes a silent controller up, unless its metadata says otherwise.
-   */
+  /** Whether the responding broker can reach this controller. See also `ClusterHealth.view`. */
   readonly isUp: boolean;
 }
 
@@ -107,9 +104,12 @@ export interface ClusterHealth {
   readonly findings?: readonly HealthFinding[] | undefined;
   /**
    * The responding broker, and the time since its metadata was last known to be current. A report from a stale
-   * view says nothing reliable about other nodes. Older brokers omit this field.
+   * view says nothing reliable about other nodes. With `isCutOff` the fault is probably that broker's own, so
+   * controllers that it cannot reach may be running. Older brokers omit this field.
    */
-  readonly view?: { readonly brokerId: NodeId; readonly ageMs: number; readonly isStale: boolean } | undefined;
+  readonly view?:
+    | { readonly brokerId: NodeId; readonly ageMs: number; readonly isStale: boolean; readonly isCutOff: boolean }
+    | undefined;
 }
 
 /** One broker's produce and fetch totals since it started. Replication is not counted. */

@@ -1440,6 +1440,10 @@ export interface HealthViewInput {
    * If set, the report says nothing reliable about other nodes.
    */
   isStale?: boolean | undefined;
+  /**
+   * If set, the fault is probably the responding broker's, so controllers that it cannot reach may be running.
+   */
+  isCutOff?: boolean | undefined;
 }
 
 /**
@@ -1458,6 +1462,10 @@ export interface HealthView {
    * If set, the report says nothing reliable about other nodes.
    */
   isStale: boolean;
+  /**
+   * If set, the fault is probably the responding broker's, so controllers that it cannot reach may be running.
+   */
+  isCutOff: boolean;
 }
 
 /**

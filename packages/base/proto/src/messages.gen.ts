@@ -4123,6 +4123,7 @@ this[ks[i]] = p[ks[i]];
 HealthView.prototype.brokerId = 0;
 HealthView.prototype.ageMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 HealthView.prototype.isStale = false;
+HealthView.prototype.isCutOff = false;
 HealthView.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -4136,6 +4137,8 @@ if (m.ageMs != null && Object.hasOwnProperty.call(m, "ageMs"))
 w.uint32(16).int64(m.ageMs);
 if (m.isStale != null && Object.hasOwnProperty.call(m, "isStale"))
 w.uint32(24).bool(m.isStale);
+if (m.isCutOff != null && Object.hasOwnProperty.call(m, "isCutOff"))
+w.uint32(32).bool(m.isCutOff);
 return w;
 };
 HealthView.decode = function decode(r, l, e, n) {
@@ -4163,6 +4166,10 @@ case 3: {
 m.isStale = r.bool();
 break;
 }
+case 4: {
+m.isCutOff = r.bool();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -4186,6 +4193,7 @@ d.ageMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() 
 } else
 d.ageMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
 d.isStale = false;
+d.isCutOff = false;
 }
 if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
 d.brokerId = m.brokerId;
@@ -4200,6 +4208,9 @@ d.ageMs = o.longs === String ? $util.Long.prototype.toString.call(m.ageMs) : o.l
 }
 if (m.isStale != null && Object.hasOwnProperty.call(m, "isStale")) {
 d.isStale = m.isStale;
+}
+if (m.isCutOff != null && Object.hasOwnProperty.call(m, "isCutOff")) {
+d.isCutOff = m.isCutOff;
 }
 return d;
 };

@@ -58,16 +58,11 @@ export async function describeHealth(
   ]);
   // The view may have changed while this broker waited for the others.
   const staleFindings = Array.from(view.findings(), (finding) => ({ ...finding, brokerId: nodeId }));
-  // Silence says nothing about a node if this broker is the one that is cut off, so its last known state stands.
-  const isPresumedUp = (id: NodeId) =>
-    view.staleness?.kind === "behind" || (view.staleness?.kind === "cut-off" && view.staleness.silent.includes(id));
+  const isCutOff = view.staleness?.kind === "behind" || view.staleness?.kind === "cut-off";
   return {
     clusterId,
     featureLevel,
-    controllers: controllers.map(({ id, isUp }) => ({
-      id,
-      isUp: isUp || (isPresumedUp(id) && !brokers.get(id)?.isFenced),
-    })),
+    controllers,
     controllerId: activeId,
     brokers: [...brokers.values()].map((broker) => {
       const { id, epoch, rack, host, isFenced, isDraining, demotion } = broker;
@@ -94,7 +89,7 @@ export async function describeHealth(
       ...staleFindings,
       ...findings.filter(({ kind, brokerId }) => kind !== "stale-view" || brokerId !== nodeId),
     ]),
-    view: { brokerId: nodeId, ageMs: view.ageMs, isStale: view.staleness !== undefined },
+    view: { brokerId: nodeId, ageMs: view.ageMs, isStale: view.staleness !== undefined, isCutOff },
   };
 }
 

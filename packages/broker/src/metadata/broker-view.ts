@@ -1,5 +1,6 @@
 // Wires a broker's view of the cluster: its source of metadata, its age, and what that age means for clients.
 
+import type { BrokerCluster } from "../cluster.ts";
 import type { ControllerLink } from "../controller-link/controller-link.ts";
 import type { PeerMonitor } from "../observations/peer-monitor.ts";
 import type { RequestDeadlines } from "../request-deadlines.ts";
@@ -10,6 +11,7 @@ import { ViewMonitor, type ViewMonitorOptions } from "./view-monitor.ts";
 export interface BrokerViewOptions
   extends Omit<MetadataFeedOptions, "committedIndex">,
     Pick<ViewMonitorOptions, "heartbeatIntervalMs" | "metadata" | "metrics"> {
+  readonly cluster: BrokerCluster;
   readonly link: ControllerLink;
   readonly peerMonitor: PeerMonitor;
   readonly deadlines: RequestDeadlines;
@@ -28,6 +30,7 @@ export function brokerView(options: BrokerViewOptions): BrokerView {
   const view: ViewMonitor = new ViewMonitor({
     ...options,
     connect: cluster.connect,
+    voters: cluster.voters,
     committedIndex: link.committedIndex,
     isOrphaned: () => link.orphaned !== undefined,
     onTick() {

@@ -1,6 +1,6 @@
 // Sends the clients of a broker with a stale view elsewhere. The broker may no longer lead anything, but cannot
 // name its successors. So it fails the requests that wait, and later disconnects the clients that ask no other broker.
-// A broker that only suspects a successor may be the last one alive, so it turns clients away for a limited time.
+// A broker that only suspects a successor may be the last one alive, so it turns clients away only at times.
 
 import { ClusterError, type Failure, renewedSet } from "@varve/model";
 import type { RequestDeadlines } from "../request-deadlines.ts";
@@ -11,6 +11,9 @@ const sweepIntervalMs = 1_000;
 const disconnectAfterMs = 2_500;
 /** Clients that are still here by then have found no other broker. This one may be the last, so it serves them. */
 const redirectMsMax = 13_000;
+/** Clients also arrive later, and subscribers notice nothing. So the broker turns them away briefly at this interval. */
+const repeatIntervalMs = 60_000;
+const repeatMs = 2_000;
 /** A gateway's request that has taken this long on an unready node is taken to wait for another node. */
 const gatewayWaitMsMax = 3_000;
 
@@ -96,7 +99,8 @@ export class ClientRedirects {
    */
   tick(staleness: Staleness | undefined, linkProblem: string | undefined): void {
     this.#nowMs += viewTickMs;
-    if (staleness !== undefined) return this.#tickWhileStale(staleness, linkProblem);
+    // While most brokers reach each other, they serve more without a quorum than the rest could with one.
+    if (staleness !== undefined && staleness.kind !== "divided") return this.#tickWhileStale(staleness, linkProblem);
     this.#staleMs = 0;
     this.#hasRedirected = false;
     this.#failure = undefined;
@@ -106,20 +110,22 @@ export class ClientRedirects {
     if (linkProblem !== undefined) this.#failGatewayRequests(linkProblem);
   }
 
-  #tickWhileStale({ kind, message }: Staleness, linkProblem: string | undefined): void {
+  #tickWhileStale({ kind, isLastNode, message }: Staleness, linkProblem: string | undefined): void {
     const isSweepDue = this.#staleMs % sweepIntervalMs === 0;
     this.#staleMs += viewTickMs;
     const isRecent = this.#staleMs < redirectMsMax;
+    const isRepeating = !isLastNode && this.#staleMs >= repeatIntervalMs && this.#staleMs % repeatIntervalMs < repeatMs;
     const failure: Failure = { code: "NOT_LEADER_OR_FOLLOWER", message };
-    this.#failure = isRecent || kind === "behind" ? failure : undefined;
+    this.#failure = isRecent || isRepeating || kind === "behind" ? failure : undefined;
     if (isSweepDue) this.#failBrokerRequests(failure);
 
     const reason = this.#staleMs >= disconnectAfterMs ? message : undefined;
     // A stopped majority is far more common than a firewall, so the node then stays in service as far as it can.
     const isProbablyLast = kind === "rejected";
-    const outage = isProbablyLast ? undefined : (reason ?? linkProblem);
+    const outage = isProbablyLast && !isRepeating ? undefined : (reason ?? linkProblem);
     this.#unreadiness = isProbablyLast ? undefined : message;
-    this.#setRejection("kafka", isRecent && (!isProbablyLast || this.#hasRedirected) ? reason : undefined);
+    const rejectsKafka = (isRecent || isRepeating) && (!isProbablyLast || this.#hasRedirected);
+    this.#setRejection("kafka", rejectsKafka ? reason : undefined);
     this.#setRejection("gateway", this.isRedirecting ? outage : undefined);
     if (outage !== undefined) this.#failGatewayRequests(outage);
   }

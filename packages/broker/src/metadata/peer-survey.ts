@@ -1,7 +1,7 @@
 // Tells a broker whose heartbeats fail whether the rest of the cluster may have moved on without it.
 
 import type { ConnectPeer } from "@varve/api";
-import type { MetadataImage } from "@varve/metadata";
+import type { ControllerEndpoint, MetadataImage } from "@varve/metadata";
 import { failureOf, type NodeId, nodeOfBroker } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { attempt } from "../attempt.ts";
@@ -14,6 +14,8 @@ export interface SurveyOptions {
   readonly nodeId: NodeId;
   readonly clock: Clock;
   readonly connect: ConnectPeer;
+  /** The configured controllers. The metadata lists none for a quorum of one. */
+  readonly voters: readonly ControllerEndpoint[];
 }
 
 export interface Survey {
@@ -23,7 +25,7 @@ export interface Survey {
   readonly separation: Separation | undefined;
 }
 
-/** The nodes that a broker cannot reach. They include most controllers, and at least half of the live brokers. */
+/** The nodes that a broker cannot reach. They include most controllers, and some live broker. */
 export interface Separation {
   /** These have lost power, or the network drops their packets. */
   readonly silent: readonly NodeId[];
@@ -31,6 +33,10 @@ export interface Separation {
   readonly rejecting: readonly NodeId[];
   /** Whether the silent controllers alone are a majority. */
   readonly isQuorumSilent: boolean;
+  /** Whether a majority without this broker needs a node that was down before the separation. */
+  readonly isQuorumDepleted: boolean;
+  /** Whether the brokers that still reach each other are the majority of the live ones. */
+  readonly hasMostBrokers: boolean;
 }
 
 type Response = "silent" | "rejecting" | { readonly metadataIndex?: number | undefined };
@@ -38,7 +44,8 @@ type Response = "silent" | "rejecting" | { readonly metadataIndex?: number | und
 export async function surveyPeers(options: SurveyOptions, image: MetadataImage, signal: AbortSignal): Promise<Survey> {
   const isRemote = (id: NodeId) => nodeOfBroker(id) !== nodeOfBroker(options.nodeId);
   const brokers = [...image.brokers.values()].filter(({ id, isFenced }) => isRemote(id) && !isFenced);
-  const voters = image.controllers.filter(({ nodeId }) => isRemote(nodeId));
+  const controllers = image.controllers.length > 0 ? image.controllers : options.voters;
+  const voters = controllers.filter(({ nodeId }) => isRemote(nodeId));
   const brokersByNode = Map.groupBy(brokers, ({ id }) => nodeOfBroker(id));
   const others = [...brokersByNode]
     .filter(([node]) => !voters.some(({ nodeId }) => nodeId === node))
@@ -53,13 +60,15 @@ export async function surveyPeers(options: SurveyOptions, image: MetadataImage, 
   const rejecting = asked.filter((_, at) => responses[at] === "rejecting");
   const unreached = [...silent, ...rejecting];
   const isQuorum = (ids: readonly NodeId[]) =>
-    2 * voters.filter(({ nodeId }) => ids.includes(nodeId)).length > image.controllers.length;
+    2 * voters.filter(({ nodeId }) => ids.includes(nodeId)).length > controllers.length;
   const countBrokers = (ids: readonly NodeId[]) => ids.filter((id) => brokersByNode.has(id)).length;
-  // While most brokers reach each other, they serve more without a quorum than the rest could with one.
-  const isSeparated = isQuorum(unreached) && 2 * countBrokers(unreached) > countBrokers(asked);
+  if (!isQuorum(unreached) || countBrokers(unreached) === 0)
+    return { committedIndex: undefined, separation: undefined };
+  const isQuorumDepleted = !isQuorum(unreached.filter((id) => !image.brokers.get(id)?.isFenced));
+  const hasMostBrokers = 2 * countBrokers(unreached) <= countBrokers(asked);
   return {
     committedIndex: undefined,
-    separation: isSeparated ? { silent, rejecting, isQuorumSilent: isQuorum(silent) } : undefined,
+    separation: { silent, rejecting, isQuorumSilent: isQuorum(silent), isQuorumDepleted, hasMostBrokers },
   };
 }
 

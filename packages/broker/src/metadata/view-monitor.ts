@@ -6,7 +6,7 @@ import type { NodeId } from "@varve/model";
 import type { Ports, Timer } from "@varve/runtime";
 import type { LocalFinding } from "../health/health-sources.ts";
 import type { AppliedMetadata } from "./applied-metadata.ts";
-import { type Separation, surveyPeers } from "./peer-survey.ts";
+import { type Separation, type SurveyOptions, surveyPeers } from "./peer-survey.ts";
 import { ViewAge } from "./view-age.ts";
 
 /** Time is counted in ticks, so that a stall of this process is no evidence. */
@@ -14,7 +14,7 @@ export const viewTickMs = 250;
 /** The peers are surveyed once a heartbeat's response is this late, and then at this interval. */
 const heartbeatLateMs = 750;
 
-export interface ViewMonitorOptions extends Pick<Ports, "clock" | "logger" | "metrics"> {
+export interface ViewMonitorOptions extends Pick<Ports, "clock" | "logger" | "metrics">, Pick<SurveyOptions, "voters"> {
   readonly nodeId: NodeId;
   /** Undefined in a cluster of one node, whose view is always current. */
   readonly connect: ConnectPeer | undefined;
@@ -34,10 +34,13 @@ export interface Staleness {
    * - `behind`: committed metadata does not arrive.
    * - `cut-off`: the majority is silent, as it also is after its machines have lost power.
    * - `rejected`: the majority rejects connections. It is probably stopped, but a firewall looks the same.
+   * - `divided`: most brokers reach each other, but neither the quorum nor the other brokers.
    */
-  readonly kind: "behind" | "cut-off" | "rejected";
+  readonly kind: "behind" | "cut-off" | "rejected" | "divided";
   /** The nodes that were silent in the last survey. */
   readonly silent: readonly NodeId[];
+  /** Whether the majority has stopped one node after another, which a firewall does not explain. */
+  readonly isLastNode: boolean;
   readonly message: string;
 }
 
@@ -74,7 +77,7 @@ export class ViewMonitor {
     return this.#age.stalledMs;
   }
 
-  /** Undefined while the view is current, and while most brokers reach each other without a quorum. */
+  /** Undefined while the view is current, and while all live brokers reach each other without a quorum. */
   get staleness(): Staleness | undefined {
     return this.#staleness;
   }
@@ -105,10 +108,12 @@ export class ViewMonitor {
   *findings(): Iterable<LocalFinding> {
     if (this.#staleness === undefined) return;
     const { nodeId } = this.#options;
+    const startQuorum = `start controllers until a majority is up; if they are running, check the firewall between them and broker ${nodeId}`;
     const next = {
       behind: `check the disk of broker ${nodeId}, and its network to the controllers, also for large packets`,
       "cut-off": `check the network of broker ${nodeId}, and ask another node for health; if the other machines are off, start them`,
-      rejected: `start controllers until a majority is up; if they are running, check the firewall between them and broker ${nodeId}`,
+      rejected: startQuorum,
+      divided: startQuorum,
     }[this.#staleness.kind];
     yield { kind: "stale-view", severity: "problem", what: this.#staleness.message, next, resources: [] };
   }
@@ -139,17 +144,19 @@ export class ViewMonitor {
     const stale = (kind: Staleness["kind"], evidence: string) => ({
       kind,
       silent: this.#separation?.silent ?? [],
+      isLastNode: kind === "rejected" && this.#separation?.isQuorumDepleted === true,
       message: `broker ${this.#options.nodeId}'s view of the cluster is ${Math.round(this.ageMs / 1_000)} s old: ${evidence}`,
     });
     const { lag } = this.#age;
     if (lag !== undefined)
       return stale("behind", `its metadata ends at index ${lag.index}, but ${lag.committedIndex} is committed`);
     if (this.#separation === undefined) return undefined;
-    const { silent, rejecting, isQuorumSilent } = this.#separation;
+    const { silent, rejecting, isQuorumSilent, hasMostBrokers } = this.#separation;
     const causes = [
       ...(silent.length > 0 ? [`no response from ${silent.join(", ")}`] : []),
       ...(rejecting.length > 0 ? [`connections rejected by ${rejecting.join(", ")}`] : []),
     ];
+    if (hasMostBrokers) return stale("divided", `it reaches no majority of the controllers (${causes.join("; ")})`);
     return stale(isQuorumSilent ? "cut-off" : "rejected", `it reaches no majority of the nodes (${causes.join("; ")})`);
   }
 
@@ -162,10 +169,14 @@ export class ViewMonitor {
   }
 
   async #survey(connect: ConnectPeer): Promise<void> {
-    const { nodeId, clock, metadata, closeSignal } = this.#options;
+    const { metadata, closeSignal } = this.#options;
     this.#isSurveying = true;
     this.#sinceSurveyMs = 0;
-    const { committedIndex, separation } = await surveyPeers({ nodeId, clock, connect }, metadata.image, closeSignal);
+    const { committedIndex, separation } = await surveyPeers(
+      { ...this.#options, connect },
+      metadata.image,
+      closeSignal,
+    );
     this.#isSurveying = false;
     if (committedIndex !== undefined) this.#age.report(committedIndex);
     // A survey that has timed out within fewer ticks was overtaken by a stall of this process.

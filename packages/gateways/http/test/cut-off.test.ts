@@ -31,6 +31,10 @@ test("a node that is cut off responds with 503 only where it needs its peers", {
   expect((await call("GET /v1/cluster")).json).toMatchObject({
     status: "unavailable",
     problems: [{ what: outage.detail }],
-    nodes: [{ isUp: true }, { isUp: true }, { isUp: true }],
+    nodes: [
+      { isUp: true, isStateUnknown: false },
+      { isUp: false, isStateUnknown: true },
+      { isUp: false, isStateUnknown: true },
+    ],
   });
 });

@@ -18,6 +18,7 @@ const warning = object({
 export const nodeFields = {
   nodeId: integer(),
   isUp: boolean(),
+  isStateUnknown: boolean("The node is out of reach, but may be running: the responding node is cut off."),
   isBroker: boolean(),
   isController: boolean(),
   isActiveController: boolean(),

@@ -15,9 +15,8 @@ const namedMax = 5;
 /** Empty for a healthy cluster. The most severe come first. */
 export function healthProblems(health: ClusterHealth): readonly HealthProblem[] {
   const { controllerId, controllers, brokers, leaderless, belowMinInSync, underReplicated } = health;
-  // A broker with a stale view cannot tell which nodes are down, unless most controllers reject its connections.
-  const isQuorumStopped = 2 * controllers.filter(({ isUp }) => !isUp).length > controllers.length;
-  if (health.view?.isStale && !isQuorumStopped) return findingsOf(health, "problem");
+  // A broker that is cut off cannot tell which nodes are down.
+  if (health.view?.isCutOff) return findingsOf(health, "problem");
   const problems: HealthProblem[] = [];
   const add = (what: string, next: string) => problems.push({ what, next });
   if (controllerId === undefined)

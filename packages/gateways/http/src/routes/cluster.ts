@@ -137,7 +137,7 @@ function describe(health: ClusterHealth): Cluster {
   };
 }
 
-export function nodesOf({ brokers, controllers, controllerId }: ClusterHealth): readonly ClusterNode[] {
+export function nodesOf({ brokers, controllers, controllerId, view }: ClusterHealth): readonly ClusterNode[] {
   const nodeIds = [...new Set([...brokers, ...controllers].map(({ id }) => id))].sort((a, b) => a - b);
   return nodeIds.map((nodeId) => {
     const broker = brokers.find(({ id }) => id === nodeId);
@@ -145,6 +145,7 @@ export function nodesOf({ brokers, controllers, controllerId }: ClusterHealth): 
     return {
       nodeId,
       isUp: broker?.isFenced !== true && controller?.isUp !== false,
+      isStateUnknown: view?.isCutOff === true && controller?.isUp === false,
       isBroker: broker !== undefined,
       isController: controller !== undefined,
       isActiveController: nodeId === controllerId,

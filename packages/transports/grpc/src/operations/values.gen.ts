@@ -1802,17 +1802,20 @@ export type HealthView = {
   readonly brokerId: number;
   readonly ageMs: number;
   readonly isStale: boolean;
+  readonly isCutOff: boolean;
 };
 export type HealthViewInput = {
   readonly brokerId?: number | undefined;
   readonly ageMs?: number | undefined;
   readonly isStale?: boolean | undefined;
+  readonly isCutOff?: boolean | undefined;
 };
 export function toHealthView(message: contract.HealthView, _bounds: Bounds): HealthView {
 return {
   brokerId: message.brokerId,
   ageMs: toSafeInteger(message.ageMs, "age_ms"),
   isStale: message.isStale,
+  isCutOff: message.isCutOff,
 };
 }
 export function fromHealthView(value: HealthViewInput): contract.HealthViewInput {
@@ -1820,6 +1823,7 @@ return {
   brokerId: value.brokerId,
   ageMs: value.ageMs,
   isStale: value.isStale,
+  isCutOff: value.isCutOff,
 };
 }
 

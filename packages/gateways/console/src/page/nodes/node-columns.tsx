@@ -9,7 +9,8 @@ import { column, numberColumn } from "../ui/table.tsx";
 /** The used shares of a disk from which its bar changes colour. */
 const diskShares = { warn: 0.85, bad: 0.95 };
 
-export function NodeState({ node: { isUp, isDraining, demotedFor } }: { node: ClusterNode }) {
+export function NodeState({ node: { isUp, isStateUnknown, isDraining, demotedFor } }: { node: ClusterNode }) {
+  if (isStateUnknown) return <Badge tone="warn">Unknown</Badge>;
   if (!isUp) return <Badge tone="bad">Down</Badge>;
   if (demotedFor) return <Badge tone="warn">Demoted ({demotedFor})</Badge>;
   return isDraining ? <Badge tone="warn">Draining</Badge> : <Badge tone="good">Up</Badge>;

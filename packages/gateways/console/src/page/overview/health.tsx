@@ -48,7 +48,9 @@ export function Health({ cluster }: { cluster: Cluster }) {
       )}
       <Figures
         figures={{
-          "Nodes up": `${nodes.filter(({ isUp }) => isUp).length} of ${nodes.length}`,
+          "Nodes up": nodes.some(({ isStateUnknown }) => isStateUnknown)
+            ? "Unknown"
+            : `${nodes.filter(({ isUp }) => isUp).length} of ${nodes.length}`,
           Partitions: count(partitionCount),
           "Under-replicated": count(underReplicated.count),
           "Without a leader": count(leaderless.count),
