@@ -91,6 +91,7 @@ export const fieldRules: Readonly<Record<string, FieldRule>> = {
   "NewTopic.assignments": { isOptional: true },
   "NewTopic.partition_count": { zeroIsUndefined: true },
   "NewTopic.replication_factor": { zeroIsUndefined: true },
+  "NodeDetailsResponse.memory": { isOptional: true },
   "NodeObservations.clock_error_ms": { range: "unchecked" },
   "OffsetCommit.leader_epoch": { range: 0 },
   "OffsetCommit.partition": { range: 0 },

@@ -10,6 +10,8 @@ import { TopicsApplier } from "./appliers/topics.ts";
 import { attempt } from "./attempt.ts";
 import { monitorBackupAge } from "./backup/backup-age.ts";
 import { restoreFindings } from "./backup/backup-api.ts";
+import { LimitMonitor } from "./budget/limit-monitor.ts";
+import { MemoryMonitor } from "./budget/memory-monitor.ts";
 import { createCatalog } from "./catalog/catalog.ts";
 import { clientApi } from "./client-api.ts";
 import type { BrokerCluster } from "./cluster.ts";
@@ -185,6 +187,8 @@ export function createBroker(
   const { feed, view, redirects } = brokerView({ ...local, ...remote, metadata, deadlines });
   const { objectStore } = ports;
   const archive = objectStore && new BucketArchive({ ...ports, objectStore }, { clusterId, closed: lifetime.signal });
+  const memory = new MemoryMonitor({ ...local, metadata, peers, capacity: options.memoryCapacity });
+  const limits = new LimitMonitor(clock, metrics);
   const context: BrokerContext = {
     nodeId,
     clock,
@@ -217,11 +221,15 @@ export function createBroker(
     backlogRejection: (partition) => queues.backlogs.rejectionOf(partition),
     restores: restoreApi({ nodeId, metadata, archive, clock, logger, closed: lifetime.signal }),
     health: new HealthSources(nodeId, clock),
+    memory: memory.budget,
+    limits,
     metrics: brokerMetrics(metrics, metadata),
   };
   const duplicates = new DuplicateFindings(nodeId, clock);
   context.health.add(() => view.findings());
   context.health.add(() => duplicates.findings());
+  context.health.add(() => memory.findings());
+  context.health.add(() => limits.findings());
   context.health.add(() => diskFindings(context));
   context.health.add(() => stallFindings(nodeId, observeNode(observers).stall));
   context.health.add((signal) => idleDiskFindings(context, signal));
@@ -294,6 +302,8 @@ export function createBroker(
     catalog: catalog.api,
     appender: onceAppender(context),
     addHealthSource: (source) => context.health.add(source),
+    memory: memory.budget,
+    limits,
     catalogPeerApi: catalog.peerApi,
     transactionPeerApi: transactions.peerApi,
     queuePeerApi: queues.peerApi,
@@ -354,6 +364,7 @@ export function createBroker(
       repairs?.start();
       for (const coordinator of coordinators) coordinator.start(metadata);
       mirrors.start();
+      memory.start();
       void new PipelineMonitor(context, groups, logger).run(metrics, lifetime.signal);
       void exportGroupLag(
         {
@@ -368,6 +379,7 @@ export function createBroker(
     },
     acceptReplication: (from, stream) =>
       observed(replication.accept(from, stream), () => peerMonitor.heard(from.nodeId)),
+    exchangeMemory: (report) => memory.exchange(report),
     reportDuplicate: (report) => duplicates.add(report),
     healthFindings: (signal) => context.health.findings(signal),
     logBounds: localBounds,

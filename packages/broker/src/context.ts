@@ -4,7 +4,7 @@ import type { BackupApi, MirrorApi, RestoreApi } from "@varve/api";
 import type { LogStore } from "@varve/log";
 import type { Compression, Failure, NodeId, ServerConfig } from "@varve/model";
 import type { Partition } from "@varve/partition";
-import type { Clock, Counter, Disk, Metrics } from "@varve/runtime";
+import type { Clock, Counter, Disk, LimitWatcher, Metrics, StateMemory } from "@varve/runtime";
 import type { ControllerLink } from "./controller-link/controller-link.ts";
 import type { PeerLinks } from "./coordinators/peer-links.ts";
 import type { FetchBudget } from "./fetch-budget.ts";
@@ -75,6 +75,8 @@ export interface BrokerContext {
   readonly commitHolds: Pick<BackupApi, "holdCommits" | "releaseCommits">;
   readonly mirrors: MirrorApi;
   readonly health: HealthSources;
+  readonly memory: StateMemory;
+  readonly limits: LimitWatcher;
   readonly metrics: BrokerMetrics;
   readonly view: Pick<ViewMonitor, "ageMs" | "findings" | "staleness">;
   readonly redirects: Pick<ClientRedirects, "isRedirecting" | "redirectReader" | "whileCoordinating">;

@@ -18,6 +18,8 @@ import type {
   LogPosition,
   LogPositionQuery,
   LogSizes,
+  MemoryReport,
+  MemorySummary,
   MirrorPeerApi,
   OnceAppender,
   PeerIdentity,
@@ -36,6 +38,7 @@ import type { HighWatermarkCheckpoint } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
 import type { Failure, ListenerId, NodeId, PartitionId, ServerConfig, TopicId } from "@varve/model";
 import type { Partition } from "@varve/partition";
+import type { LimitWatcher, MeasureCapacity, StateMemory } from "@varve/runtime";
 import type { GroupOptions } from "./groups/group-coordinator.ts";
 import type { HealthSource } from "./health/health-sources.ts";
 import type { ClientRedirects } from "./metadata/client-redirects.ts";
@@ -67,6 +70,8 @@ export interface BrokerOptions {
   readonly checkClock?: (() => Promise<void> | undefined) | undefined;
   /** Absent where the process is not the broker's own. */
   readonly processUsage?: (() => ProcessUsage) | undefined;
+  /** Sizes the memory budget, which is unlimited without it. */
+  readonly memoryCapacity?: MeasureCapacity | undefined;
   /** Whether the node has been told to stop. */
   readonly isStopping?: (() => boolean) | undefined;
   /** Called with each committed image, in order, before it is applied. */
@@ -89,6 +94,8 @@ export interface Broker {
   readonly appender: OnceAppender;
   /** Lets other parts of the node, such as a gateway, report findings in the cluster's health. */
   addHealthSource(source: HealthSource): void;
+  readonly memory: StateMemory & { summary(): MemorySummary };
+  readonly limits: LimitWatcher;
   /** What other brokers call. */
   readonly catalogPeerApi: CatalogPeerApi;
   readonly transactionPeerApi: TransactionPeerApi;
@@ -105,6 +112,8 @@ export interface Broker {
   acceptReplication(from: PeerIdentity, stream: PeerStream<LeaderMessage>): PeerStreamEvents<FollowerMessage>;
   /** `NodeApi.healthFindings`. */
   healthFindings(signal: AbortSignal): Promise<readonly HealthFinding[]>;
+  /** `NodeApi.exchangeMemory`. */
+  exchangeMemory(report: MemoryReport): MemoryReport;
   /** `NodeApi.reportDuplicate`. */
   reportDuplicate(report: DuplicateReport): void;
   /** `NodeApi.logBounds`. */

@@ -115,6 +115,7 @@ export class FakeController {
         readIntactBatches: unplayed,
         verifyLog: unplayed,
         locateNode: unplayed,
+        exchangeMemory: unplayed,
         reportDuplicate: unplayed,
         logSizes: unplayed,
         logPositions: unplayed,

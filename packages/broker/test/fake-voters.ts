@@ -124,6 +124,7 @@ export function connectTo(voters: readonly FakeVoter[]): ConnectPeer {
       readIntactBatches: unplayed,
       verifyLog: unplayed,
       locateNode: unplayed,
+      exchangeMemory: unplayed,
       reportDuplicate: unplayed,
       logSizes: unplayed,
       logPositions: unplayed,

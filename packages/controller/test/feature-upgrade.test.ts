@@ -43,6 +43,7 @@ function withPeers(
             producerState: async ({ offset }) => ({ offset }),
             verifyLog: async ({ fromOffset }) => ({ nextOffset: fromOffset, logEnd: fromOffset }),
             locateNode: async () => [],
+            exchangeMemory: async (report) => report,
             reportDuplicate: async () => {},
             readIntactBatches: async ({ fromOffset }) => ({
               copies: [],

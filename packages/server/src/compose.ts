@@ -193,6 +193,7 @@ async function start(
           ...brokerOptions(config, identity),
           checkpoint,
           processUsage: hooks.processUsage,
+          memoryCapacity: hooks.memoryCapacity,
           isStopping: () => status.phase === "waiting" || status.phase === "leaving",
           onImage,
           clockErrorMs: () => clocks?.errorMs,

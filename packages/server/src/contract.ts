@@ -23,6 +23,7 @@ export interface ServerHooks extends ProbeHooks {
   /** The longest recent event loop stall. */
   readonly loopDelayMs?: () => number;
   readonly processUsage?: BrokerOptions["processUsage"];
+  readonly memoryCapacity?: BrokerOptions["memoryCapacity"];
   /** Lets the simulator reach the journal's bulk paths with small batches. */
   readonly journalTuning?: LogStoreOptions["tuning"];
   /** Lets the simulator reach the paths for many logs with a few. */

@@ -21,6 +21,7 @@ export * from "./job-reports.ts";
 export * from "./job-subscription.ts";
 export * from "./jobs.ts";
 export * from "./link-peers.ts";
+export * from "./memory.ts";
 export * from "./mirror-source.ts";
 export * from "./mirrors.ts";
 export * from "./observations.ts";

@@ -7,6 +7,7 @@ import type { LogSizes } from "./balancing.ts";
 import type { CatalogPeerApi } from "./catalog-peers.ts";
 import type { ControllerApi } from "./controller-api.ts";
 import type { LinkPeerApi } from "./link-peers.ts";
+import type { MemoryReport, MemorySummary } from "./memory.ts";
 import type { MirrorPeerApi } from "./mirrors.ts";
 import type { QueuePeerApi } from "./queue-peers.ts";
 import type { FollowerMessage, LeaderMessage } from "./replication.ts";
@@ -106,6 +107,8 @@ export interface NodeDetails {
   readonly logBytes: number;
   /** Of the protocol gateways, as bound. */
   readonly protocolListeners: readonly { readonly protocol: string; readonly address: string }[];
+  /** Absent from a node that is no broker, and from an older release. */
+  readonly memory?: MemorySummary | undefined;
 }
 
 /** A group's lag, or a queue's depth, in one topic. */
@@ -213,6 +216,8 @@ export interface NodeApi extends MirrorPeerApi {
   reportDuplicate(report: DuplicateReport, signal: AbortSignal): Promise<void>;
   /** The broker's own findings. An older release rejects the call. */
   healthFindings(signal: AbortSignal): Promise<readonly HealthFinding[]>;
+  /** Gives a broker the caller's report, and returns its own. An older release rejects the call. */
+  exchangeMemory(report: MemoryReport, signal: AbortSignal): Promise<MemoryReport>;
   /** This and `brokerSample` are served from `featureLevels.nodeFigures`. */
   nodeDetails(signal: AbortSignal): Promise<NodeDetails>;
   brokerSample(signal: AbortSignal): Promise<BrokerSample>;

@@ -3301,6 +3301,86 @@ export interface DescribeVerdictResponse {
 }
 
 /**
+ * A broker's long-lived state, sent to the brokers that would take over its partitions.
+ */
+export interface ExchangeMemoryRequestInput {
+  nodeId?: number | undefined;
+  heapBudgetBytes?: number | undefined;
+  /**
+   * For the heap and buffers together.
+   */
+  totalBudgetBytes?: number | undefined;
+  /**
+   * State that stays on the broker whatever it leads. At most 1,000.
+   */
+  resident?: readonly OwnedMemoryInput[] | undefined;
+  /**
+   * State that each partition's next leader has to load. At most 1,000.
+   */
+  led?: readonly LedMemoryInput[] | undefined;
+}
+
+/**
+ * A broker's long-lived state, sent to the brokers that would take over its partitions.
+ */
+export interface ExchangeMemoryRequest {
+  nodeId: number;
+  heapBudgetBytes: number;
+  /**
+   * For the heap and buffers together.
+   */
+  totalBudgetBytes: number;
+  /**
+   * State that stays on the broker whatever it leads. At most 1,000.
+   */
+  resident: readonly OwnedMemory[];
+  /**
+   * State that each partition's next leader has to load. At most 1,000.
+   */
+  led: readonly LedMemory[];
+}
+
+/**
+ * The same for the responding broker.
+ */
+export interface ExchangeMemoryResponseInput {
+  nodeId?: number | undefined;
+  heapBudgetBytes?: number | undefined;
+  /**
+   * For the heap and buffers together.
+   */
+  totalBudgetBytes?: number | undefined;
+  /**
+   * State that stays on the broker whatever it leads. At most 1,000.
+   */
+  resident?: readonly OwnedMemoryInput[] | undefined;
+  /**
+   * State that each partition's next leader has to load. At most 1,000.
+   */
+  led?: readonly LedMemoryInput[] | undefined;
+}
+
+/**
+ * The same for the responding broker.
+ */
+export interface ExchangeMemoryResponse {
+  nodeId: number;
+  heapBudgetBytes: number;
+  /**
+   * For the heap and buffers together.
+   */
+  totalBudgetBytes: number;
+  /**
+   * State that stays on the broker whatever it leads. At most 1,000.
+   */
+  resident: readonly OwnedMemory[];
+  /**
+   * State that each partition's next leader has to load. At most 1,000.
+   */
+  led: readonly LedMemory[];
+}
+
+/**
  * A peer that leaves probes unanswered. The link is blocked once failing_ms reaches timeout_ms.
  */
 export interface FailingLinkInput {
@@ -3638,6 +3718,22 @@ export interface LeaderMessage {
   entries: readonly LeaderEntry[];
 }
 
+export interface LedMemoryInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  owner?: string | undefined;
+  heapBytes?: number | undefined;
+  bufferBytes?: number | undefined;
+}
+
+export interface LedMemory {
+  topicId: Uint8Array;
+  partition: number;
+  owner: string;
+  heapBytes: number;
+  bufferBytes: number;
+}
+
 /**
  * From a starting node, which checks that no other process runs with its id.
  */
@@ -3860,6 +3956,34 @@ export interface LostPartition {
   partition: number;
 }
 
+export interface MemoryShareInput {
+  owner?: string | undefined;
+  usedBytes?: number | undefined;
+}
+
+export interface MemoryShare {
+  owner: string;
+  usedBytes: number;
+}
+
+export interface MemorySummaryInput {
+  budgetBytes?: number | undefined;
+  /**
+   * The most that the broker would inherit from one failed peer.
+   */
+  failoverBytes?: number | undefined;
+  owners?: readonly MemoryShareInput[] | undefined;
+}
+
+export interface MemorySummary {
+  budgetBytes: number;
+  /**
+   * The most that the broker would inherit from one failed peer.
+   */
+  failoverBytes: number;
+  owners: readonly MemoryShare[];
+}
+
 export interface MetadataEntryInput {
   index?: number | undefined;
   records?: Uint8Array | undefined;
@@ -4001,6 +4125,11 @@ export interface NodeDetailsResponseInput {
    */
   logBytes?: number | undefined;
   protocolListeners?: readonly ProtocolListenerInput[] | undefined;
+  /**
+   * Unset on a node that is no broker, and by older releases.
+   */
+  memory?: MemorySummaryInput | null | undefined;
+  _memory?: "memory" | undefined;
 }
 
 export interface NodeDetailsResponse {
@@ -4016,6 +4145,11 @@ export interface NodeDetailsResponse {
    */
   logBytes: number;
   protocolListeners: readonly ProtocolListener[];
+  /**
+   * Unset on a node that is no broker, and by older releases.
+   */
+  memory?: MemorySummary | null | undefined;
+  _memory?: "memory" | undefined;
 }
 
 /**
@@ -4127,6 +4261,18 @@ export interface NothingInput {
 }
 
 export interface Nothing {
+}
+
+export interface OwnedMemoryInput {
+  owner?: string | undefined;
+  heapBytes?: number | undefined;
+  bufferBytes?: number | undefined;
+}
+
+export interface OwnedMemory {
+  owner: string;
+  heapBytes: number;
+  bufferBytes: number;
 }
 
 export interface PollMirrorRequestInput {

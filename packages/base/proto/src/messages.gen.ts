@@ -19303,6 +19303,518 @@ return d;
 };
 return HealthFindingsResponse;
 })();
+v1.ExchangeMemoryRequest = (function() {
+function ExchangeMemoryRequest(p) {
+this.resident = [];
+this.led = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ExchangeMemoryRequest.prototype.nodeId = 0;
+ExchangeMemoryRequest.prototype.heapBudgetBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ExchangeMemoryRequest.prototype.totalBudgetBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ExchangeMemoryRequest.prototype.resident = $util.emptyArray;
+ExchangeMemoryRequest.prototype.led = $util.emptyArray;
+ExchangeMemoryRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId"))
+w.uint32(8).int32(m.nodeId);
+if (m.heapBudgetBytes != null && Object.hasOwnProperty.call(m, "heapBudgetBytes"))
+w.uint32(16).int64(m.heapBudgetBytes);
+if (m.totalBudgetBytes != null && Object.hasOwnProperty.call(m, "totalBudgetBytes"))
+w.uint32(24).int64(m.totalBudgetBytes);
+if (m.resident != null && m.resident.length) {
+for (var i = 0; i < m.resident.length; ++i)
+$root.varve.v1.OwnedMemory.encode(m.resident[i], w.uint32(34).fork(), q + 1).ldelim();
+}
+if (m.led != null && m.led.length) {
+for (var i = 0; i < m.led.length; ++i)
+$root.varve.v1.LedMemory.encode(m.led[i], w.uint32(42).fork(), q + 1).ldelim();
+}
+return w;
+};
+ExchangeMemoryRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ExchangeMemoryRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.nodeId = r.int32();
+break;
+}
+case 2: {
+m.heapBudgetBytes = r.int64();
+break;
+}
+case 3: {
+m.totalBudgetBytes = r.int64();
+break;
+}
+case 4: {
+if (!(m.resident && m.resident.length))
+m.resident = [];
+m.resident.push($root.varve.v1.OwnedMemory.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 5: {
+if (!(m.led && m.led.length))
+m.led = [];
+m.led.push($root.varve.v1.LedMemory.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ExchangeMemoryRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.resident = [];
+d.led = [];
+}
+if (o.defaults) {
+d.nodeId = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.heapBudgetBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.heapBudgetBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.totalBudgetBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.totalBudgetBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId")) {
+d.nodeId = m.nodeId;
+}
+if (m.heapBudgetBytes != null && Object.hasOwnProperty.call(m, "heapBudgetBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.heapBudgetBytes = typeof m.heapBudgetBytes === "number" ? BigInt(m.heapBudgetBytes) : $util.Long.fromBits(m.heapBudgetBytes.low >>> 0, m.heapBudgetBytes.high >>> 0, false).toBigInt();
+else if (typeof m.heapBudgetBytes === "number")
+d.heapBudgetBytes = o.longs === String ? String(m.heapBudgetBytes) : m.heapBudgetBytes;
+else
+d.heapBudgetBytes = o.longs === String ? $util.Long.prototype.toString.call(m.heapBudgetBytes) : o.longs === Number ? new $util.LongBits(m.heapBudgetBytes.low >>> 0, m.heapBudgetBytes.high >>> 0).toNumber() : m.heapBudgetBytes;
+}
+if (m.totalBudgetBytes != null && Object.hasOwnProperty.call(m, "totalBudgetBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.totalBudgetBytes = typeof m.totalBudgetBytes === "number" ? BigInt(m.totalBudgetBytes) : $util.Long.fromBits(m.totalBudgetBytes.low >>> 0, m.totalBudgetBytes.high >>> 0, false).toBigInt();
+else if (typeof m.totalBudgetBytes === "number")
+d.totalBudgetBytes = o.longs === String ? String(m.totalBudgetBytes) : m.totalBudgetBytes;
+else
+d.totalBudgetBytes = o.longs === String ? $util.Long.prototype.toString.call(m.totalBudgetBytes) : o.longs === Number ? new $util.LongBits(m.totalBudgetBytes.low >>> 0, m.totalBudgetBytes.high >>> 0).toNumber() : m.totalBudgetBytes;
+}
+if (m.resident && m.resident.length) {
+d.resident = [];
+for (var j = 0; j < m.resident.length; ++j) {
+d.resident[j] = $root.varve.v1.OwnedMemory.toObject(m.resident[j], o, q + 1);
+}
+}
+if (m.led && m.led.length) {
+d.led = [];
+for (var j = 0; j < m.led.length; ++j) {
+d.led[j] = $root.varve.v1.LedMemory.toObject(m.led[j], o, q + 1);
+}
+}
+return d;
+};
+return ExchangeMemoryRequest;
+})();
+v1.ExchangeMemoryResponse = (function() {
+function ExchangeMemoryResponse(p) {
+this.resident = [];
+this.led = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ExchangeMemoryResponse.prototype.nodeId = 0;
+ExchangeMemoryResponse.prototype.heapBudgetBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ExchangeMemoryResponse.prototype.totalBudgetBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ExchangeMemoryResponse.prototype.resident = $util.emptyArray;
+ExchangeMemoryResponse.prototype.led = $util.emptyArray;
+ExchangeMemoryResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId"))
+w.uint32(8).int32(m.nodeId);
+if (m.heapBudgetBytes != null && Object.hasOwnProperty.call(m, "heapBudgetBytes"))
+w.uint32(16).int64(m.heapBudgetBytes);
+if (m.totalBudgetBytes != null && Object.hasOwnProperty.call(m, "totalBudgetBytes"))
+w.uint32(24).int64(m.totalBudgetBytes);
+if (m.resident != null && m.resident.length) {
+for (var i = 0; i < m.resident.length; ++i)
+$root.varve.v1.OwnedMemory.encode(m.resident[i], w.uint32(34).fork(), q + 1).ldelim();
+}
+if (m.led != null && m.led.length) {
+for (var i = 0; i < m.led.length; ++i)
+$root.varve.v1.LedMemory.encode(m.led[i], w.uint32(42).fork(), q + 1).ldelim();
+}
+return w;
+};
+ExchangeMemoryResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ExchangeMemoryResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.nodeId = r.int32();
+break;
+}
+case 2: {
+m.heapBudgetBytes = r.int64();
+break;
+}
+case 3: {
+m.totalBudgetBytes = r.int64();
+break;
+}
+case 4: {
+if (!(m.resident && m.resident.length))
+m.resident = [];
+m.resident.push($root.varve.v1.OwnedMemory.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 5: {
+if (!(m.led && m.led.length))
+m.led = [];
+m.led.push($root.varve.v1.LedMemory.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ExchangeMemoryResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.resident = [];
+d.led = [];
+}
+if (o.defaults) {
+d.nodeId = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.heapBudgetBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.heapBudgetBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.totalBudgetBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.totalBudgetBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId")) {
+d.nodeId = m.nodeId;
+}
+if (m.heapBudgetBytes != null && Object.hasOwnProperty.call(m, "heapBudgetBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.heapBudgetBytes = typeof m.heapBudgetBytes === "number" ? BigInt(m.heapBudgetBytes) : $util.Long.fromBits(m.heapBudgetBytes.low >>> 0, m.heapBudgetBytes.high >>> 0, false).toBigInt();
+else if (typeof m.heapBudgetBytes === "number")
+d.heapBudgetBytes = o.longs === String ? String(m.heapBudgetBytes) : m.heapBudgetBytes;
+else
+d.heapBudgetBytes = o.longs === String ? $util.Long.prototype.toString.call(m.heapBudgetBytes) : o.longs === Number ? new $util.LongBits(m.heapBudgetBytes.low >>> 0, m.heapBudgetBytes.high >>> 0).toNumber() : m.heapBudgetBytes;
+}
+if (m.totalBudgetBytes != null && Object.hasOwnProperty.call(m, "totalBudgetBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.totalBudgetBytes = typeof m.totalBudgetBytes === "number" ? BigInt(m.totalBudgetBytes) : $util.Long.fromBits(m.totalBudgetBytes.low >>> 0, m.totalBudgetBytes.high >>> 0, false).toBigInt();
+else if (typeof m.totalBudgetBytes === "number")
+d.totalBudgetBytes = o.longs === String ? String(m.totalBudgetBytes) : m.totalBudgetBytes;
+else
+d.totalBudgetBytes = o.longs === String ? $util.Long.prototype.toString.call(m.totalBudgetBytes) : o.longs === Number ? new $util.LongBits(m.totalBudgetBytes.low >>> 0, m.totalBudgetBytes.high >>> 0).toNumber() : m.totalBudgetBytes;
+}
+if (m.resident && m.resident.length) {
+d.resident = [];
+for (var j = 0; j < m.resident.length; ++j) {
+d.resident[j] = $root.varve.v1.OwnedMemory.toObject(m.resident[j], o, q + 1);
+}
+}
+if (m.led && m.led.length) {
+d.led = [];
+for (var j = 0; j < m.led.length; ++j) {
+d.led[j] = $root.varve.v1.LedMemory.toObject(m.led[j], o, q + 1);
+}
+}
+return d;
+};
+return ExchangeMemoryResponse;
+})();
+v1.OwnedMemory = (function() {
+function OwnedMemory(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+OwnedMemory.prototype.owner = "";
+OwnedMemory.prototype.heapBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+OwnedMemory.prototype.bufferBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+OwnedMemory.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.owner != null && Object.hasOwnProperty.call(m, "owner"))
+w.uint32(10).string(m.owner);
+if (m.heapBytes != null && Object.hasOwnProperty.call(m, "heapBytes"))
+w.uint32(16).int64(m.heapBytes);
+if (m.bufferBytes != null && Object.hasOwnProperty.call(m, "bufferBytes"))
+w.uint32(24).int64(m.bufferBytes);
+return w;
+};
+OwnedMemory.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.OwnedMemory();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.owner = r.string();
+break;
+}
+case 2: {
+m.heapBytes = r.int64();
+break;
+}
+case 3: {
+m.bufferBytes = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+OwnedMemory.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.owner = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.heapBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.heapBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.bufferBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.bufferBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.owner != null && Object.hasOwnProperty.call(m, "owner")) {
+d.owner = m.owner;
+}
+if (m.heapBytes != null && Object.hasOwnProperty.call(m, "heapBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.heapBytes = typeof m.heapBytes === "number" ? BigInt(m.heapBytes) : $util.Long.fromBits(m.heapBytes.low >>> 0, m.heapBytes.high >>> 0, false).toBigInt();
+else if (typeof m.heapBytes === "number")
+d.heapBytes = o.longs === String ? String(m.heapBytes) : m.heapBytes;
+else
+d.heapBytes = o.longs === String ? $util.Long.prototype.toString.call(m.heapBytes) : o.longs === Number ? new $util.LongBits(m.heapBytes.low >>> 0, m.heapBytes.high >>> 0).toNumber() : m.heapBytes;
+}
+if (m.bufferBytes != null && Object.hasOwnProperty.call(m, "bufferBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.bufferBytes = typeof m.bufferBytes === "number" ? BigInt(m.bufferBytes) : $util.Long.fromBits(m.bufferBytes.low >>> 0, m.bufferBytes.high >>> 0, false).toBigInt();
+else if (typeof m.bufferBytes === "number")
+d.bufferBytes = o.longs === String ? String(m.bufferBytes) : m.bufferBytes;
+else
+d.bufferBytes = o.longs === String ? $util.Long.prototype.toString.call(m.bufferBytes) : o.longs === Number ? new $util.LongBits(m.bufferBytes.low >>> 0, m.bufferBytes.high >>> 0).toNumber() : m.bufferBytes;
+}
+return d;
+};
+return OwnedMemory;
+})();
+v1.LedMemory = (function() {
+function LedMemory(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+LedMemory.prototype.topicId = $util.newBuffer([]);
+LedMemory.prototype.partition = 0;
+LedMemory.prototype.owner = "";
+LedMemory.prototype.heapBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+LedMemory.prototype.bufferBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+LedMemory.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.owner != null && Object.hasOwnProperty.call(m, "owner"))
+w.uint32(26).string(m.owner);
+if (m.heapBytes != null && Object.hasOwnProperty.call(m, "heapBytes"))
+w.uint32(32).int64(m.heapBytes);
+if (m.bufferBytes != null && Object.hasOwnProperty.call(m, "bufferBytes"))
+w.uint32(40).int64(m.bufferBytes);
+return w;
+};
+LedMemory.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LedMemory();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.owner = r.string();
+break;
+}
+case 4: {
+m.heapBytes = r.int64();
+break;
+}
+case 5: {
+m.bufferBytes = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+LedMemory.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.owner = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.heapBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.heapBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.bufferBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.bufferBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.owner != null && Object.hasOwnProperty.call(m, "owner")) {
+d.owner = m.owner;
+}
+if (m.heapBytes != null && Object.hasOwnProperty.call(m, "heapBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.heapBytes = typeof m.heapBytes === "number" ? BigInt(m.heapBytes) : $util.Long.fromBits(m.heapBytes.low >>> 0, m.heapBytes.high >>> 0, false).toBigInt();
+else if (typeof m.heapBytes === "number")
+d.heapBytes = o.longs === String ? String(m.heapBytes) : m.heapBytes;
+else
+d.heapBytes = o.longs === String ? $util.Long.prototype.toString.call(m.heapBytes) : o.longs === Number ? new $util.LongBits(m.heapBytes.low >>> 0, m.heapBytes.high >>> 0).toNumber() : m.heapBytes;
+}
+if (m.bufferBytes != null && Object.hasOwnProperty.call(m, "bufferBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.bufferBytes = typeof m.bufferBytes === "number" ? BigInt(m.bufferBytes) : $util.Long.fromBits(m.bufferBytes.low >>> 0, m.bufferBytes.high >>> 0, false).toBigInt();
+else if (typeof m.bufferBytes === "number")
+d.bufferBytes = o.longs === String ? String(m.bufferBytes) : m.bufferBytes;
+else
+d.bufferBytes = o.longs === String ? $util.Long.prototype.toString.call(m.bufferBytes) : o.longs === Number ? new $util.LongBits(m.bufferBytes.low >>> 0, m.bufferBytes.high >>> 0).toNumber() : m.bufferBytes;
+}
+return d;
+};
+return LedMemory;
+})();
 v1.NodeDetailsRequest = (function() {
 function NodeDetailsRequest(p) {
 if (p)
@@ -19358,6 +19870,13 @@ NodeDetailsResponse.prototype.diskTotalBytes = $util.Long ? $util.Long.fromBits(
 NodeDetailsResponse.prototype.diskFreeBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 NodeDetailsResponse.prototype.logBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 NodeDetailsResponse.prototype.protocolListeners = $util.emptyArray;
+NodeDetailsResponse.prototype.memory = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(NodeDetailsResponse.prototype, "_memory", {
+get: $util.oneOfGetter($oneOfFields = ["memory"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 NodeDetailsResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -19379,6 +19898,8 @@ if (m.protocolListeners != null && m.protocolListeners.length) {
 for (var i = 0; i < m.protocolListeners.length; ++i)
 $root.varve.v1.ProtocolListener.encode(m.protocolListeners[i], w.uint32(50).fork(), q + 1).ldelim();
 }
+if (m.memory != null && Object.hasOwnProperty.call(m, "memory"))
+$root.varve.v1.MemorySummary.encode(m.memory, w.uint32(58).fork(), q + 1).ldelim();
 return w;
 };
 NodeDetailsResponse.decode = function decode(r, l, e, n) {
@@ -19418,6 +19939,10 @@ case 6: {
 if (!(m.protocolListeners && m.protocolListeners.length))
 m.protocolListeners = [];
 m.protocolListeners.push($root.varve.v1.ProtocolListener.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 7: {
+m.memory = $root.varve.v1.MemorySummary.decode(r, r.uint32(), undefined, n + 1);
 break;
 }
 default:
@@ -19502,9 +20027,206 @@ for (var j = 0; j < m.protocolListeners.length; ++j) {
 d.protocolListeners[j] = $root.varve.v1.ProtocolListener.toObject(m.protocolListeners[j], o, q + 1);
 }
 }
+if (m.memory != null && Object.hasOwnProperty.call(m, "memory")) {
+d.memory = $root.varve.v1.MemorySummary.toObject(m.memory, o, q + 1);
+if (o.oneofs)
+d._memory = "memory";
+}
 return d;
 };
 return NodeDetailsResponse;
+})();
+v1.MemorySummary = (function() {
+function MemorySummary(p) {
+this.owners = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+MemorySummary.prototype.budgetBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+MemorySummary.prototype.failoverBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+MemorySummary.prototype.owners = $util.emptyArray;
+MemorySummary.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.budgetBytes != null && Object.hasOwnProperty.call(m, "budgetBytes"))
+w.uint32(8).int64(m.budgetBytes);
+if (m.failoverBytes != null && Object.hasOwnProperty.call(m, "failoverBytes"))
+w.uint32(16).int64(m.failoverBytes);
+if (m.owners != null && m.owners.length) {
+for (var i = 0; i < m.owners.length; ++i)
+$root.varve.v1.MemoryShare.encode(m.owners[i], w.uint32(26).fork(), q + 1).ldelim();
+}
+return w;
+};
+MemorySummary.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemorySummary();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.budgetBytes = r.int64();
+break;
+}
+case 2: {
+m.failoverBytes = r.int64();
+break;
+}
+case 3: {
+if (!(m.owners && m.owners.length))
+m.owners = [];
+m.owners.push($root.varve.v1.MemoryShare.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+MemorySummary.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.owners = [];
+}
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.budgetBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.budgetBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.failoverBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.failoverBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.budgetBytes != null && Object.hasOwnProperty.call(m, "budgetBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.budgetBytes = typeof m.budgetBytes === "number" ? BigInt(m.budgetBytes) : $util.Long.fromBits(m.budgetBytes.low >>> 0, m.budgetBytes.high >>> 0, false).toBigInt();
+else if (typeof m.budgetBytes === "number")
+d.budgetBytes = o.longs === String ? String(m.budgetBytes) : m.budgetBytes;
+else
+d.budgetBytes = o.longs === String ? $util.Long.prototype.toString.call(m.budgetBytes) : o.longs === Number ? new $util.LongBits(m.budgetBytes.low >>> 0, m.budgetBytes.high >>> 0).toNumber() : m.budgetBytes;
+}
+if (m.failoverBytes != null && Object.hasOwnProperty.call(m, "failoverBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.failoverBytes = typeof m.failoverBytes === "number" ? BigInt(m.failoverBytes) : $util.Long.fromBits(m.failoverBytes.low >>> 0, m.failoverBytes.high >>> 0, false).toBigInt();
+else if (typeof m.failoverBytes === "number")
+d.failoverBytes = o.longs === String ? String(m.failoverBytes) : m.failoverBytes;
+else
+d.failoverBytes = o.longs === String ? $util.Long.prototype.toString.call(m.failoverBytes) : o.longs === Number ? new $util.LongBits(m.failoverBytes.low >>> 0, m.failoverBytes.high >>> 0).toNumber() : m.failoverBytes;
+}
+if (m.owners && m.owners.length) {
+d.owners = [];
+for (var j = 0; j < m.owners.length; ++j) {
+d.owners[j] = $root.varve.v1.MemoryShare.toObject(m.owners[j], o, q + 1);
+}
+}
+return d;
+};
+return MemorySummary;
+})();
+v1.MemoryShare = (function() {
+function MemoryShare(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+MemoryShare.prototype.owner = "";
+MemoryShare.prototype.usedBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+MemoryShare.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.owner != null && Object.hasOwnProperty.call(m, "owner"))
+w.uint32(10).string(m.owner);
+if (m.usedBytes != null && Object.hasOwnProperty.call(m, "usedBytes"))
+w.uint32(16).int64(m.usedBytes);
+return w;
+};
+MemoryShare.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemoryShare();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.owner = r.string();
+break;
+}
+case 2: {
+m.usedBytes = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+MemoryShare.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.owner = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.usedBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.usedBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.owner != null && Object.hasOwnProperty.call(m, "owner")) {
+d.owner = m.owner;
+}
+if (m.usedBytes != null && Object.hasOwnProperty.call(m, "usedBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.usedBytes = typeof m.usedBytes === "number" ? BigInt(m.usedBytes) : $util.Long.fromBits(m.usedBytes.low >>> 0, m.usedBytes.high >>> 0, false).toBigInt();
+else if (typeof m.usedBytes === "number")
+d.usedBytes = o.longs === String ? String(m.usedBytes) : m.usedBytes;
+else
+d.usedBytes = o.longs === String ? $util.Long.prototype.toString.call(m.usedBytes) : o.longs === Number ? new $util.LongBits(m.usedBytes.low >>> 0, m.usedBytes.high >>> 0).toNumber() : m.usedBytes;
+}
+return d;
+};
+return MemoryShare;
 })();
 v1.ProtocolListener = (function() {
 function ProtocolListener(p) {

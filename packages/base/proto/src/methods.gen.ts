@@ -317,6 +317,7 @@ export const clusterMethods: {
   readonly LocateNode: MethodCodec<contract.LocateNodeRequestInput, contract.LocateNodeRequest, contract.LocateNodeResponseInput, contract.LocateNodeResponse>;
   readonly ReportDuplicate: MethodCodec<contract.ReportDuplicateRequestInput, contract.ReportDuplicateRequest, contract.ReportDuplicateResponseInput, contract.ReportDuplicateResponse>;
   readonly HealthFindings: MethodCodec<contract.HealthFindingsRequestInput, contract.HealthFindingsRequest, contract.HealthFindingsResponseInput, contract.HealthFindingsResponse>;
+  readonly ExchangeMemory: MethodCodec<contract.ExchangeMemoryRequestInput, contract.ExchangeMemoryRequest, contract.ExchangeMemoryResponseInput, contract.ExchangeMemoryResponse>;
   readonly NodeDetails: MethodCodec<contract.NodeDetailsRequestInput, contract.NodeDetailsRequest, contract.NodeDetailsResponseInput, contract.NodeDetailsResponse>;
   readonly BrokerSample: MethodCodec<contract.BrokerSampleRequestInput, contract.BrokerSampleRequest, contract.BrokerSampleResponseInput, contract.BrokerSampleResponse>;
   readonly DescribeMirrors: MethodCodec<contract.DescribeMirrorsRequestInput, contract.DescribeMirrorsRequest, contract.DescribeMirrorsResponseInput, contract.DescribeMirrorsResponse>;
@@ -367,6 +368,7 @@ export const clusterMethods: {
   LocateNode: ["LocateNodeRequest", "LocateNodeResponse"],
   ReportDuplicate: ["ReportDuplicateRequest", "ReportDuplicateResponse"],
   HealthFindings: ["HealthFindingsRequest", "HealthFindingsResponse"],
+  ExchangeMemory: ["ExchangeMemoryRequest", "ExchangeMemoryResponse"],
   NodeDetails: ["NodeDetailsRequest", "NodeDetailsResponse"],
   BrokerSample: ["BrokerSampleRequest", "BrokerSampleResponse"],
   DescribeMirrors: ["DescribeMirrorsRequest", "DescribeMirrorsResponse"],

@@ -26,6 +26,8 @@ export * from "./retry.ts";
 export * from "./semaphore.ts";
 export * from "./silence-detector.ts";
 export * from "./slab-pool.ts";
+export * from "./state-limits.ts";
+export * from "./state-memory.ts";
 export * from "./steps.ts";
 export * from "./task.ts";
 export * from "./tcp.ts";

@@ -6,7 +6,16 @@ import { type CoordinatorLog, partitionForId } from "@varve/coordinators";
 import { brokerAddress, stateTopicOf, type TopicImage } from "@varve/metadata";
 import { ClusterError, type Failure, failureOf, type ListenerId } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
-import { type Logger, sleep, type Timer } from "@varve/runtime";
+import {
+  type Holder,
+  type LimitUse,
+  type Logger,
+  type MemoryOwner,
+  type MemoryUse,
+  type StateLimitName,
+  sleep,
+  type Timer,
+} from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import type { LocalFinding } from "../health/health-sources.ts";
 import { unloadableFinding } from "../health/state-findings.ts";
@@ -140,6 +149,40 @@ export class ShardHost<Shard extends HostedShard> {
   /** The loaded shards, each with its partition. */
   loaded(): [number, Shard][] {
     return [...this.#slots].flatMap(([{ id }, slot]) => (slot.kind === "loaded" ? [[id.partition, slot.shard]] : []));
+  }
+
+  /** Counts the loaded shards in the memory budget, here and on the brokers that would inherit them. */
+  reportMemory(
+    owner: MemoryOwner,
+    use: (shard: Shard) => MemoryUse,
+    holders: (shard: Shard) => Iterable<Holder>,
+  ): void {
+    const slots = this.#slots;
+    this.#context.memory.add(owner, {
+      use() {
+        const sum = { heapBytes: 0, bufferBytes: 0 };
+        for (const slot of slots.values()) {
+          if (slot.kind !== "loaded") continue;
+          const { heapBytes, bufferBytes = 0 } = use(slot.shard);
+          sum.heapBytes += heapBytes;
+          sum.bufferBytes += bufferBytes;
+        }
+        return sum;
+      },
+      *led() {
+        for (const [{ id }, slot] of slots) if (slot.kind === "loaded") yield [id, use(slot.shard)];
+      },
+      *holders() {
+        for (const slot of slots.values()) if (slot.kind === "loaded") yield* holders(slot.shard);
+      },
+    });
+  }
+
+  /** Watches a limit that applies to each shard. */
+  watchLimit(limit: StateLimitName, use: (shard: Shard) => Omit<LimitUse, "place">): void {
+    this.#context.limits.watch(limit, () =>
+      this.loaded().map(([partition, shard]) => ({ place: `${this.#source.topic.name}-${partition}`, ...use(shard) })),
+    );
   }
 
   *#findings(): Iterable<LocalFinding> {

@@ -110,6 +110,7 @@ export class Wires {
           readIntactBatches: unused,
           verifyLog: unused,
           locateNode: unused,
+          exchangeMemory: unused,
           reportDuplicate: unused,
           logSizes: unused,
           logPositions: unused,

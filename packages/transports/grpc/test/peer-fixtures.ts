@@ -130,6 +130,7 @@ export class PlayedNode {
         producerState: async ({ offset }) => ({ offset }),
         verifyLog: async ({ fromOffset }) => ({ nextOffset: fromOffset, logEnd: fromOffset }),
         locateNode: async () => [],
+        exchangeMemory: async (report) => report,
         reportDuplicate: async () => {},
         readIntactBatches: async ({ fromOffset }) => ({
           copies: [],

@@ -169,6 +169,13 @@ export const nodeOperations: Operations<OwnNodeApi> = defineOperations<OwnNodeAp
   },
   locateNode: { route: "any", request: ["nodeId"], result: "addresses", resultBounds: { addresses: entriesMax } },
   reportDuplicate: { route: "any", request: ["*"], result: "nothing" },
+  exchangeMemory: {
+    route: "any",
+    request: ["*"],
+    bounds: { resident: entriesMax, led: entriesMax },
+    result: "*",
+    resultBounds: { resident: entriesMax, led: entriesMax },
+  },
   nodeDetails: { route: "any", request: [], result: "*" },
   brokerSample: {
     route: "any",

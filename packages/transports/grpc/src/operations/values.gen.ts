@@ -347,7 +347,8 @@ export interface ClusterService {
   readonly locateNode: Rpc<ValueCodec<LocateNodeRequestInput, LocateNodeRequest, never>, ValueCodec<LocateNodeResponseInput, LocateNodeResponse, "addresses">>;
   readonly reportDuplicate: Rpc<ValueCodec<ReportDuplicateRequestInput, ReportDuplicateRequest, never>, ValueCodec<ReportDuplicateResponseInput, ReportDuplicateResponse, never>>;
   readonly healthFindings: Rpc<ValueCodec<HealthFindingsRequestInput, HealthFindingsRequest, never>, ValueCodec<HealthFindingsResponseInput, HealthFindingsResponse, "findings" | "topicNames" | "groupIds" | "transactionalIds">>;
-  readonly nodeDetails: Rpc<ValueCodec<NodeDetailsRequestInput, NodeDetailsRequest, never>, ValueCodec<NodeDetailsResponseInput, NodeDetailsResponse, "protocolListeners">>;
+  readonly exchangeMemory: Rpc<ValueCodec<ExchangeMemoryRequestInput, ExchangeMemoryRequest, "resident" | "led">, ValueCodec<ExchangeMemoryResponseInput, ExchangeMemoryResponse, "resident" | "led">>;
+  readonly nodeDetails: Rpc<ValueCodec<NodeDetailsRequestInput, NodeDetailsRequest, never>, ValueCodec<NodeDetailsResponseInput, NodeDetailsResponse, "protocolListeners" | "owners">>;
   readonly brokerSample: Rpc<ValueCodec<BrokerSampleRequestInput, BrokerSampleRequest, never>, ValueCodec<BrokerSampleResponseInput, BrokerSampleResponse, "groupLags" | "queueDepths">>;
   readonly describeMirrors: Rpc<ValueCodec<DescribeMirrorsRequestInput, DescribeMirrorsRequest, never>, ValueCodec<DescribeMirrorsResponseInput, DescribeMirrorsResponse, "mirrors" | "topics" | "problems" | "warnings" | "missingSchemas">>;
   readonly promoteMirror: Rpc<ValueCodec<PromoteMirrorRequestInput, PromoteMirrorRequest, never>, ValueCodec<PromoteMirrorResponseInput, PromoteMirrorResponse, never>>;
@@ -399,6 +400,7 @@ return {
   locateNode: rpc(proto.clusterMethods.LocateNode, toLocateNodeRequest, fromLocateNodeRequest, toLocateNodeResponse, fromLocateNodeResponse),
   reportDuplicate: rpc(proto.clusterMethods.ReportDuplicate, toReportDuplicateRequest, fromReportDuplicateRequest, toReportDuplicateResponse, fromReportDuplicateResponse),
   healthFindings: rpc(proto.clusterMethods.HealthFindings, toHealthFindingsRequest, fromHealthFindingsRequest, toHealthFindingsResponse, fromHealthFindingsResponse),
+  exchangeMemory: rpc(proto.clusterMethods.ExchangeMemory, toExchangeMemoryRequest, fromExchangeMemoryRequest, toExchangeMemoryResponse, fromExchangeMemoryResponse),
   nodeDetails: rpc(proto.clusterMethods.NodeDetails, toNodeDetailsRequest, fromNodeDetailsRequest, toNodeDetailsResponse, fromNodeDetailsResponse),
   brokerSample: rpc(proto.clusterMethods.BrokerSample, toBrokerSampleRequest, fromBrokerSampleRequest, toBrokerSampleResponse, fromBrokerSampleResponse),
   describeMirrors: rpc(proto.clusterMethods.DescribeMirrors, toDescribeMirrorsRequest, fromDescribeMirrorsRequest, toDescribeMirrorsResponse, fromDescribeMirrorsResponse),
@@ -10604,6 +10606,126 @@ return {
 };
 }
 
+export type ExchangeMemoryResponse = {
+  readonly nodeId: number;
+  readonly heapBudgetBytes: number;
+  readonly totalBudgetBytes: number;
+  readonly resident: readonly OwnedMemory[];
+  readonly led: readonly LedMemory[];
+};
+export type ExchangeMemoryResponseInput = {
+  readonly nodeId?: number | undefined;
+  readonly heapBudgetBytes?: number | undefined;
+  readonly totalBudgetBytes?: number | undefined;
+  readonly resident?: readonly OwnedMemoryInput[] | undefined;
+  readonly led?: readonly LedMemoryInput[] | undefined;
+};
+export function toExchangeMemoryResponse(message: contract.ExchangeMemoryResponse, bounds: Bounds): ExchangeMemoryResponse {
+return {
+  nodeId: message.nodeId,
+  heapBudgetBytes: toSafeInteger(message.heapBudgetBytes, "heap_budget_bytes"),
+  totalBudgetBytes: toSafeInteger(message.totalBudgetBytes, "total_budget_bytes"),
+  resident: withinBound(message.resident, "resident", bounds.resident).map((item) => toOwnedMemory(item, bounds)),
+  led: withinBound(message.led, "led", bounds.led).map((item) => toLedMemory(item, bounds)),
+};
+}
+export function fromExchangeMemoryResponse(value: ExchangeMemoryResponseInput): contract.ExchangeMemoryResponseInput {
+return {
+  nodeId: value.nodeId,
+  heapBudgetBytes: value.heapBudgetBytes,
+  totalBudgetBytes: value.totalBudgetBytes,
+  resident: value.resident === undefined ? undefined : value.resident.map((item) => fromOwnedMemory(item)),
+  led: value.led === undefined ? undefined : value.led.map((item) => fromLedMemory(item)),
+};
+}
+
+export type OwnedMemory = {
+  readonly owner: string;
+  readonly heapBytes: number;
+  readonly bufferBytes: number;
+};
+export type OwnedMemoryInput = {
+  readonly owner?: string | undefined;
+  readonly heapBytes?: number | undefined;
+  readonly bufferBytes?: number | undefined;
+};
+export function toOwnedMemory(message: contract.OwnedMemory, _bounds: Bounds): OwnedMemory {
+return {
+  owner: message.owner,
+  heapBytes: toSafeInteger(message.heapBytes, "heap_bytes"),
+  bufferBytes: toSafeInteger(message.bufferBytes, "buffer_bytes"),
+};
+}
+export function fromOwnedMemory(value: OwnedMemoryInput): contract.OwnedMemoryInput {
+return {
+  owner: value.owner,
+  heapBytes: value.heapBytes,
+  bufferBytes: value.bufferBytes,
+};
+}
+
+export type LedMemory = {
+  readonly id: PartitionId;
+  readonly owner: string;
+  readonly heapBytes: number;
+  readonly bufferBytes: number;
+};
+export type LedMemoryInput = {
+  readonly id: PartitionId;
+  readonly owner?: string | undefined;
+  readonly heapBytes?: number | undefined;
+  readonly bufferBytes?: number | undefined;
+};
+export function toLedMemory(message: contract.LedMemory, _bounds: Bounds): LedMemory {
+return {
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  owner: message.owner,
+  heapBytes: toSafeInteger(message.heapBytes, "heap_bytes"),
+  bufferBytes: toSafeInteger(message.bufferBytes, "buffer_bytes"),
+};
+}
+export function fromLedMemory(value: LedMemoryInput): contract.LedMemoryInput {
+return {
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  owner: value.owner,
+  heapBytes: value.heapBytes,
+  bufferBytes: value.bufferBytes,
+};
+}
+
+export type ExchangeMemoryRequest = {
+  readonly nodeId: number;
+  readonly heapBudgetBytes: number;
+  readonly totalBudgetBytes: number;
+  readonly resident: readonly OwnedMemory[];
+  readonly led: readonly LedMemory[];
+};
+export type ExchangeMemoryRequestInput = {
+  readonly nodeId?: number | undefined;
+  readonly heapBudgetBytes?: number | undefined;
+  readonly totalBudgetBytes?: number | undefined;
+  readonly resident?: readonly OwnedMemoryInput[] | undefined;
+  readonly led?: readonly LedMemoryInput[] | undefined;
+};
+export function toExchangeMemoryRequest(message: contract.ExchangeMemoryRequest, bounds: Bounds): ExchangeMemoryRequest {
+return {
+  nodeId: message.nodeId,
+  heapBudgetBytes: toSafeInteger(message.heapBudgetBytes, "heap_budget_bytes"),
+  totalBudgetBytes: toSafeInteger(message.totalBudgetBytes, "total_budget_bytes"),
+  resident: withinBound(message.resident, "resident", bounds.resident).map((item) => toOwnedMemory(item, bounds)),
+  led: withinBound(message.led, "led", bounds.led).map((item) => toLedMemory(item, bounds)),
+};
+}
+export function fromExchangeMemoryRequest(value: ExchangeMemoryRequestInput): contract.ExchangeMemoryRequestInput {
+return {
+  nodeId: value.nodeId,
+  heapBudgetBytes: value.heapBudgetBytes,
+  totalBudgetBytes: value.totalBudgetBytes,
+  resident: value.resident === undefined ? undefined : value.resident.map((item) => fromOwnedMemory(item)),
+  led: value.led === undefined ? undefined : value.led.map((item) => fromLedMemory(item)),
+};
+}
+
 export type NodeDetailsResponse = {
   readonly version: string;
   readonly uptimeMs: number;
@@ -10611,6 +10733,7 @@ export type NodeDetailsResponse = {
   readonly diskFreeBytes: number;
   readonly logBytes: number;
   readonly protocolListeners: readonly ProtocolListener[];
+  readonly memory?: MemorySummary;
 };
 export type NodeDetailsResponseInput = {
   readonly version?: string | undefined;
@@ -10619,6 +10742,7 @@ export type NodeDetailsResponseInput = {
   readonly diskFreeBytes?: number | undefined;
   readonly logBytes?: number | undefined;
   readonly protocolListeners?: readonly ProtocolListenerInput[] | undefined;
+  readonly memory?: MemorySummaryInput | undefined;
 };
 export function toNodeDetailsResponse(message: contract.NodeDetailsResponse, bounds: Bounds): NodeDetailsResponse {
 return {
@@ -10628,6 +10752,7 @@ return {
   diskFreeBytes: toSafeInteger(message.diskFreeBytes, "disk_free_bytes"),
   logBytes: toSafeInteger(message.logBytes, "log_bytes"),
   protocolListeners: withinBound(message.protocolListeners, "protocol_listeners", bounds.protocolListeners).map((item) => toProtocolListener(item, bounds)),
+  ...(message.memory != null && { memory: toMemorySummary(message.memory, bounds) }),
 };
 }
 export function fromNodeDetailsResponse(value: NodeDetailsResponseInput): contract.NodeDetailsResponseInput {
@@ -10638,6 +10763,7 @@ return {
   diskFreeBytes: value.diskFreeBytes,
   logBytes: value.logBytes,
   protocolListeners: value.protocolListeners === undefined ? undefined : value.protocolListeners.map((item) => fromProtocolListener(item)),
+  memory: value.memory === undefined ? undefined : fromMemorySummary(value.memory),
 };
 }
 
@@ -10659,6 +10785,52 @@ export function fromProtocolListener(value: ProtocolListenerInput): contract.Pro
 return {
   protocol: value.protocol,
   address: value.address,
+};
+}
+
+export type MemorySummary = {
+  readonly budgetBytes: number;
+  readonly failoverBytes: number;
+  readonly owners: readonly MemoryShare[];
+};
+export type MemorySummaryInput = {
+  readonly budgetBytes?: number | undefined;
+  readonly failoverBytes?: number | undefined;
+  readonly owners?: readonly MemoryShareInput[] | undefined;
+};
+export function toMemorySummary(message: contract.MemorySummary, bounds: Bounds): MemorySummary {
+return {
+  budgetBytes: toSafeInteger(message.budgetBytes, "budget_bytes"),
+  failoverBytes: toSafeInteger(message.failoverBytes, "failover_bytes"),
+  owners: withinBound(message.owners, "owners", bounds.owners).map((item) => toMemoryShare(item, bounds)),
+};
+}
+export function fromMemorySummary(value: MemorySummaryInput): contract.MemorySummaryInput {
+return {
+  budgetBytes: value.budgetBytes,
+  failoverBytes: value.failoverBytes,
+  owners: value.owners === undefined ? undefined : value.owners.map((item) => fromMemoryShare(item)),
+};
+}
+
+export type MemoryShare = {
+  readonly owner: string;
+  readonly usedBytes: number;
+};
+export type MemoryShareInput = {
+  readonly owner?: string | undefined;
+  readonly usedBytes?: number | undefined;
+};
+export function toMemoryShare(message: contract.MemoryShare, _bounds: Bounds): MemoryShare {
+return {
+  owner: message.owner,
+  usedBytes: toSafeInteger(message.usedBytes, "used_bytes"),
+};
+}
+export function fromMemoryShare(value: MemoryShareInput): contract.MemoryShareInput {
+return {
+  owner: value.owner,
+  usedBytes: value.usedBytes,
 };
 }
 

@@ -1,0 +1,70 @@
+// The contract between a node's memory budget and the owners of long-lived state that clients can grow.
+
+import type { AclResource, Failure, PartitionId } from "@varve/model";
+
+export const memoryOwners = [
+  "groups",
+  "transactions",
+  "producers",
+  "queues",
+  "catalog",
+  "metadata",
+  "gateways",
+] as const;
+export type MemoryOwner = (typeof memoryOwners)[number];
+
+/** An estimate of the memory that some state retains. */
+export interface MemoryUse {
+  /** Objects and strings, which count against the JavaScript heap's limit. */
+  readonly heapBytes: number;
+  /** The contents of typed arrays, which count only against the container's limit. */
+  readonly bufferBytes?: number;
+}
+
+/** An entity that holds part of a budget or a limit. */
+export interface Holder {
+  /** As health prints it: `group "billing"`. */
+  readonly name: string;
+  /** In the unit of the limit, which for memory is bytes. */
+  readonly amount: number;
+  /** What a caller must be allowed to describe to see the name. */
+  readonly resource?: AclResource | undefined;
+}
+
+export interface MemorySource {
+  /** All of the source's state. Every gate check calls this, so it must only read counters. */
+  use(): MemoryUse;
+  /** The parts of `use` that move to a partition's next leader. Read about once a second. */
+  led?(): Iterable<readonly [PartitionId, MemoryUse]>;
+  /** In any order. Health iterates in steps, between which the state may change. */
+  holders?(): Iterable<Holder>;
+  /** Drops state that can be loaded again. Called once a second while the budget is nearly full. */
+  shed?(): void;
+}
+
+/**
+ * Decides whether one owner's state may grow. Loads, reads, acks, deletions and overwrites never ask.
+ * `what` names the addition in the error: `group "billing"`. A failure has the code POLICY_VIOLATION.
+ */
+export interface MemoryGate {
+  /** Why a new entity is rejected, if it is. @param use of the entity, if it can take megabytes. */
+  rejectionOfNew(what: string, use?: MemoryUse): Failure | undefined;
+  /** Why an existing entity may not grow, if so. This starts only well after new ones are rejected. */
+  rejectionOfGrowth(what: string): Failure | undefined;
+}
+
+export interface StateMemory {
+  /** Counts the source for the rest of the node's lifetime. An owner may have several. */
+  add(owner: MemoryOwner, source: MemorySource): void;
+  gate(owner: MemoryOwner): MemoryGate;
+}
+
+/** How much long-lived state a node may hold. */
+export interface MemoryCapacity {
+  readonly heapBytes: number;
+  /** For the heap and buffers together. */
+  readonly totalBytes: number;
+}
+
+/** The port that sizes a node's budget. The node passes its own use, which other nodes in its process then lack. */
+export type MeasureCapacity = (use: Required<MemoryUse>) => MemoryCapacity;

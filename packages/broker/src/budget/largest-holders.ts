@@ -1,0 +1,43 @@
+// Finds the entities that hold the most of a budget or a limit, for health.
+
+import type { AclResource } from "@varve/model";
+import { type Clock, forEachInSlices, type Holder } from "@varve/runtime";
+import { type LocalFinding, sourceMsMax } from "../health/health-sources.ts";
+
+const namedHoldersMax = 3;
+
+/** The searches of one health source. They share a deadline, since a late source contributes nothing. */
+export class HolderSearch {
+  readonly #clock: Clock;
+  readonly #endMs: number;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#endMs = clock.monotonicMs() + sourceMsMax / 3;
+  }
+
+  /**
+   * The names are a finding of their own. A caller who may not describe them does not get that
+   * finding, and must still see that the limit is near.
+   */
+  async findings(
+    subject: { readonly text: string; readonly remedy: string; readonly resources?: readonly AclResource[] },
+    holders: Iterable<Holder>,
+    amountText: (amount: number) => string,
+  ): Promise<LocalFinding[]> {
+    let largest: Holder[] = [];
+    let count = 0;
+    const visit = (holder: Holder) => {
+      count += 1;
+      if (holder.amount <= (largest[namedHoldersMax - 1]?.amount ?? 0)) return;
+      largest = [...largest, holder].sort((one, other) => other.amount - one.amount).slice(0, namedHoldersMax);
+    };
+    const isLate = () => this.#clock.monotonicMs() > this.#endMs;
+    await forEachInSlices(this.#clock, holders, visit, isLate);
+    if (largest.length === 0) return [];
+    const names = largest.map(({ name, amount }) => `${name} (${amountText(amount)})`).join(", ");
+    const what = `the largest holders of ${subject.text}, among ${isLate() ? "the first " : ""}${count}: ${names}`;
+    const resources = [...(subject.resources ?? []), ...largest.flatMap(({ resource }) => resource ?? [])];
+    return [{ kind: "largest-holders", severity: "warning", what, next: subject.remedy, resources }];
+  }
+}

@@ -1,0 +1,159 @@
+// A broker's budget for long-lived state: it adds up the owners' estimates, and decides which may grow.
+
+import { type LedMemory, ledMemoryEntriesMax, type MemoryReport, type MemorySummary } from "@varve/api";
+import type { Failure, NodeId, PartitionId } from "@varve/model";
+import {
+  type Clock,
+  type Holder,
+  type MeasureCapacity,
+  type MemoryGate,
+  type MemoryOwner,
+  type MemorySource,
+  type MemoryUse,
+  memoryOwners,
+  type StateMemory,
+} from "@varve/runtime";
+import { bytesOf, type Forecast, forecasts, type Succession } from "./forecast.ts";
+import { forbids, forecastText, remedyText } from "./pressure.ts";
+
+/** A gate assesses again once the state has changed by this share of the budget. */
+const reassessmentShare = 0.002;
+/** Long enough to bridge a stall of the peer, which would otherwise be presumed as full as this broker. */
+const reportAgeMsMax = 30_000;
+const unlimited = { heapBytes: Number.MAX_SAFE_INTEGER, totalBytes: Number.MAX_SAFE_INTEGER };
+
+export interface MemoryBudgetOptions {
+  readonly nodeId: NodeId;
+  readonly clock: Pick<Clock, "monotonicMs">;
+  /** Without it, the budget is unlimited. */
+  readonly capacity: MeasureCapacity | undefined;
+  readonly succession: (id: PartitionId) => Succession;
+  readonly onRejection: (owner: MemoryOwner) => void;
+}
+
+export interface Assessment {
+  readonly use: Required<MemoryUse>;
+  readonly report: MemoryReport;
+  /** Fullest first. */
+  readonly forecasts: readonly Forecast[];
+  /** The fullest forecast for this broker's own budget. */
+  readonly own: Forecast;
+}
+
+export class MemoryBudget implements StateMemory {
+  readonly #options: MemoryBudgetOptions;
+  readonly #sources: { readonly owner: MemoryOwner; readonly source: MemorySource }[] = [];
+  readonly #peers = new Map<NodeId, MemoryReport & { readonly atMs: number }>();
+  #latest: Assessment | undefined;
+
+  constructor(options: MemoryBudgetOptions) {
+    this.#options = options;
+  }
+
+  add(owner: MemoryOwner, source: MemorySource): void {
+    this.#sources.push({ owner, source });
+  }
+
+  gate(owner: MemoryOwner): MemoryGate {
+    return {
+      rejectionOfNew: (what, use) => this.#rejection(owner, "new", what, use),
+      rejectionOfGrowth: (what) => this.#rejection(owner, "growth", what, undefined),
+    };
+  }
+
+  /** A peer's report counts from the next assessment. */
+  receive(report: MemoryReport): void {
+    this.#peers.set(report.nodeId, { ...report, atMs: this.#options.clock.monotonicMs() });
+  }
+
+  /** The latest assessment, unless the local state has changed much since. */
+  get current(): Assessment {
+    if (this.#latest === undefined) return this.assess();
+    const { use, report } = this.#latest;
+    const { heapBytes, bufferBytes } = this.use();
+    const changedBytes = Math.abs(heapBytes - use.heapBytes) + Math.abs(bufferBytes - use.bufferBytes);
+    const budgetBytes = Math.min(report.heapBudgetBytes, report.totalBudgetBytes);
+    return changedBytes > reassessmentShare * budgetBytes ? this.assess() : this.#latest;
+  }
+
+  /** Takes time in proportion to the led partitions that have state. */
+  assess(): Assessment {
+    const { nodeId, clock, capacity, succession } = this.#options;
+    for (const [peerId, { atMs }] of this.#peers)
+      if (clock.monotonicMs() - atMs > reportAgeMsMax) this.#peers.delete(peerId);
+    const use = this.use();
+    const { heapBytes, totalBytes } = capacity?.(use) ?? unlimited;
+    const report = { nodeId, heapBudgetBytes: heapBytes, totalBudgetBytes: totalBytes, ...this.#entries() };
+    const all = forecasts(report, this.#peers, succession);
+    this.#latest = { use, report, forecasts: all, own: all.find((forecast) => forecast.nodeId === nodeId)! };
+    return this.#latest;
+  }
+
+  /** Of one owner, or of all. */
+  use(only?: MemoryOwner): Required<MemoryUse> {
+    const sum = { heapBytes: 0, bufferBytes: 0 };
+    for (const { owner, source } of this.#sources) {
+      if (only !== undefined && owner !== only) continue;
+      const { heapBytes, bufferBytes = 0 } = source.use();
+      sum.heapBytes += Math.ceil(heapBytes);
+      sum.bufferBytes += Math.ceil(bufferBytes);
+    }
+    return sum;
+  }
+
+  summary(): MemorySummary {
+    const { bound, budgetBytes, inheritedBytes } = this.current.own;
+    const owners = memoryOwners.map((owner) => ({ owner, usedBytes: bytesOf(bound, this.use(owner)) }));
+    owners.sort((one, other) => other.usedBytes - one.usedBytes);
+    return { budgetBytes, failoverBytes: inheritedBytes, owners };
+  }
+
+  *holders(only: string): Iterable<Holder> {
+    for (const { owner, source } of this.#sources) if (owner === only) yield* source.holders?.() ?? [];
+  }
+
+  shed(): void {
+    for (const { source } of this.#sources) source.shed?.();
+  }
+
+  #rejection(
+    owner: MemoryOwner,
+    kind: "new" | "growth",
+    what: string,
+    use: MemoryUse | undefined,
+  ): Failure | undefined {
+    const full = this.current.forecasts.find((forecast) => forbids(forecast, owner, kind, use));
+    if (full === undefined) return undefined;
+    this.#options.onRejection(owner);
+    const message = `there is no memory for ${what}: ${forecastText(full)}. To free memory, ${remedyText(full)}`;
+    return { code: "POLICY_VIOLATION", message };
+  }
+
+  #entries(): Pick<MemoryReport, "resident" | "led"> {
+    const led: LedMemory[] = [];
+    const resident = this.#sources.map(({ owner, source }) => {
+      let { heapBytes, bufferBytes = 0 } = source.use();
+      for (const [id, use] of source.led?.() ?? []) {
+        const entry = { id, owner, heapBytes: Math.ceil(use.heapBytes), bufferBytes: Math.ceil(use.bufferBytes ?? 0) };
+        heapBytes -= entry.heapBytes;
+        bufferBytes -= entry.bufferBytes;
+        led.push(entry);
+      }
+      return { owner, heapBytes: Math.max(0, Math.ceil(heapBytes)), bufferBytes: Math.max(0, Math.ceil(bufferBytes)) };
+    });
+    return { resident, led: led.length > ledMemoryEntriesMax ? this.#merged(led) : led };
+  }
+
+  /** Adds up the entries that move together, each group under the id of its first. */
+  #merged(led: readonly LedMemory[]): LedMemory[] {
+    const groups = Map.groupBy(led, ({ id, owner }) => {
+      const { leader, successor } = this.#options.succession(id);
+      return `${owner} ${leader} ${successor}`;
+    });
+    return Array.from(groups.values(), (entries) => ({
+      ...entries[0]!,
+      heapBytes: entries.reduce((sum, { heapBytes }) => sum + heapBytes, 0),
+      bufferBytes: entries.reduce((sum, { bufferBytes }) => sum + bufferBytes, 0),
+    }));
+  }
+}

@@ -1,0 +1,133 @@
+// Runs a broker's memory budget: exchanges reports with its successors, sheds, logs, and serves metrics and health.
+
+import type { MemoryReport } from "@varve/api";
+import { failureOf, type NodeId } from "@varve/model";
+import { type Logger, type MeasureCapacity, type Metrics, sleep, ThrottledLogger } from "@varve/runtime";
+import { attempt } from "../attempt.ts";
+import type { BrokerContext } from "../context.ts";
+import type { LocalFinding } from "../health/health-sources.ts";
+import { bytesOf, fillRatio, successionOf } from "./forecast.ts";
+import { HolderSearch } from "./largest-holders.ts";
+import { type Assessment, MemoryBudget } from "./memory-budget.ts";
+import {
+  criticalRatio,
+  forecastText,
+  largestOwner,
+  remedyText,
+  sheddingRatio,
+  sizeText,
+  warningRatio,
+} from "./pressure.ts";
+
+const assessmentIntervalMs = 1_000;
+const exchangeTimeoutMs = 3_000;
+const warningIntervalMs = 600_000;
+/** A broker that leads less state than both of these sends no reports. */
+const reportedBytesMin = 4_194_304;
+const reportedShareMin = 0.02;
+
+export interface MemoryMonitorOptions extends Pick<BrokerContext, "nodeId" | "clock" | "metadata" | "peers"> {
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly capacity: MeasureCapacity | undefined;
+  readonly closeSignal: AbortSignal;
+}
+
+export class MemoryMonitor {
+  readonly budget: MemoryBudget;
+  readonly #options: MemoryMonitorOptions;
+  /** Whether the latest reports named enough state to matter. One more report then withdraws them. */
+  #hasReported = false;
+
+  constructor(options: MemoryMonitorOptions) {
+    const { metadata, metrics } = options;
+    const rejections = metrics.counter({
+      name: "varve_memory_rejections_total",
+      help: "Additions of state that the memory budget rejected, by owner.",
+      labels: ["owner"],
+    });
+    const budget = new MemoryBudget({
+      ...options,
+      succession: (id) => successionOf(metadata.image, id),
+      onRejection: (owner) => rejections.add(1, { owner }),
+    });
+    this.#options = options;
+    this.budget = budget;
+    metrics.gauge(
+      { name: "varve_memory_budget_bytes", help: "Memory that this broker's long-lived state may take." },
+      () => budget.current.own.budgetBytes,
+    );
+    metrics.gauge(
+      { name: "varve_memory_state_bytes", help: "Estimated memory of long-lived state, by owner.", labels: ["owner"] },
+      () => budget.summary().owners.map(({ owner, usedBytes }) => ({ labels: { owner }, value: usedBytes })),
+    );
+    metrics.gauge(
+      { name: "varve_memory_failover_bytes", help: "The most state that this broker would inherit from one peer." },
+      () => budget.current.own.inheritedBytes,
+    );
+    metrics.gauge(
+      { name: "varve_memory_fill_ratio", help: "Own and inheritable state, as a fraction of the memory budget." },
+      () => fillRatio(budget.current.own),
+    );
+  }
+
+  start(): void {
+    if (this.#options.capacity !== undefined) this.#run().catch(failureOf);
+  }
+
+  /** `NodeApi.exchangeMemory`. */
+  exchange(report: MemoryReport): MemoryReport {
+    this.budget.receive(report);
+    return this.budget.current.report;
+  }
+
+  async findings(): Promise<LocalFinding[]> {
+    const { nodeId, clock } = this.#options;
+    // A successor's budget is this broker's concern only if this broker adds to its largest owner.
+    const forecast = this.budget.assess().forecasts.find((one) => one.localOwners?.has(largestOwner(one)) ?? true)!;
+    const ratio = fillRatio(forecast);
+    if (ratio < warningRatio) return [];
+    const owner = largestOwner(forecast);
+    const rejected = ratio < criticalRatio ? "that owner's new state" : "new state of every large owner";
+    const what = `${forecastText(forecast)}; ${ratio < 1 ? "at 100%, " : ""}broker ${nodeId} rejects ${rejected}`;
+    const remedy = remedyText(forecast);
+    const subject = { text: `the memory for ${owner} on broker ${nodeId}`, remedy };
+    return [
+      { kind: "memory-budget", severity: ratio < 1 ? "warning" : "problem", what, next: remedy, resources: [] },
+      ...(await new HolderSearch(clock).findings(subject, this.budget.holders(owner), sizeText)),
+    ];
+  }
+
+  async #run(): Promise<void> {
+    const { clock, closeSignal } = this.#options;
+    const warnings = new ThrottledLogger(this.#options, { intervalMs: warningIntervalMs });
+    for (;;) {
+      await sleep(clock, assessmentIntervalMs, closeSignal);
+      const assessment = this.budget.assess();
+      const { own } = assessment;
+      const ratio = fillRatio(own);
+      if (ratio >= warningRatio) {
+        const message = ratio < 1 ? "the memory budget is nearly full" : "the memory budget is full";
+        warnings.warn(message, { use: forecastText(own), remedy: remedyText(own) }, message);
+      }
+      if (ratio >= sheddingRatio) this.budget.shed();
+      this.#report(assessment);
+    }
+  }
+
+  #report({ report, forecasts, own }: Assessment): void {
+    const ledBytes = report.led.reduce((sum, entry) => sum + bytesOf("total", entry), 0);
+    const matters = ledBytes >= Math.min(reportedBytesMin, reportedShareMin * own.budgetBytes);
+    if (!matters && !this.#hasReported) return;
+    this.#hasReported = matters;
+    for (const nodeId of new Set(forecasts.map((forecast) => forecast.nodeId)))
+      if (nodeId !== report.nodeId) this.#send(nodeId, report).catch(failureOf);
+  }
+
+  async #send(nodeId: NodeId, report: MemoryReport): Promise<void> {
+    const { clock, peers, closeSignal } = this.#options;
+    const call = (signal: AbortSignal) => peers.node(nodeId).exchangeMemory(report, signal);
+    // A derived signal keeps one listener per successor off the broker's own.
+    this.budget.receive(await attempt(clock, exchangeTimeoutMs, AbortSignal.any([closeSignal]), call));
+  }
+}

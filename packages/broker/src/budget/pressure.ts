@@ -1,0 +1,57 @@
+// The rules of a memory budget that fills up, and the words for them. Pure.
+
+import type { MemoryOwner, MemoryUse } from "@varve/runtime";
+import { bytesOf, type Forecast } from "./forecast.ts";
+
+/** The fill ratio from which health warns, for the budget and for every limit. */
+export const warningRatio = 0.8;
+/** Owners drop what they can load again. At 1, the largest owner gets no new entities. */
+export const sheddingRatio = 0.9;
+/** No owner grows any more, or else each could grow until it is the largest. */
+export const criticalRatio = 1.1;
+/** An owner below this share of the budget endangers nothing, and is never rejected. */
+const harmlessShare = 0.01;
+
+const remedies: Readonly<Record<MemoryOwner, string>> = {
+  groups: "delete unused groups with `varve group delete`, or lower offsets.retention.minutes",
+  transactions: "reuse transactional ids, or lower transactional.id.expiration.ms",
+  producers: "reuse producers, or lower producer.id.expiration.ms",
+  queues: "finish or purge waiting jobs, or delete unused queues with `varve queue delete`",
+  catalog: "delete unused schedules, schemas, retained messages, sessions or declarations",
+  metadata: "delete unused topics with `varve topic delete`",
+  gateways: "close unused connections and subscriptions",
+};
+
+/** Whether the forecast forbids an addition of `use` to the owner's state on the local broker. */
+export function forbids(forecast: Forecast, owner: MemoryOwner, kind: "new" | "growth", use?: MemoryUse): boolean {
+  const { bound, budgetBytes, usedBytes, owners, localOwners } = forecast;
+  const addedBytes = use === undefined ? 0 : bytesOf(bound, use);
+  const ratio = (usedBytes + addedBytes) / budgetBytes;
+  if (ratio < 1 || localOwners?.has(owner) === false) return false;
+  const ownedBytes = (owners.get(owner) ?? 0) + addedBytes;
+  if (ratio >= criticalRatio) return ownedBytes >= harmlessShare * budgetBytes;
+  return kind === "new" && ownedBytes >= Math.max(...owners.values());
+}
+
+export function largestOwner({ owners }: Forecast): string {
+  return [...owners].reduce((largest, entry) => (entry[1] > largest[1] ? entry : largest), ["", -1])[0];
+}
+
+export function sizeText(bytes: number): string {
+  return bytes < 10 * 1_048_576 ? `${Math.ceil(bytes / 1_024)} KiB` : `${Math.round(bytes / 1_048_576)} MiB`;
+}
+
+export function forecastText(forecast: Forecast): string {
+  const { nodeId, failedId, budgetBytes, usedBytes, inheritedBytes, owners } = forecast;
+  const percent = Math.floor((100 * usedBytes) / budgetBytes);
+  const reserve =
+    failedId === undefined ? "" : `, counting ${sizeText(inheritedBytes)} that it inherits if broker ${failedId} fails`;
+  const owner = largestOwner(forecast);
+  return `broker ${nodeId} uses ${percent}% of its memory budget of ${sizeText(budgetBytes)}${reserve}; the largest owner is ${owner}, with ${sizeText(owners.get(owner) ?? 0)}`;
+}
+
+export function remedyText(forecast: Forecast): string {
+  const more = forecast.bound === "heap" ? "a larger heap with NODE_OPTIONS=--max-old-space-size=MIB" : "more memory";
+  const remedy = remedies[largestOwner(forecast) as MemoryOwner] ?? "delete unused state";
+  return `${remedy}; or give the brokers ${more}`;
+}
