@@ -58,6 +58,8 @@ test.each([
       await world.runUntil(() => joiners.every(({ isUp }) => isUp), 60_000);
       await until(async () => (await admin.describeHealth()).controllers.length === 3);
       await world.run(admin.reassignPartitions([{ topic: "t", partition: 0, replicas: [1, 2, 3] }]));
+      // Health does not count the replicas that a move is still copying.
+      await until(async () => (await admin.describeTopic("t")).partitions[0]!.inSyncReplicas.length === 3);
       await until(async () => (await admin.describeHealth()).underReplicated.count === 0);
 
       await stop(cluster, first);
