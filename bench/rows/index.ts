@@ -1,6 +1,7 @@
 // All rows, in the order of the table.
 
 import type { Row } from "../row.ts";
+import { ageingRows } from "./ageing/index.ts";
 import { amqpRows } from "./amqp.ts";
 import { amqpCounts } from "./amqp-counts.ts";
 import { backupRows } from "./backup.ts";
@@ -85,6 +86,7 @@ export const rows: readonly Row[] = [
   groupTakeover,
   idleGroups,
   compaction,
+  ...ageingRows,
   sustained,
   ...tieredRows,
   ...backupRows,

@@ -1,7 +1,7 @@
 // The memory that a broker needs for a long remote history. The leader adopts a made-up manifest, as in
 // a restore, so no segment has to exist.
 
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -9,7 +9,8 @@ import { connect } from "@varve/client";
 import { offsetZero, toOffset } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
 import { type BucketManifest, encodeManifest, Layout } from "@varve/tiered";
-import { callerWhenListening, retry, settled, spawnBroker } from "../broker-process.ts";
+import { retry, settled } from "../broker-process.ts";
+import { spawnProbedBroker } from "../probed-broker.ts";
 import { type Row, rowOfPairs } from "../row.ts";
 
 const recordsPerSegment = 1_000_000;
@@ -28,17 +29,6 @@ function manifestOf(count: number): BucketManifest {
   return { topicName: "", partitionCount: 1, config: {}, leaderEpoch: 0, writtenAtMs: nowMs, ...offsets, segments };
 }
 
-/** Makes the broker write its live heap and buffers to `file` on SIGUSR2. */
-function memoryProbe(file: string): readonly string[] {
-  const source = `import { writeFileSync } from "node:fs";
-    process.on("SIGUSR2", () => {
-      gc(); gc();
-      const { heapUsed, arrayBuffers } = process.memoryUsage();
-      writeFileSync(${JSON.stringify(file)}, String(heapUsed + arrayBuffers));
-    });`;
-  return ["--expose-gc", `--import=data:text/javascript,${encodeURIComponent(source)}`];
-}
-
 export const tieredManifest: Row = rowOfPairs(
   {
     name: "tiered-manifest",
@@ -51,11 +41,8 @@ export const tieredManifest: Row = rowOfPairs(
     await using stack = new AsyncDisposableStack();
     const root = mkdtempSync(join(directory || tmpdir(), "varve-bench-store-"));
     stack.defer(() => rmSync(root, { recursive: true }));
-    const probeFile = join(root, ".memory");
     const flags = ["--remote-storage-url", pathToFileURL(root).href];
-    const broker = await spawnBroker({ directory, flags, nodeFlags: memoryProbe(probeFile) });
-    stack.defer(() => broker.remove());
-    await (await callerWhenListening(broker.address)).close();
+    const broker = stack.use(await spawnProbedBroker({ directory, flags }));
     const { admin } = stack.use(await connect(broker.address));
     const layout = new Layout((await admin.describeCluster()).clusterId);
 
@@ -75,9 +62,7 @@ export const tieredManifest: Row = rowOfPairs(
       }
       await retry(() => admin.listOffsets(name, "latest"));
       await settled(broker.pid);
-      rmSync(probeFile, { force: true });
-      process.kill(broker.pid, "SIGUSR2");
-      return retry(async () => JSON.parse(readFileSync(probeFile, "utf8")) as number);
+      return broker.liveBytes();
     };
     const before = await memoryAfterAdopting("short", 1);
     const after = await memoryAfterAdopting("long", isQuick ? 1_000 : 100_000);

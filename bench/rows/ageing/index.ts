@@ -1,0 +1,8 @@
+// The rows that measure what accumulated state costs a broker.
+
+import type { Row } from "../../row.ts";
+import { ageingCompaction } from "./compaction.ts";
+import { ageingGroups } from "./groups.ts";
+import { ageingProducers } from "./producers.ts";
+
+export const ageingRows: readonly Row[] = [ageingGroups, ageingProducers, ageingCompaction];
