@@ -371,8 +371,7 @@ export function createBroker(
           ...bounds,
           metrics,
           health: context.health,
-          offsetsRetentionMs: options.groups.offsetsRetentionMs,
-          offsets: () => groups.shards().flatMap((shard) => [...shard.committedOffsets()]),
+          shards: () => groups.shards().map((shard) => shard.positions),
         },
         lifetime.signal,
       );

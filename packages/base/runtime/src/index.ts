@@ -34,4 +34,5 @@ export * from "./tcp.ts";
 export * from "./throttled-logger.ts";
 export * from "./time-slicer.ts";
 export * from "./tls.ts";
+export * from "./top-list.ts";
 export * from "./until-aborted.ts";

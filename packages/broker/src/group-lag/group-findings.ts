@@ -1,111 +1,132 @@
-// Finds, in repeated passes over the committed offsets, the groups that have stalled and the
-// stopped groups that are losing records.
+// Finds, in one pass over committed offsets, the groups that have stalled and the stopped groups that
+// are losing records.
 
 import type { LogBounds } from "@varve/api";
-import type { MonitoredOffset } from "@varve/coordinators";
+import type { TopicPositions } from "@varve/coordinators";
 import { commandAdvice } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { findingsPerSourceMax, type LocalFinding } from "../health/health-sources.ts";
+import { type StallTracker, stallMs } from "./stall-tracker.ts";
 
-/** Members that leave a waiting record uncommitted for this long have stalled. */
-const stallMs = 60_000;
 /** A stall continues through this long without members, so that it covers a process that keeps crashing. */
 const restartMsMax = 30_000;
 /** Most urgent first. */
 const kinds = ["group-stalled", "group-offsets-expiring", "group-records-deleted"] as const;
 
 type Kind = (typeof kinds)[number];
-
-export type GroupPosition = Pick<
-  MonitoredOffset,
-  "groupId" | "topicName" | "id" | "subscribedUntilMs" | "expiresAtMs" | "isRestoring"
-> & {
-  readonly offset: number;
-};
-
-interface Waiting {
-  readonly offset: number;
-  /** Monotonic. */
-  readonly sinceMs: number;
-}
+/** By partition number. */
+type TopicBounds = readonly (LogBounds | null)[];
+/** Runs when health is requested, so that a countdown is current. */
+type Describe = () => Pick<LocalFinding, "what" | "next">;
 
 export class GroupFindings {
-  /** Of the last complete pass: at most one per kind, group and topic. */
-  current: readonly LocalFinding[] = [];
   readonly #clock: Clock;
-  readonly #offsetsRetentionMs: number;
-  #lastWaiting = new Map<string, Waiting>();
-  #waiting = new Map<string, Waiting>();
-  /** The groups whose offset has moved in a partition with a backlog, and when (monotonic). */
-  readonly #movedMs = new Map<string, number>();
-  readonly #found = new Map(kinds.map((kind) => [kind, new Map<string, LocalFinding>()]));
+  readonly #stalls: StallTracker;
+  /** At most one finding per kind, group and topic. */
+  readonly #found = new Map(kinds.map((kind) => [kind, new Map<TopicPositions, Describe>()]));
+  /** Between these wall times, the same offsets and bounds give the same findings. */
+  readonly #startMs: number;
+  #dueMs = Number.POSITIVE_INFINITY;
 
-  constructor(clock: Clock, offsetsRetentionMs: number) {
+  constructor(clock: Clock, stalls: StallTracker) {
     this.#clock = clock;
-    this.#offsetsRetentionMs = offsetsRetentionMs;
+    this.#stalls = stalls;
+    this.#startMs = clock.wallMs();
   }
 
-  observe(position: GroupPosition, bounds: LogBounds | undefined): void {
-    if (bounds === undefined || position.offset >= bounds.highWatermark) return;
-    const idleMs = Math.max(0, this.#clock.wallMs() - position.subscribedUntilMs);
-    // Records behind an open transaction are not waiting for the group.
-    const isReadable = bounds.stableEnd !== undefined && Math.max(position.offset, bounds.logStart) < bounds.stableEnd;
-    if (isReadable && !position.isRestoring && idleMs <= restartMsMax) this.#checkProgress(position, idleMs);
-    if (Number.isFinite(position.expiresAtMs)) this.#checkStopped(position, bounds);
-  }
-
-  endPass(): void {
-    this.current = [...this.#found.values()].flatMap((ofKind) => [...ofKind.values()]);
-    for (const ofKind of this.#found.values()) ofKind.clear();
-    this.#lastWaiting = this.#waiting;
-    this.#waiting = new Map();
-    const oldestMs = this.#clock.monotonicMs() - stallMs;
-    for (const [groupId, movedMs] of this.#movedMs) if (movedMs < oldestMs) this.#movedMs.delete(groupId);
-  }
-
-  #checkProgress(position: GroupPosition, idleMs: number): void {
-    const { groupId, topicName, id, offset } = position;
-    const key = `${id.topicId} ${id.partition} ${groupId}`;
-    const nowMs = this.#clock.monotonicMs();
-    const last = this.#lastWaiting.get(key);
-    const waiting = last?.offset === offset ? last : { offset, sinceMs: nowMs };
-    this.#waiting.set(key, waiting);
-    if (last !== undefined && last !== waiting) this.#movedMs.set(groupId, nowMs);
-    const stalledMs = nowMs - idleMs - waiting.sinceMs;
-    if (stalledMs < stallMs) return;
-    const where = `${topicName}-${id.partition} offset ${offset}`;
-    const flags = ["--topic", topicName, "--partition", `${id.partition}`, "--to", `@${offset + 1}`];
-    this.#add(
-      "group-stalled",
-      position,
-      `group ${groupId} has made no progress at ${where} for ${Math.floor(stalledMs / 1_000)} s, although records are waiting`,
-      this.#movedMs.has(groupId)
-        ? "the group is working through the backlog of another partition, so this one may only wait its turn; if it stays behind, look for a failing or stuck handler"
-        : `unless it is paused, look for a failing, stuck or crashing handler; to skip the record, stop the members and run ${commandAdvice("group seek", groupId, ...flags)}`,
+  /** The findings of several passes, most urgent first. */
+  static merge(passes: readonly GroupFindings[]): LocalFinding[] {
+    return kinds.flatMap((kind) =>
+      passes
+        .flatMap((pass) => [...pass.#found.get(kind)!])
+        .map(([{ groupId, topicName }, describe]): LocalFinding => {
+          const resources = [{ type: "group", name: groupId } as const, { type: "topic", name: topicName } as const];
+          return { kind, severity: "warning", ...describe(), resources };
+        }),
     );
   }
 
-  #checkStopped(position: GroupPosition, { logStart, highWatermark }: LogBounds): void {
-    const { groupId, topicName, id, offset, expiresAtMs } = position;
-    const next = `start a member, or if the group is done with the topic, run ${commandAdvice("group rm", groupId, "--topic", topicName)}`;
-    if (offset < logStart) {
-      const what = `group ${groupId} is not reading ${topicName}-${id.partition}, whose unread offsets ${offset} to ${logStart - 1} were deleted`;
-      this.#add("group-records-deleted", position, what, next);
-    }
-    const leftMs = expiresAtMs - this.#clock.wallMs();
-    if (logStart < highWatermark && leftMs <= this.#offsetsRetentionMs / 2) {
-      const minutes = Math.max(0, Math.floor(leftMs / 60_000));
-      const when = `${minutes < 120 ? `${minutes} min` : `${Math.floor(minutes / 60)} h`} (offsets.retention.minutes)`;
-      const what = `group ${groupId} has unread records in ${topicName} and no member that reads it; its offsets expire in ${when}`;
-      this.#add("group-offsets-expiring", position, what, next);
-    }
+  /** Whether time alone may have changed the findings. */
+  get isOutdated(): boolean {
+    const nowMs = this.#clock.wallMs();
+    return nowMs >= this.#dueMs || nowMs < this.#startMs;
   }
 
-  #add(kind: Kind, { groupId, topicName }: GroupPosition, what: string, next: string): void {
-    const ofKind = this.#found.get(kind)!;
-    const key = `${topicName} ${groupId}`;
-    if (ofKind.has(key) || ofKind.size === findingsPerSourceMax) return;
-    const resources = [{ type: "group", name: groupId } as const, { type: "topic", name: topicName } as const];
-    ofKind.set(key, { kind, severity: "warning", what, next, resources });
+  observe(positions: TopicPositions, bounds: TopicBounds): void {
+    const idleMs = Math.max(0, this.#startMs - positions.subscribedUntilMs);
+    if (idleMs <= restartMsMax) {
+      this.#dueMs = this.#startMs;
+      if (!positions.isRestoring) this.#checkProgress(positions, bounds, idleMs);
+    }
+    if (Number.isFinite(positions.subscribedUntilMs + positions.retentionMs)) this.#checkStopped(positions, bounds);
   }
+
+  #checkProgress(positions: TopicPositions, byPartition: TopicBounds, idleMs: number): void {
+    const waitedMs = this.#stalls.track(positions);
+    positions.forEach((partition, offset) => {
+      const bounds = byPartition[partition];
+      // Records behind an open transaction are not waiting for the group.
+      if (bounds?.stableEnd === undefined || Math.max(offset, bounds.logStart) >= bounds.stableEnd) return;
+      const stalledMs = waitedMs(partition, offset) - idleMs;
+      if (stalledMs >= stallMs) this.#addStalled(positions, partition, offset, stalledMs);
+    });
+  }
+
+  #checkStopped(positions: TopicPositions, byPartition: TopicBounds): void {
+    const { subscribedUntilMs, retentionMs } = positions;
+    const unread = { oldestCommitMs: Number.POSITIVE_INFINITY, isDeleted: false };
+    positions.forEach((partition, offset, commitTimeMs) => {
+      const bounds = byPartition[partition];
+      if (!bounds || offset >= bounds.highWatermark) return;
+      if (bounds.logStart < bounds.highWatermark) unread.oldestCommitMs = Math.min(unread.oldestCommitMs, commitTimeMs);
+      if (offset >= bounds.logStart || unread.isDeleted) return;
+      unread.isDeleted = true;
+      this.#addDeleted(positions, partition, offset, bounds.logStart);
+    });
+    const expiresAtMs = Math.max(subscribedUntilMs, unread.oldestCommitMs) + retentionMs;
+    const warnsAtMs = expiresAtMs - retentionMs / 2;
+    if (warnsAtMs <= this.#startMs) this.#addExpiring(positions, expiresAtMs);
+    else this.#dueMs = Math.min(this.#dueMs, warnsAtMs);
+  }
+
+  #addStalled(positions: TopicPositions, partition: number, offset: number, stalledMs: number): void {
+    const { groupId, topicName } = positions;
+    this.#add("group-stalled", positions, () => {
+      const where = `${topicName}-${partition} offset ${offset}`;
+      const flags = ["--topic", topicName, "--partition", `${partition}`, "--to", `@${offset + 1}`];
+      return {
+        what: `group ${groupId} has made no progress at ${where} for ${Math.floor(stalledMs / 1_000)} s, although records are waiting`,
+        next: this.#stalls.hasMoved(groupId)
+          ? "the group is working through the backlog of another partition, so this one may only wait its turn; if it stays behind, look for a failing or stuck handler"
+          : `unless it is paused, look for a failing, stuck or crashing handler; to skip the record, stop the members and run ${commandAdvice("group seek", groupId, ...flags)}`,
+      };
+    });
+  }
+
+  #addDeleted(positions: TopicPositions, partition: number, offset: number, logStart: number): void {
+    const { groupId, topicName } = positions;
+    this.#add("group-records-deleted", positions, () => ({
+      what: `group ${groupId} is not reading ${topicName}-${partition}, whose unread offsets ${offset} to ${logStart - 1} were deleted`,
+      next: stoppedAdvice(positions),
+    }));
+  }
+
+  #addExpiring(positions: TopicPositions, expiresAtMs: number): void {
+    const { groupId, topicName } = positions;
+    this.#add("group-offsets-expiring", positions, () => {
+      const minutes = Math.max(0, Math.floor((expiresAtMs - this.#clock.wallMs()) / 60_000));
+      const when = `${minutes < 120 ? `${minutes} min` : `${Math.floor(minutes / 60)} h`} (offsets.retention.minutes)`;
+      const what = `group ${groupId} has unread records in ${topicName} and no member that reads it; its offsets expire in ${when}`;
+      return { what, next: stoppedAdvice(positions) };
+    });
+  }
+
+  #add(kind: Kind, positions: TopicPositions, describe: Describe): void {
+    const ofKind = this.#found.get(kind)!;
+    if (ofKind.size < findingsPerSourceMax && !ofKind.has(positions)) ofKind.set(positions, describe);
+  }
+}
+
+function stoppedAdvice({ groupId, topicName }: TopicPositions): string {
+  return `start a member, or if the group is done with the topic, run ${commandAdvice("group rm", groupId, "--topic", topicName)}`;
 }

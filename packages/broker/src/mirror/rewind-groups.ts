@@ -29,12 +29,14 @@ export async function rewindGroups(
   const redriveGroups: string[] = [];
   const rewindShard = async (number: number) => {
     const shard = (await loadedShard(clock, groups, number, signal)).mirror;
-    const inputs = shard.inputsToRewind(rewind);
+    const inputs = await shard.inputsToRewind(rewind);
     const ids = new Map(inputs.map((input) => [partitionKey(input.id), input.id]));
     const bounds = await boundsAtLeaders(context, [...ids.values()], signal);
     const inputBounds = new Map(bounds.map((one) => [partitionKey(one.id), one]));
     const offlineInputs = inputs.filter((input) => !inputBounds.has(partitionKey(input.id)));
     const skippedGroups = new Set(offlineInputs.map(({ groupId }) => groupId));
+    const bounded = { ...rewind, inputBounds, skippedGroups };
+    const groupIds = await shard.groupsToRewind(bounded);
     const topic = metadata.image.topics.get(topicId);
     // A promotion raises the epoch, so a late request cannot rewind a group that is in service.
     if (!topic?.config["mirror.name"] || topic.partitions.get(partition)?.leaderEpoch !== leaderEpoch)
@@ -45,7 +47,7 @@ export async function rewindGroups(
         group,
         topic: topic.name,
       });
-    for (const outcome of await shard.rewindOffsets({ ...rewind, inputBounds, skippedGroups }, report))
+    for (const outcome of await shard.rewindOffsets(groupIds, bounded, report))
       if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
     redriveGroups.push(...shard.redriveGroupsIn(place));
     const [offline] = offlineInputs;

@@ -26,28 +26,22 @@ import type {
   SyncGroupResponse,
   TopicPartitions,
 } from "@varve/api";
-import { ClusterError, failureOf } from "@varve/model";
-import { deletionTimeMs, sleep, TimeSlicer } from "@varve/runtime";
+import { ClusterError } from "@varve/model";
+import { forEachInSlices } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, type Decision, ReplicatedState } from "../shard/index.ts";
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic/classic-membership.ts";
 import { describeAsClassic, describeAsConsumer, listingOf, summaryOf } from "./classic/views.ts";
 import { commitNamedOffsets } from "./decide/commit-named-offsets.ts";
 import { commitOffsets } from "./decide/commit-offsets.ts";
 import type { DecisionContext } from "./decide/context.ts";
-import {
-  canExpire,
-  deleteGroup,
-  deleteNamedOffsets,
-  deleteOffsets,
-  expireOffsets,
-  subscriptionTest,
-  unsubscribedAtMs,
-} from "./decide/delete.ts";
+import { deleteGroup, deleteNamedOffsets, deleteOffsets } from "./decide/delete.ts";
 import { withOutputs } from "./decide/output-starts.ts";
 import { superseding } from "./decide/pending-offsets.ts";
 import { evictIfFull } from "./group-eviction.ts";
+import { type GroupPositions, groupPositions } from "./group-positions.ts";
+import { GroupSweeps } from "./group-sweeps.ts";
 import { groupsPerShardMax, leavingMembersMax, pendingOffsetsWaitMsMax } from "./limits.ts";
-import { Membership, type MembershipOptions, retryBackoffMs } from "./membership.ts";
+import { Membership, type MembershipOptions } from "./membership.ts";
 import { MixedGroups } from "./migration/mixed-groups.ts";
 import { MirrorCommits } from "./mirror-commits.ts";
 import { type CommitTransaction, OffsetTransactions } from "./offset-transactions.ts";
@@ -55,7 +49,7 @@ import { pipelineOf } from "./pipelines.ts";
 import { hasPendingOffsets, listGroups, namedOffsetsOf, offsetsOf } from "./queries.ts";
 import { decode, encode } from "./records/codec.ts";
 import type { GroupRecord, OffsetRecord } from "./records/record.ts";
-import { existingGroup, type Group, type Groups, replay } from "./state.ts";
+import { existingGroup, type Group, Groups, replay } from "./state.ts";
 
 export interface GroupShardOptions
   extends CoordinatorPorts,
@@ -66,24 +60,15 @@ export interface GroupShardOptions
   readonly featureLevel: () => number;
 }
 
-export interface MonitoredOffset extends CommittedOffset {
-  readonly groupId: string;
-  /** Wall time at which a member last subscribed to the topic: infinite while one does, and 0 if unknown. */
-  readonly subscribedUntilMs: number;
-  /** Wall time; infinite if the offset is not due to expire. */
-  readonly expiresAtMs: number;
-  /** Whether the group is a pipeline that is restoring state, and so cannot commit everywhere. */
-  readonly isRestoring?: boolean;
-}
-
 export class GroupShard {
   readonly transactions: OffsetTransactions;
   readonly mirror: MirrorCommits;
+  readonly positions: GroupPositions;
   readonly #options: GroupShardOptions;
   readonly #store: ReplicatedState<Groups, GroupRecord>;
   readonly #membership: Membership;
   readonly #classic: ClassicMembership;
-  #refresh: "idle" | "running" | "due" = "idle";
+  readonly #sweeps: GroupSweeps;
 
   private constructor(options: GroupShardOptions, store: ReplicatedState<Groups, GroupRecord>) {
     const { clock, onRebalance, configOf } = options;
@@ -101,20 +86,22 @@ export class GroupShard {
     });
     this.transactions = new OffsetTransactions(clock, store);
     this.mirror = new MirrorCommits({
+      clock,
       store,
       topics: options.topics,
       context,
       commit: (groupId, decide) => this.#commit(groupId, undefined, decide),
       removeAllMembers: (groupId) => this.#removeAllMembers(groupId),
     });
-    this.#expirePeriodically().catch(failureOf);
+    this.positions = groupPositions(store.state, this.#membership, options);
+    this.#sweeps = new GroupSweeps({ ...options, store, context, membership: this.#membership });
   }
 
   /** @throws {ClusterError} if the log cannot be read or repaired. */
   static async load(log: CoordinatorLog, options: GroupShardOptions): Promise<GroupShard> {
     return new GroupShard(
       options,
-      await ReplicatedState.load(options, log, { initial: (): Groups => new Map(), replay, encode, decode }),
+      await ReplicatedState.load(options, log, { initial: () => new Groups(), replay, encode, decode }),
     );
   }
 
@@ -237,47 +224,32 @@ export class GroupShard {
     );
   }
 
-  listLocalGroups(): Promise<readonly GroupListing[]> {
-    return this.#store.read((groups) =>
-      [...groups.values()].map((group) => listingOf(group, this.#classic.get(group.groupId))),
-    );
+  async listLocalGroups(): Promise<readonly GroupListing[]> {
+    const groups = this.#store.state;
+    const listings: GroupListing[] = [];
+    await forEachInSlices(this.#options.clock, [...groups.keys()], (groupId) => {
+      const group = groups.get(groupId);
+      if (group !== undefined) listings.push(listingOf(group, this.#classic.get(groupId)));
+    });
+    await this.#store.committed();
+    return listings;
   }
 
   describeAsClassic(groupId: string): Promise<ClassicGroupDescription> {
     return this.#store.read((groups) => describeAsClassic(existingGroup(groups, groupId), this.#classic.get(groupId)));
   }
 
-  /** For metrics and health: includes commits that are still being replicated. */
-  *committedOffsets(): Iterable<MonitoredOffset> {
-    const { topics, offsetsRetentionMs } = this.#options;
-    for (const [groupId, group] of this.#store.state) {
-      const [restore] = this.#membership.restoresOf(group);
-      const isInUse = subscriptionTest(group, topics);
-      const retentionMs = canExpire(group, topics) ? offsetsRetentionMs : Number.POSITIVE_INFINITY;
-      for (const offset of offsetsOf(group, topics)) {
-        const { topicId } = offset.id;
-        const subscribedUntilMs = isInUse(topicId) ? Number.POSITIVE_INFINITY : (unsubscribedAtMs(group, topicId) ?? 0);
-        yield {
-          groupId,
-          ...offset,
-          subscribedUntilMs,
-          isRestoring: restore !== undefined,
-          expiresAtMs: Math.max(subscribedUntilMs, offset.commitTimeMs) + retentionMs,
-        };
-      }
-    }
-  }
-
-  /** For metrics and health. It also yields the groups that are no pipelines, so that the caller can pause. */
+  /** For metrics and health. It also yields some ids that are no pipelines here, so that the caller can pause. */
   *pipelines(): Iterable<readonly [groupId: string, status: PipelineStatus | undefined]> {
-    for (const [groupId, group] of this.#store.state) yield [groupId, this.#pipelineOf(group)];
+    for (const groupId of this.#options.topics.changelogGroupIds()) {
+      const group = this.#store.state.get(groupId);
+      yield [groupId, group && this.#pipelineOf(group)];
+    }
   }
 
   /** Call after the load, and whenever topics were created, extended or deleted. */
   topicsChanged(): void {
-    const wasIdle = this.#refresh === "idle";
-    this.#refresh = "due";
-    if (wasIdle) this.#refreshTopics().catch(failureOf);
+    this.#sweeps.topicsChanged();
   }
 
   close(reason: string): void {
@@ -336,41 +308,5 @@ export class GroupShard {
       response: undefined,
       canSplit: true,
     }));
-  }
-
-  async #refreshTopics(): Promise<void> {
-    while (this.#refresh === "due") {
-      this.#refresh = "running";
-      while (!(await this.#forEachGroup((group) => this.#membership.refreshTopics(group)))) {
-        await sleep(this.#options.clock, retryBackoffMs, this.signal);
-      }
-    }
-    this.#refresh = "idle";
-  }
-
-  async #expirePeriodically(): Promise<void> {
-    for (;;) {
-      await sleep(this.#options.clock, this.#options.expiryIntervalMs, this.signal);
-      const context = () => ({ ...this.#context(), nowMs: deletionTimeMs(this.#options.clock) });
-      await this.#forEachGroup((group) => this.#store.accept(expireOffsets(group, context()), true));
-    }
-  }
-
-  /** Runs in short steps. @returns false if a write was rejected. @throws once the shard is closed. */
-  async #forEachGroup(update: (group: Group) => void): Promise<boolean> {
-    const { clock } = this.#options;
-    let isComplete = true;
-    const slicer = new TimeSlicer(clock);
-    for (const group of this.#store.state.values()) {
-      this.signal.throwIfAborted();
-      try {
-        update(group);
-      } catch (error) {
-        failureOf(error);
-        isComplete = false;
-      }
-      if (slicer.shouldYield) await slicer.yieldNow();
-    }
-    return isComplete;
   }
 }

@@ -1,6 +1,7 @@
 // Consumer groups (classic and KIP-848) and committed offsets, as a state machine on the offsets topic.
 
-export { GroupShard, type GroupShardOptions, type MonitoredOffset } from "./group-shard.ts";
+export type { GroupList, GroupPositions, TopicPositions } from "./group-positions.ts";
+export { GroupShard, type GroupShardOptions } from "./group-shard.ts";
 export { outputTopicsMax } from "./limits.ts";
 export type { CommitTransaction } from "./offset-transactions.ts";
 export { offsetPlaceOf } from "./records/codec.ts";

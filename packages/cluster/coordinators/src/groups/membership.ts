@@ -66,8 +66,8 @@ export class Membership {
       this.accept(group.groupId, records);
       return response;
     });
-    for (const group of state.values()) this.accept(group.groupId, repairMembership(group, options.context()));
-    for (const { groupId, members } of state.values())
+    for (const group of state.active) this.accept(group.groupId, repairMembership(group, options.context()));
+    for (const { groupId, members } of state.active)
       for (const memberId of members.keys()) this.#syncSession(groupId, memberId);
     signal.addEventListener("abort", () => {
       for (const sessions of this.#sessions.values()) for (const session of sessions.values()) session.close();

@@ -1,6 +1,7 @@
 // The changes that a mirror makes to the offsets in one group shard, also while their groups have members.
 
 import type { GroupRewind, NamedOffset, NamedPartition, Outcome } from "@varve/api";
+import { type Clock, forEachInSlices } from "@varve/runtime";
 import type { Decision, ReplicatedState } from "../shard/index.ts";
 import { commitUnfenced, commitUnreadOffsets } from "./decide/commit-mirrored-offsets.ts";
 import type { DecisionContext } from "./decide/context.ts";
@@ -12,12 +13,13 @@ import {
   rewoundOffsets,
 } from "./decide/rewind-offsets.ts";
 import type { GroupRecord, OffsetRecord } from "./records/record.ts";
-import type { Groups } from "./state.ts";
+import type { Group, Groups } from "./state.ts";
 
 /** The offsets in one commit of a rewind. With its outputs, each can take 3 KB of the batch. */
 const rewoundOffsetsMax = 500;
 
 export interface MirrorCommitsOptions extends Pick<DecisionContext, "topics"> {
+  readonly clock: Clock;
   readonly store: ReplicatedState<Groups, GroupRecord>;
   context(): DecisionContext;
   commit(
@@ -50,15 +52,25 @@ export class MirrorCommits {
     return redriveGroupsIn(this.#shard.store.state, topicName, partition);
   }
 
-  inputsToRewind(rewind: GroupRewind): RewoundInput[] {
-    return inputsToRewind(this.#shard.store.state, rewind, this.#shard.topics);
+  inputsToRewind(rewind: GroupRewind): Promise<RewoundInput[]> {
+    return this.#collect((group) => inputsToRewind(group, rewind, this.#shard.topics));
   }
 
-  /** Takes back each group's progress on records that a mirror discards, and removes those groups' members. */
-  async rewindOffsets(rewind: OffsetRewind, onRewind: (groupId: string) => void): Promise<readonly Outcome<void>[]> {
+  /** Returns the ids of the groups that have made progress on records that a mirror discards. */
+  groupsToRewind(rewind: OffsetRewind): Promise<string[]> {
+    return this.#collect((group) =>
+      rewoundOffsets(group, rewind, this.#shard.topics).length > 0 ? [group.groupId] : [],
+    );
+  }
+
+  /** Takes back the progress of the groups from `groupsToRewind`, and removes their members. */
+  async rewindOffsets(
+    groupIds: readonly string[],
+    rewind: OffsetRewind,
+    onRewind: (groupId: string) => void,
+  ): Promise<readonly Outcome<void>[]> {
     const plan = (groupId: string) => rewoundOffsets(this.#shard.store.state.get(groupId), rewind, this.#shard.topics);
-    const isAffected = (groupId: string) => plan(groupId).length > 0;
-    const resets = [...this.#shard.store.state.keys()].filter(isAffected).map(async (groupId) => {
+    const resets = groupIds.map(async (groupId) => {
       await this.#shard.removeAllMembers(groupId);
       // The rewind for another partition may have moved the group further back meanwhile.
       const commits = Map.groupBy(plan(groupId), (_, at) => Math.floor(at / rewoundOffsetsMax));
@@ -69,6 +81,13 @@ export class MirrorCommits {
     // An earlier attempt's commits may still be on their way.
     await this.#shard.store.committed();
     return outcomes.flat(2);
+  }
+
+  async #collect<Item>(itemsOf: (group: Group) => readonly Item[]): Promise<Item[]> {
+    const { clock, store } = this.#shard;
+    const lists: (readonly Item[])[] = [];
+    await forEachInSlices(clock, [...store.state.values()], (group) => lists.push(itemsOf(group)));
+    return lists.flat();
   }
 
   #commitUnfenced(groupId: string, offsets: readonly NamedOffset[]): Promise<Outcome<void>[]> {

@@ -18,7 +18,7 @@ export function pipelineOf(
   topics: TopicCatalog,
   restores: Iterable<PartitionRestore>,
 ): PipelineStatus | undefined {
-  const changelog = topics.named(`${group.groupId}.changelog`);
+  const changelog = topics.changelogOf(group.groupId);
   if (changelog === undefined) return undefined;
   const offsets = offsetsOf(group, topics).sort((one, other) => one.commitTimeMs - other.commitTimeMs);
   // An operator may have created the changelog, with settings of their own.

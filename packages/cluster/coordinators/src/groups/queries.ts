@@ -12,6 +12,7 @@ import {
   type TopicPartitions,
 } from "@varve/api";
 import { type PartitionId, partitionKey } from "@varve/model";
+import { TopList } from "@varve/runtime";
 import { byTopic, flatten, isSameSet } from "./assignment.ts";
 import { assignorOf, epochOf } from "./decide/rebalance.ts";
 import { groupsPerPageMax } from "./limits.ts";
@@ -75,11 +76,13 @@ export function hasPendingOffsets(group: Group | undefined, topics: readonly Top
 
 /** Hides the offsets of deleted topics, which stay in the state until the next expiry pass. */
 function storedOffsets(group: Group | undefined, catalog: TopicCatalog): CommittedOffset[] {
-  return [...(group?.offsets.values() ?? [])].filter(({ id }) => catalog.get(id.topicId) !== undefined);
+  return (group?.offsets.values() ?? []).filter(({ id }) => catalog.get(id.topicId) !== undefined);
 }
 
 export function listGroups(groups: Groups, after: string, summarize: (group: Group) => GroupSummary): GroupPage {
-  const ids = [...groups.keys()].filter((groupId) => groupId > after).sort();
+  const first = new TopList<string>(groupsPerPageMax + 1, (one, other) => (one < other ? -1 : 1));
+  for (const groupId of groups.keys()) if (groupId > after) first.add(groupId);
+  const ids = first.sorted();
   const page = ids.slice(0, groupsPerPageMax).map((groupId) => summarize(groups.get(groupId)!));
   return { groups: page, more: ids.length > page.length };
 }

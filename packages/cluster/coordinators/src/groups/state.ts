@@ -3,9 +3,23 @@
 // Compaction drops superseded records, so during a load a member's records can arrive in any
 // order. Each kind of record therefore has its own map, and `replay` assumes nothing about the rest.
 
-import type { CommittedOffset, MemberSettings } from "@varve/api";
+import type { MemberSettings } from "@varve/api";
 import { ClusterError, type PartitionId, partitionKey, type TopicId } from "@varve/model";
+import {
+  classicBytes,
+  currentBytes,
+  entryBytes,
+  groupBytes,
+  mapBytes,
+  memberBytes,
+  metadataBytes,
+  pendingBytes,
+  targetBytes,
+  textBytes,
+  topicsBytes,
+} from "./heap-bytes.ts";
 import { groupsPerShardMax } from "./limits.ts";
+import { OffsetTable } from "./offset-table.ts";
 import type {
   CurrentAssignment,
   GroupMetadata,
@@ -13,13 +27,11 @@ import type {
   GroupTopic,
   PendingOffsetRecord,
   StoredClassicGroup,
-  StoredOffset,
 } from "./records/record.ts";
-
-export type GroupOffset = CommittedOffset & Pick<StoredOffset, "committer" | "outputs" | "redriveEnds">;
 
 export type PendingOffset = PendingOffsetRecord & { readonly value: NonNullable<PendingOffsetRecord["value"]> };
 
+/** `replay` replaces a map when it becomes empty or stops being so. Do not keep one across a write. */
 export interface Group {
   readonly groupId: string;
   /** Undefined for a group that has offsets but never had a member. */
@@ -27,19 +39,34 @@ export interface Group {
   /** Set if the group runs, or last ran, the classic protocol. `members` is then empty. */
   classic: StoredClassicGroup | undefined;
   topics: ReadonlyMap<TopicId, GroupTopic>;
-  readonly members: Map<string, MemberSettings>;
-  readonly targets: Map<string, readonly PartitionId[]>;
-  readonly current: Map<string, CurrentAssignment>;
+  members: ReadonlyMap<string, MemberSettings>;
+  targets: ReadonlyMap<string, readonly PartitionId[]>;
+  current: ReadonlyMap<string, CurrentAssignment>;
   /** Index of `current` by `partitionKey`. Includes partitions that are being revoked. */
-  readonly owners: Map<string, { readonly memberId: string; readonly sinceEpoch: number }>;
-  /** By `offsetKey`, as the records are keyed. */
-  readonly offsets: Map<string, GroupOffset>;
+  owners: ReadonlyMap<string, { readonly memberId: string; readonly sinceEpoch: number }>;
+  readonly offsets: OffsetTable;
   /** By `pendingKey`, in the order of their writes. */
-  readonly pending: Map<string, PendingOffset>;
+  pending: ReadonlyMap<string, PendingOffset>;
+  /** An estimate of the heap that the whole group retains. */
+  heapBytes: number;
 }
 
-/** Least recently rebalanced first. */
-export type Groups = Map<string, Group>;
+/** By id, least recently rebalanced first. Only `replay` changes it. */
+export class Groups extends Map<string, Group> {
+  /** The groups that have a member, or any record of one. The others are idle. */
+  readonly active: Set<Group> = new Set();
+  /** Rises when an idle group changes, and when a group becomes idle or stops being so. */
+  idleVersion = 0;
+  /** The sum over all groups. */
+  heapBytes = 0;
+
+  idle(): Group[] {
+    return [...this.values()].filter((group) => !this.active.has(group));
+  }
+}
+
+/** Stands in for every empty map of a group, each of which would take 200 bytes. */
+const none: ReadonlyMap<never, never> = new Map<never, never>();
 
 export function offsetKey(topicName: string, partition: number): string {
   return `${topicName}/${partition}`;
@@ -50,15 +77,19 @@ export function pendingKey({ producerId, topicName, partition }: Omit<PendingOff
 }
 
 function emptyGroup(groupId: string): Group {
-  const maps = {
-    members: new Map(),
-    targets: new Map(),
-    current: new Map(),
-    owners: new Map(),
-    offsets: new Map(),
-    pending: new Map(),
+  return {
+    groupId,
+    metadata: undefined,
+    classic: undefined,
+    topics: none,
+    members: none,
+    targets: none,
+    current: none,
+    owners: none,
+    offsets: new OffsetTable(),
+    pending: none,
+    heapBytes: groupBytes + textBytes(groupId),
   };
-  return { groupId, metadata: undefined, classic: undefined, topics: new Map(), ...maps };
 }
 
 /** @throws {ClusterError} GROUP_ID_NOT_FOUND */
@@ -120,76 +151,104 @@ export function requireNoMembers({ groupId, members, classic }: Group): void {
 }
 
 export function replay(groups: Groups, record: GroupRecord): void {
-  const group = groups.get(record.groupId) ?? emptyGroup(record.groupId);
+  const stored = groups.get(record.groupId);
+  const group = stored ?? emptyGroup(record.groupId);
+  const bytesBefore = stored?.heapBytes ?? 0;
+  const wasActive = isActive(group);
+  apply(group, record);
+  const hasMembers = isActive(group);
+  const entries = group.offsets.size + group.pending.size + group.topics.size;
+  const exists = hasMembers || entries > 0 || (group.metadata ?? group.classic) !== undefined;
+  if (stored === undefined && !exists) return;
+  if (!exists || record.kind === "group") groups.delete(group.groupId);
+  if (exists) groups.set(group.groupId, group);
+  groups.heapBytes += (exists ? group.heapBytes : 0) - bytesBefore;
+  if (wasActive && hasMembers) return;
+  groups.idleVersion += 1;
+  if (hasMembers) groups.active.add(group);
+  else groups.active.delete(group);
+}
+
+function isActive(group: Group): boolean {
+  return group.members.size + group.targets.size + group.current.size > 0 || hasClassicMembers(group);
+}
+
+function apply(group: Group, record: GroupRecord): void {
   switch (record.kind) {
     case "offset":
-      put(group.offsets, offsetKey(record.topicName, record.partition), committedOffsetOf(record));
+      group.heapBytes -= group.offsets.heapBytes;
+      if (record.value === undefined) group.offsets.delete(record.topicName, record.partition);
+      else group.offsets.set(record.topicName, record.partition, record.value);
+      group.heapBytes += group.offsets.heapBytes;
       break;
-    case "pending":
-      group.pending.delete(pendingKey(record));
-      if (record.value !== undefined) group.pending.set(pendingKey(record), { ...record, value: record.value });
+    case "pending": {
+      const key = pendingKey(record);
+      const others = putCounted<PendingOffset>(group, group.pending, key, undefined, pendingBytes);
+      const offset = record.value && { ...record, value: record.value };
+      group.pending = putCounted<PendingOffset>(group, others, key, offset, pendingBytes);
       break;
+    }
     case "classic":
+      group.heapBytes += classicBytes(record.value) - classicBytes(group.classic);
       group.classic = record.value;
       break;
     case "group":
+      group.heapBytes += metadataBytes(record.value) - metadataBytes(group.metadata);
       group.metadata = record.value;
-      groups.delete(record.groupId);
       break;
     case "topics":
-      group.topics = new Map(record.value?.map((topic) => [topic.topicId, topic]));
+      group.heapBytes -= topicsBytes(group.topics);
+      group.topics = record.value?.length ? new Map(record.value.map((topic) => [topic.topicId, topic])) : none;
+      group.heapBytes += topicsBytes(group.topics);
       break;
     case "member":
-      put(group.members, record.memberId, record.value);
+      group.members = putCounted(group, group.members, record.memberId, record.value, memberBytes);
       break;
     case "target":
-      put(group.targets, record.memberId, record.value);
+      group.targets = putCounted(group, group.targets, record.memberId, record.value, targetBytes);
       break;
     case "current":
-      replayCurrent(group, record.memberId, record.value);
+      applyCurrent(group, record.memberId, record.value);
       break;
   }
-  const entries =
-    group.offsets.size +
-    group.pending.size +
-    group.topics.size +
-    group.members.size +
-    group.targets.size +
-    group.current.size;
-  put(groups, record.groupId, entries === 0 && (group.metadata ?? group.classic) === undefined ? undefined : group);
 }
 
-function committedOffsetOf({
-  topicName,
-  partition,
-  value,
-}: Extract<GroupRecord, { kind: "offset" }>): GroupOffset | undefined {
-  if (value === undefined) return undefined;
-  const { topicId, offset, leaderEpoch, metadata, commitTimeMs, committer, outputs, redriveEnds } = value;
-  return {
-    id: { topicId, partition },
-    topicName,
-    offset,
-    leaderEpoch,
-    metadata,
-    commitTimeMs,
-    committer,
-    outputs,
-    redriveEnds,
-  };
-}
-
-function replayCurrent({ current, owners }: Group, memberId: string, next: CurrentAssignment | undefined): void {
+function applyCurrent(group: Group, memberId: string, next: CurrentAssignment | undefined): void {
   const held = (assignment: CurrentAssignment | undefined) => assignment?.assigned.concat(assignment.revoking) ?? [];
-  for (const key of held(current.get(memberId)).map(partitionKey)) {
+  for (const key of held(group.current.get(memberId)).map(partitionKey)) {
     // Compaction may have dropped the record that released the partition to its next owner.
-    if (owners.get(key)?.memberId === memberId) owners.delete(key);
+    if (group.owners.get(key)?.memberId === memberId) group.owners = put(group.owners, key, undefined);
   }
-  for (const id of held(next)) owners.set(partitionKey(id), { memberId, sinceEpoch: id.sinceEpoch });
-  put(current, memberId, next);
+  for (const id of held(next))
+    group.owners = put(group.owners, partitionKey(id), { memberId, sinceEpoch: id.sinceEpoch });
+  group.current = putCounted(group, group.current, memberId, next, currentBytes);
 }
 
-function put<Value>(map: Map<string, Value>, key: string, value: Value | undefined): void {
-  if (value === undefined) map.delete(key);
-  else map.set(key, value);
+/** As `put`, and updates the group's size. */
+function putCounted<Value>(
+  group: Group,
+  map: ReadonlyMap<string, Value>,
+  key: string,
+  value: Value | undefined,
+  bytesOf: (value: Value) => number,
+): ReadonlyMap<string, Value> {
+  const bytesIn = (entries: typeof map) =>
+    (entries.size === 0 ? 0 : mapBytes) + (entries.has(key) ? entryBytes(key) + bytesOf(entries.get(key)!) : 0);
+  group.heapBytes -= bytesIn(map);
+  const next = put(map, key, value);
+  group.heapBytes += bytesIn(next);
+  return next;
+}
+
+/** Sets or deletes an entry. @returns the map that replaces `map`, which is mostly `map` itself. */
+function put<Value>(
+  map: ReadonlyMap<string, Value>,
+  key: string,
+  value: Value | undefined,
+): ReadonlyMap<string, Value> {
+  if (map.size === 0) return value === undefined ? none : new Map([[key, value]]);
+  const own = map as Map<string, Value>;
+  if (value === undefined) own.delete(key);
+  else own.set(key, value);
+  return own.size === 0 ? none : own;
 }

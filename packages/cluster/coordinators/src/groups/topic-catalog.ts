@@ -9,6 +9,7 @@ import type { NamedTopicPartitions } from "./classic/consumer-protocol.ts";
 import { patternExpandedLengthMax, patternLengthMax, patternProgramSizeMax } from "./limits.ts";
 
 const cachedPatternsMax = 1_000;
+const changelogSuffix = ".changelog";
 
 export type Subscription = Pick<MemberSettings, "topicNames" | "topicPattern">;
 
@@ -22,9 +23,15 @@ interface Matches {
 export class TopicCatalog {
   readonly #image: () => MetadataImage;
   readonly #patterns = new Map<string, Matches>();
+  readonly #changelogs = { groupIds: new Set<string>(), seen: emptyImage.topicIds };
 
   constructor(image: () => MetadataImage) {
     this.#image = image;
+  }
+
+  /** Keeps its identity until any topic changes. */
+  get version(): unknown {
+    return this.#image().topics;
   }
 
   get(topicId: TopicId): TopicImage | undefined {
@@ -33,6 +40,26 @@ export class TopicCatalog {
 
   named(topicName: string): TopicImage | undefined {
     return topicByName(this.#image(), topicName);
+  }
+
+  /** The topic that holds the group's state, if the group is a pipeline. */
+  changelogOf(groupId: string): TopicImage | undefined {
+    return this.changelogGroupIds().has(groupId) ? this.named(groupId + changelogSuffix) : undefined;
+  }
+
+  /** The group ids for which `changelogOf` finds a topic. */
+  changelogGroupIds(): ReadonlySet<string> {
+    const { topicIds } = this.#image();
+    const { groupIds, seen } = this.#changelogs;
+    if (seen === topicIds) return groupIds;
+    for (const { kind, key: name } of topicIds.changesSince(seen)) {
+      if (!name.endsWith(changelogSuffix)) continue;
+      const groupId = name.slice(0, -changelogSuffix.length);
+      if (kind === "removed") groupIds.delete(groupId);
+      else groupIds.add(groupId);
+    }
+    this.#changelogs.seen = topicIds;
+    return groupIds;
   }
 
   /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION */

@@ -2,13 +2,12 @@
 
 import { expect, test } from "vitest";
 import { withOutputs } from "../../src/groups/decide/output-starts.ts";
-import { offsetKey } from "../../src/groups/state.ts";
+import { OffsetTable } from "../../src/groups/offset-table.ts";
 
 test("an offset lists the output of a transaction that does not advance it, until a seek back", () => {
-  const group = { offsets: new Map() };
+  const group = { offsets: new OffsetTable() };
   const commit = { kind: "offset", topicName: "in", partition: 0, value: { topicId: "in", offset: 3 } };
-  const store = (outputs, offset = 3) =>
-    group.offsets.set(offsetKey("in", 0), { id: { topicId: "in" }, offset, outputs });
+  const store = (outputs, offset = 3) => group.offsets.set("in", 0, { topicId: "in", offset, outputs });
   const writer = { producerId: 7, producerEpoch: 1 };
   store(undefined);
   const { outputs } = withOutputs(group, commit, { writer, topicIds: ["out"] }).value;

@@ -74,13 +74,18 @@ export class ClassicMembership {
     };
     this.#options = { ...options, freeBytes };
     const { state, signal } = options.store;
-    for (const group of state.values()) if (hasClassicMembers(group)) this.adopt(group);
+    for (const group of state.active) if (hasClassicMembers(group)) this.adopt(group);
     signal.addEventListener("abort", () => {
       for (const { group, timer } of this.#hosted.values()) {
         timer.cancel();
         for (const member of group.members) rejectParked(member, signal.reason);
       }
     });
+  }
+
+  /** The subscriptions, assignments and names of all members. */
+  get sizeBytes(): number {
+    return this.#sizeBytes;
   }
 
   /** Undefined unless the group runs the classic protocol and has members. */

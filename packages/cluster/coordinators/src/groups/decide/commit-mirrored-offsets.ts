@@ -3,7 +3,7 @@
 import type { NamedOffset, Outcome } from "@varve/api";
 import type { Decision } from "../../shard/index.ts";
 import type { OffsetRecord } from "../records/record.ts";
-import { type Groups, groupOrNew, offsetKey } from "../state.ts";
+import { Groups, groupOrNew } from "../state.ts";
 import { commitNamedOffsets } from "./commit-named-offsets.ts";
 import type { DecisionContext } from "./context.ts";
 import { subscriptionTest } from "./delete.ts";
@@ -21,7 +21,7 @@ export function commitUnreadOffsets(
   const group = groupOrNew(groups, groupId);
   const isRead = subscriptionTest(group, context.topics);
   const unread = offsets.filter(({ topicName, partition }) => {
-    const stored = group.offsets.get(offsetKey(topicName, partition));
+    const stored = group.offsets.get(topicName, partition);
     return stored === undefined || !isRead(stored.id.topicId);
   });
   return commitUnfenced(groupId, unread, context);
@@ -34,5 +34,5 @@ export function commitUnfenced(
   context: DecisionContext,
 ): Decision<OffsetRecord, Outcome<void>[]> {
   const sender = { groupId, memberId: "", instanceId: undefined, generation: -1 };
-  return commitNamedOffsets(new Map(), undefined, sender, offsets, context);
+  return commitNamedOffsets(new Groups(), undefined, sender, offsets, context);
 }

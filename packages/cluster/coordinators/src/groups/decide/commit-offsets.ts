@@ -4,7 +4,7 @@ import type { CommitOffsetsRequest, OffsetCommit, Outcome } from "@varve/api";
 import { ClusterError, commitOffsetsMax, type Failure, offsetMetadataBytesMax, partitionKey } from "@varve/model";
 import type { Decision } from "../../shard/index.ts";
 import type { OffsetRecord, StoredOffset } from "../records/record.ts";
-import { type Group, type Groups, groupOfMember, groupOrNew, offsetKey, requireNoMembers } from "../state.ts";
+import { type Group, type Groups, groupOfMember, groupOrNew, requireNoMembers } from "../state.ts";
 import type { DecisionContext } from "./context.ts";
 import { redriveEndsOf } from "./redrive-ends.ts";
 
@@ -32,7 +32,7 @@ export function commitOffsets(
     }
     const { id, offset, leaderEpoch, metadata } = commit;
     const topicName = context.topics.get(id.topicId)!.name;
-    const previous = group.offsets.get(offsetKey(topicName, id.partition));
+    const previous = group.offsets.get(topicName, id.partition);
     const value = {
       topicId: id.topicId,
       offset,

@@ -103,21 +103,33 @@ export function classicTombstone({ groupId, classic }: Group): GroupRecord[] {
   return classic === undefined ? [] : [{ kind: "classic", groupId, value: undefined }];
 }
 
-/** Drops expired offsets and those of deleted topics, then the group itself once it is unused. */
-export function expireOffsets(group: Group, { nowMs, offsetsRetentionMs, topics }: DecisionContext): GroupRecord[] {
+/**
+ * Drops expired offsets and those of deleted topics, then the group itself once it is unused.
+ * Before `dueMs`, more can expire only if the group or a topic changes.
+ */
+export function expireOffsets(
+  group: Group,
+  { nowMs, offsetsRetentionMs, topics }: DecisionContext,
+): { readonly records: GroupRecord[]; readonly dueMs: number } {
+  let dueMs = Number.POSITIVE_INFINITY;
   // If the transaction aborts, the group resumes from its committed offsets.
-  if (group.pending.size > 0) return [];
-  const isOld = (timeMs: number | undefined) => timeMs === undefined || nowMs - timeMs >= offsetsRetentionMs;
+  if (group.pending.size > 0) return { records: [], dueMs };
+  const isOld = (timeMs: number | undefined) => {
+    if (timeMs === undefined || nowMs - timeMs >= offsetsRetentionMs) return true;
+    dueMs = Math.min(dueMs, timeMs + offsetsRetentionMs);
+    return false;
+  };
+  const mayExpire = canExpire(group, topics);
   const isInUse = subscriptionTest(group, topics);
-  const isAbandoned = (topicId: TopicId) =>
-    canExpire(group, topics) && !isInUse(topicId) && isOld(unsubscribedAtMs(group, topicId));
+  const isAbandoned = (topicId: TopicId) => mayExpire && !isInUse(topicId) && isOld(unsubscribedAtMs(group, topicId));
   const expired = offsetTombstones(
     group,
     ({ id, commitTimeMs }) => topics.get(id.topicId) === undefined || (isAbandoned(id.topicId) && isOld(commitTimeMs)),
   );
   const isUnused =
     isEmpty(group) && expired.length === group.offsets.size && isOld(group.metadata?.rebalances.at(-1)?.timeMs);
-  return isUnused ? deleteGroup(group) : [...expired, ...forgetTopics(group, isAbandoned)];
+  const records = isUnused ? deleteGroup(group) : [...expired, ...forgetTopics(group, isAbandoned)];
+  return { records, dueMs };
 }
 
 /**
@@ -125,7 +137,7 @@ export function expireOffsets(group: Group, { nowMs, offsetsRetentionMs, topics 
  * A pipeline's offsets last as long as its changelog, whose state is right only at those offsets.
  */
 export function canExpire({ groupId }: Group, topics: DecisionContext["topics"]): boolean {
-  const changelog = topics.named(`${groupId}.changelog`);
+  const changelog = topics.changelogOf(groupId);
   return (
     !groupId.endsWith(redriveProgressSuffix) && (changelog === undefined || pipelineTopicOf(changelog) === undefined)
   );
@@ -141,7 +153,8 @@ function isEmpty(group: Group): boolean {
 }
 
 function offsetTombstones({ groupId, offsets }: Group, matches: (offset: CommittedOffset) => boolean): GroupRecord[] {
-  return [...offsets.values()]
+  return offsets
+    .values()
     .filter(matches)
     .map(({ topicName, id }) => ({ kind: "offset", groupId, topicName, partition: id.partition, value: undefined }));
 }

@@ -5,7 +5,7 @@ import type { ProducerIdentity } from "@varve/api";
 import { type Offset, offsetZero, type TopicId } from "@varve/model";
 import { outputTopicsMax, outputWritersMax } from "../limits.ts";
 import type { OffsetRecord, OutputStart } from "../records/record.ts";
-import { type Group, offsetKey } from "../state.ts";
+import type { Group } from "../state.ts";
 import { withRedriveEnds } from "./redrive-ends.ts";
 
 /** A committed transaction, with the topics that it wrote to. */
@@ -22,7 +22,7 @@ export interface OutputTransaction {
  * @param transaction undefined for a commit outside a transaction.
  */
 export function withOutputs(group: Group, record: OffsetRecord, transaction?: OutputTransaction): OffsetRecord {
-  const stored = group.offsets.get(offsetKey(record.topicName, record.partition));
+  const stored = group.offsets.get(record.topicName, record.partition);
   const previous = stored?.id.topicId === record.value.topicId ? stored : undefined;
   const commit = withRedriveEnds(record, previous?.redriveEnds);
   if (previous?.outputs === undefined && !transaction?.topicIds.length) return commit;

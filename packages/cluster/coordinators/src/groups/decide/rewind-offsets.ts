@@ -10,8 +10,9 @@ import {
   redriveProgressSuffix,
 } from "@varve/model";
 import { outputWritersMax } from "../limits.ts";
+import type { GroupOffset } from "../offset-table.ts";
 import { notePrefix } from "../pipelines.ts";
-import { type Group, type GroupOffset, type Groups, offsetKey } from "../state.ts";
+import type { Group, Groups } from "../state.ts";
 import type { TopicCatalog } from "../topic-catalog.ts";
 import { outputOf } from "./output-starts.ts";
 import { hasCopiesFrom } from "./redrive-ends.ts";
@@ -30,16 +31,17 @@ export interface RewoundInput {
   readonly groupId: string;
 }
 
-/** Returns the input partitions of the groups whose transactions may have written discarded records. */
-export function inputsToRewind(groups: Groups, rewind: GroupRewind, topics: TopicCatalog): RewoundInput[] {
-  return [...groups.values()].flatMap((group) => (losesOutput(group, rewind) ? inputsOf(group, rewind, topics) : []));
+/** Returns the input partitions of a group if its transactions may have written discarded records. */
+export function inputsToRewind(group: Group, rewind: GroupRewind, topics: TopicCatalog): RewoundInput[] {
+  return losesOutput(group, rewind) ? inputsOf(group, rewind, topics) : [];
 }
 
 /** Returns the ids of the groups which record that some dead letters of a partition are redriven or discarded. */
 export function redriveGroupsIn(groups: Groups, topicName: string, partition: number): string[] {
-  return [...groups].flatMap(([groupId, { offsets }]) => {
-    const { offset = 0, metadata = "" } = offsets.get(offsetKey(topicName, partition)) ?? {};
-    return groupId.endsWith(redriveProgressSuffix) && (offset > 0 || metadata !== "") ? groupId : [];
+  return [...groups.keys()].filter((groupId) => {
+    if (!groupId.endsWith(redriveProgressSuffix)) return false;
+    const { offset = 0, metadata = "" } = groups.get(groupId)!.offsets.get(topicName, partition) ?? {};
+    return offset > 0 || metadata !== "";
   });
 }
 
@@ -47,7 +49,7 @@ export function redriveGroupsIn(groups: Groups, topicName: string, partition: nu
 export function rewoundOffsets(group: Group | undefined, rewind: OffsetRewind, topics: TopicCatalog): NamedOffset[] {
   if (group === undefined || rewind.skippedGroups.has(group.groupId)) return [];
   const isWriter = losesOutput(group, rewind);
-  return [...group.offsets.values()].flatMap((stored) => {
+  return group.offsets.values().flatMap((stored) => {
     const { id, topicName } = stored;
     if (topics.get(id.topicId) === undefined) return [];
     const outputStart = isWriter ? outputOf(stored.outputs, rewind.id.topicId)?.inputOffset : undefined;
@@ -92,9 +94,11 @@ function losesOutput({ offsets }: Group, { id, discardsTransactions, abortedWrit
 }
 
 function inputsOf({ groupId, offsets }: Group, rewind: GroupRewind, topics: TopicCatalog): RewoundInput[] {
-  return [...offsets.values()].flatMap(({ id, topicName, outputs }) =>
-    outputOf(outputs, rewind.id.topicId) && topics.get(id.topicId) ? { id, topicName, groupId } : [],
-  );
+  return offsets
+    .values()
+    .flatMap(({ id, topicName, outputs }) =>
+      outputOf(outputs, rewind.id.topicId) && topics.get(id.topicId) ? { id, topicName, groupId } : [],
+    );
 }
 
 /** @param outputStart the offset from which the group may have written lost output, if it has. */
@@ -116,7 +120,7 @@ function rewoundReader(
   }
   // A changelog that the source lacks is not truncated, so its state still includes the discarded work.
   const keepsState =
-    stored.metadata.startsWith(notePrefix) && topics.named(`${groupId}.changelog`)?.config["mirror.name"] === "";
+    stored.metadata.startsWith(notePrefix) && topics.changelogOf(groupId)?.config["mirror.name"] === "";
   return { offset, metadata: keepsState ? discardedStateNote : metadata };
 }
 

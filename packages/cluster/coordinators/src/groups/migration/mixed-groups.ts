@@ -27,7 +27,7 @@ import { availableTo, reconcile } from "../decide/reconcile.ts";
 import type { Membership } from "../membership.ts";
 import { assignedTopics } from "../queries.ts";
 import type { GroupMetadata } from "../records/record.ts";
-import { type Group, type Groups, isClassic, rebalanceInProgress, replay } from "../state.ts";
+import { type Group, Groups, isClassic, rebalanceInProgress, replay } from "../state.ts";
 import {
   asClassicGroup,
   classicSettings,
@@ -61,7 +61,7 @@ export class MixedGroups implements ClassicAdapter {
     const { membership, classic, context } = this.#options;
     const { groupId, metadata, topics } = group;
     const records = toConsumerProtocol(group, classic.get(groupId)!.members, context());
-    const trial: Groups = new Map();
+    const trial = new Groups();
     replay(trial, { kind: "group", groupId, value: metadata });
     replay(trial, { kind: "topics", groupId, value: [...topics.values()] });
     for (const record of records) replay(trial, record);

@@ -1,0 +1,74 @@
+// Shows a shard's committed offsets to the lag metric and to health, without copying them.
+// They include commits that are still being replicated.
+
+import type { TopicId } from "@varve/model";
+import type { DecisionContext } from "./decide/context.ts";
+import { canExpire, subscriptionTest, unsubscribedAtMs } from "./decide/delete.ts";
+import type { Membership } from "./membership.ts";
+import type { PositionVisitor } from "./offset-table.ts";
+import type { Group, Groups } from "./state.ts";
+
+/** The committed offsets of one group in one existing topic. */
+export interface TopicPositions {
+  readonly groupId: string;
+  readonly topicName: string;
+  readonly topicId: TopicId;
+  /** Wall time at which a member last subscribed to the topic: infinite while one does, and 0 if unknown. */
+  readonly subscribedUntilMs: number;
+  /** An offset expires this long after both its commit and `subscribedUntilMs`. It may be infinite. */
+  readonly retentionMs: number;
+  /** Whether the group is a pipeline that is restoring state, and so cannot commit everywhere. */
+  readonly isRestoring: boolean;
+  forEach(visit: PositionVisitor): void;
+}
+
+/** A fixed list of groups. Each iteration yields their current offsets, one group at a time, and may pause. */
+export type GroupList = Iterable<readonly TopicPositions[]>;
+
+export interface GroupPositions {
+  /** The groups that have members now. */
+  active(): GroupList;
+  /** The other groups. Returns the same object until one of them changes. */
+  idle(): GroupList;
+}
+
+export function groupPositions(
+  groups: Groups,
+  membership: Pick<Membership, "restoresOf">,
+  { topics, offsetsRetentionMs }: Pick<DecisionContext, "topics" | "offsetsRetentionMs">,
+): GroupPositions {
+  function positionsOf(group: Group): TopicPositions[] {
+    const { groupId, offsets } = group;
+    const [restore] = group.members.size === 0 ? [] : membership.restoresOf(group);
+    const isInUse = subscriptionTest(group, topics);
+    const retentionMs = canExpire(group, topics) ? offsetsRetentionMs : Number.POSITIVE_INFINITY;
+    const positions: TopicPositions[] = [];
+    for (const topicName of offsets.topicNames()) {
+      const topicId = topics.named(topicName)?.topicId;
+      if (topicId === undefined) continue;
+      positions.push({
+        groupId,
+        topicName,
+        topicId,
+        subscribedUntilMs: isInUse(topicId) ? Number.POSITIVE_INFINITY : (unsubscribedAtMs(group, topicId) ?? 0),
+        retentionMs,
+        isRestoring: restore !== undefined,
+        forEach: (visit) => offsets.forEachPosition(topicName, topicId, visit),
+      });
+    }
+    return positions;
+  }
+  const listOf = (listed: readonly Group[]): GroupList => ({
+    *[Symbol.iterator]() {
+      for (const group of listed) yield positionsOf(group);
+    },
+  });
+  let idle = { version: -1, list: listOf([]) };
+  return {
+    active: () => listOf([...groups.active]),
+    idle() {
+      if (idle.version !== groups.idleVersion) idle = { version: groups.idleVersion, list: listOf(groups.idle()) };
+      return idle.list;
+    },
+  };
+}

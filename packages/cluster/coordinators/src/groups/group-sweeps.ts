@@ -1,0 +1,82 @@
+// The background passes over one shard's groups: rebalances after topic changes, and offset expiry.
+
+import { failureOf } from "@varve/model";
+import { type Clock, deletionTimeMs, sleep, TimeSlicer } from "@varve/runtime";
+import type { ReplicatedState } from "../shard/index.ts";
+import type { DecisionContext } from "./decide/context.ts";
+import { expireOffsets } from "./decide/delete.ts";
+import { type Membership, retryBackoffMs } from "./membership.ts";
+import type { GroupRecord } from "./records/record.ts";
+import type { Group, Groups } from "./state.ts";
+
+export interface GroupSweepsOptions {
+  readonly clock: Clock;
+  readonly store: ReplicatedState<Groups, GroupRecord>;
+  readonly membership: Pick<Membership, "refreshTopics">;
+  readonly context: () => DecisionContext;
+  readonly expiryIntervalMs: number;
+}
+
+export class GroupSweeps {
+  readonly #options: GroupSweepsOptions;
+  #refresh: "idle" | "running" | "due" = "idle";
+
+  /** Expires offsets until the store closes. */
+  constructor(options: GroupSweepsOptions) {
+    this.#options = options;
+    this.#expirePeriodically().catch(failureOf);
+  }
+
+  topicsChanged(): void {
+    const wasIdle = this.#refresh === "idle";
+    this.#refresh = "due";
+    if (wasIdle) this.#refreshTopics().catch(failureOf);
+  }
+
+  async #refreshTopics(): Promise<void> {
+    const { clock, store, membership } = this.#options;
+    while (this.#refresh === "due") {
+      this.#refresh = "running";
+      while (!(await this.#forEach(store.state.active, (group) => membership.refreshTopics(group))))
+        await sleep(clock, retryBackoffMs, store.signal);
+    }
+    this.#refresh = "idle";
+  }
+
+  /** Skips the groups without members until one of them or a topic changes, or something in them is due to expire. */
+  async #expirePeriodically(): Promise<void> {
+    const { clock, store, context, expiryIntervalMs } = this.#options;
+    const groups = store.state;
+    let last: { readonly idleVersion: number; readonly topicsVersion: unknown; dueMs: number } | undefined;
+    for (;;) {
+      await sleep(clock, expiryIntervalMs, store.signal);
+      const now = { idleVersion: groups.idleVersion, topicsVersion: context().topics.version, dueMs: Infinity };
+      const isUnchanged = last?.idleVersion === now.idleVersion && last.topicsVersion === now.topicsVersion;
+      const skipsIdle = isUnchanged && deletionTimeMs(clock) < last!.dueMs;
+      const isComplete = await this.#forEach(skipsIdle ? groups.active : groups.values(), (group) => {
+        const { records, dueMs } = expireOffsets(group, { ...context(), nowMs: deletionTimeMs(clock) });
+        now.dueMs = Math.min(now.dueMs, dueMs);
+        store.accept(records, true);
+      });
+      if (!skipsIdle) last = isComplete ? now : undefined;
+    }
+  }
+
+  /** Runs in short steps. @returns false if a write was rejected. @throws once the shard is closed. */
+  async #forEach(groups: Iterable<Group>, update: (group: Group) => void): Promise<boolean> {
+    const { clock, store } = this.#options;
+    let isComplete = true;
+    const slicer = new TimeSlicer(clock);
+    for (const group of groups) {
+      store.signal.throwIfAborted();
+      try {
+        update(group);
+      } catch (error) {
+        failureOf(error);
+        isComplete = false;
+      }
+      if (slicer.shouldYield) await slicer.yieldNow();
+    }
+    return isComplete;
+  }
+}
