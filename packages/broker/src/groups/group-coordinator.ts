@@ -1,6 +1,6 @@
 // Sets up the group coordinator: its topic, shards and metrics.
 
-import { GroupShard, type GroupShardOptions, TopicCatalog } from "@varve/coordinators";
+import { GroupShard, type GroupShardOptions, groupsPerShardMax, TopicCatalog } from "@varve/coordinators";
 import { settingsOf } from "@varve/metadata";
 import { groupConfigOf, offsetsTopicName } from "@varve/model";
 import type { Logger, Metrics } from "@varve/runtime";
@@ -28,6 +28,12 @@ export function groupCoordinator(
     count: (shard) => shard.groupCount,
     load: (log) => GroupShard.load(log, shardOptions),
   });
+  host.reportMemory(
+    "groups",
+    ({ heapBytes }) => ({ heapBytes }),
+    (shard) => shard.holders(),
+  );
+  host.watchLimit("groups", (shard) => ({ used: shard.groupCount, max: groupsPerShardMax }));
   const rebalances = metrics.counter({
     name: "varve_group_rebalances_total",
     help: "Consumer group rebalances, by cause.",
@@ -49,6 +55,7 @@ export function groupCoordinator(
     clock,
     compression,
     topics: new TopicCatalog(() => metadata.image),
+    memory: context.memory.gate("groups"),
     featureLevel: () => metadata.image.featureLevel,
     configOf: (groupId) => groupConfigOf(settingsOf(metadata.image, "group", groupId)),
     uniqueId: () => `${context.nodeId}-${clock.wallMs().toString(36)}-${idCount++}`,

@@ -27,7 +27,7 @@ import type {
   TopicPartitions,
 } from "@varve/api";
 import { ClusterError } from "@varve/model";
-import { forEachInSlices } from "@varve/runtime";
+import { forEachInSlices, type Holder } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, type Decision, ReplicatedState } from "../shard/index.ts";
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic/classic-membership.ts";
 import { describeAsClassic, describeAsConsumer, listingOf, summaryOf } from "./classic/views.ts";
@@ -35,9 +35,10 @@ import { commitNamedOffsets } from "./decide/commit-named-offsets.ts";
 import { commitOffsets } from "./decide/commit-offsets.ts";
 import type { DecisionContext } from "./decide/context.ts";
 import { deleteGroup, deleteNamedOffsets, deleteOffsets } from "./decide/delete.ts";
+import { requireMemoryForCommit } from "./decide/growth.ts";
 import { withOutputs } from "./decide/output-starts.ts";
 import { superseding } from "./decide/pending-offsets.ts";
-import { evictIfFull } from "./group-eviction.ts";
+import { evictIfFull } from "./group-admission.ts";
 import { type GroupPositions, groupPositions } from "./group-positions.ts";
 import { GroupSweeps } from "./group-sweeps.ts";
 import { groupsPerShardMax, leavingMembersMax, pendingOffsetsWaitMsMax } from "./limits.ts";
@@ -117,6 +118,19 @@ export class GroupShard {
   /** For metrics: the groups as a fraction of their limit. */
   get fillRatio(): number {
     return this.groupCount / groupsPerShardMax;
+  }
+
+  /** An estimate of the memory that all groups retain. */
+  get heapBytes(): number {
+    return this.#store.state.heapBytes + this.#classic.sizeBytes;
+  }
+
+  /** Each group's part of `heapBytes`. */
+  *holders(): Iterable<Holder> {
+    for (const { groupId, heapBytes } of [...this.#store.state.values()]) {
+      const amount = heapBytes + (this.#classic.get(groupId)?.sizeBytes ?? 0);
+      yield { name: `group ${JSON.stringify(groupId)}`, amount, resource: { type: "group", name: groupId } };
+    }
   }
 
   heartbeat(request: GroupHeartbeatRequest, connection: AbortSignal): Promise<GroupHeartbeatResponse> {
@@ -283,8 +297,8 @@ export class GroupShard {
   }
 
   #context(): DecisionContext {
-    const { clock, topics, groupSizeMax, offsetsRetentionMs, featureLevel } = this.#options;
-    return { nowMs: clock.wallMs(), topics, featureLevel: featureLevel(), groupSizeMax, offsetsRetentionMs };
+    const { clock, topics, memory, groupSizeMax, offsetsRetentionMs, featureLevel } = this.#options;
+    return { nowMs: clock.wallMs(), topics, memory, featureLevel: featureLevel(), groupSizeMax, offsetsRetentionMs };
   }
 
   async #commit(
@@ -293,9 +307,14 @@ export class GroupShard {
     decide: (groups: Groups) => Decision<OffsetRecord, Outcome<void>[]>,
   ): Promise<Outcome<void>[]> {
     evictIfFull(this.#store, groupId, this.#options.topics);
-    if (transaction !== undefined) return this.transactions.commit(groupId, transaction, decide);
+    const admit = (groups: Groups) => {
+      const decision = decide(groups);
+      requireMemoryForCommit(this.#options.memory, groups.get(groupId), decision.records, transaction !== undefined);
+      return decision;
+    };
+    if (transaction !== undefined) return this.transactions.commit(groupId, transaction, admit);
     return this.#store.execute((groups) => {
-      const { records, response } = decide(groups);
+      const { records, response } = admit(groups);
       const group = groups.get(groupId);
       const commits = group === undefined ? records : records.map((record) => withOutputs(group, record));
       return { records: superseding(group, commits), response };

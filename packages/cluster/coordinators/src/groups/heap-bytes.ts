@@ -36,7 +36,7 @@ export function offsetDetailsBytes(
 
 export function pendingBytes({ groupId, topicName, value }: PendingOffsetRecord): number {
   const details = value === undefined ? 0 : offsetDetailsBytes(value, value.committer?.memberId);
-  return 300 + textBytes(groupId) + textBytes(topicName) + details;
+  return 100 + textBytes(groupId) + textBytes(topicName) + details;
 }
 
 export function metadataBytes(metadata: GroupMetadata | undefined): number {
@@ -52,7 +52,7 @@ export function topicsBytes(topics: ReadonlyMap<unknown, GroupTopic>): number {
 export function memberBytes(settings: MemberSettings): number {
   const { topicNames, topicPattern, instanceId, clientId, clientHost, rackId, classicProtocols = [] } = settings;
   const texts = [topicPattern, topicPattern, instanceId, clientId, clientHost, rackId, ...classicProtocols];
-  return 1_500 + listBytes(texts, textBytes) + listBytes(topicNames, (name) => 2 * textBytes(name));
+  return 1_100 + listBytes(texts, textBytes) + listBytes(topicNames, (name) => 2 * textBytes(name));
 }
 
 export function targetBytes(target: readonly PartitionId[]): number {
@@ -61,7 +61,7 @@ export function targetBytes(target: readonly PartitionId[]): number {
 
 /** Includes the partitions' entries in `Group.owners`. */
 export function currentBytes({ assigned, revoking }: CurrentAssignment): number {
-  return 350 + 220 * (assigned.length + revoking.length);
+  return 350 + 150 * (assigned.length + revoking.length);
 }
 
 /** Includes the running group and its members. `ClassicMembership` counts their subscriptions and assignments. */

@@ -25,6 +25,8 @@ export const classicGroupBytesMax = 3_900_000;
 export const classicShardBytesMax = 33_554_432;
 /** A classic group may grow to this size until all groups together have twice `classicShardBytesMax`. */
 export const classicGroupShareBytes = 65_536;
+/** A classic member's metadata, and its assignment, may grow to this size even if the memory budget is full. */
+export const classicMemberFreeBytes = 4_096;
 /** Protocols that one classic member offers. */
 export const classicProtocolsMax = 32;
 /** Partitions of one topic that are decoded from a classic member's assignment. */

@@ -25,7 +25,7 @@ import { refreshTopics } from "./decide/rebalance.ts";
 import { reconcile } from "./decide/reconcile.ts";
 import { repairMembership } from "./decide/repair.ts";
 import { requireSubscription, validateHeartbeat } from "./decide/validate.ts";
-import { evictIfFull } from "./group-eviction.ts";
+import { admitGroup } from "./group-admission.ts";
 import { MemberChanges } from "./member-changes.ts";
 import { outcomeOf } from "./outcome.ts";
 import { assignedTopics } from "./queries.ts";
@@ -209,7 +209,7 @@ export class Membership {
     const { groupId, memberId } = request;
     store.signal.throwIfAborted();
     if (request.memberEpoch === joinEpoch) {
-      evictIfFull(store, groupId, context().topics);
+      admitGroup(store, groupId, context());
       const stored = store.state.get(groupId);
       if (stored !== undefined && hasClassicMembers(stored)) upgrade(stored, request);
     }

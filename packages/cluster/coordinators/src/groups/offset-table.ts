@@ -85,6 +85,18 @@ export class OffsetTable {
     }
   }
 
+  /** Whether a commit would add an offset, or more metadata than it frees. */
+  growsWith(topicName: string, partition: number, metadata: string): boolean {
+    const at = this.#findPage(topicName, partition);
+    const row = at < 0 ? at : findRow(this.#pages[at]!, partition);
+    if (row < 0) return true;
+    const { details } = this.#pages[at]!;
+    const stored = details[row]!;
+    if (metadata === "" || metadata === stored.metadata) return false;
+    const isShared = details.indexOf(stored) !== details.lastIndexOf(stored);
+    return isShared || metadata.length > stored.metadata.length;
+  }
+
   set(topicName: string, partition: number, value: StoredOffset): void {
     const page = this.#pageFor(topicName, partition);
     const details = page.details.find((other) => hasDetails(value, other)) ?? this.#newDetails(value);

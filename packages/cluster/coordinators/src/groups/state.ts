@@ -5,6 +5,7 @@
 
 import type { MemberSettings } from "@varve/api";
 import { ClusterError, type PartitionId, partitionKey, type TopicId } from "@varve/model";
+import { limitMessage } from "@varve/runtime";
 import {
   classicBytes,
   currentBytes,
@@ -102,8 +103,8 @@ export function existingGroup(groups: Groups, groupId: string): Group {
 /** The group, or an empty one that is not stored yet. @throws {ClusterError} POLICY_VIOLATION */
 export function groupOrNew(groups: Groups, groupId: string): Group {
   if (!groups.has(groupId) && groups.size >= groupsPerShardMax) {
-    const message = `a partition of the offsets topic holds at most ${groupsPerShardMax} groups; delete unused ones`;
-    throw new ClusterError("POLICY_VIOLATION", message);
+    const place = "the group's partition of the offsets topic";
+    throw new ClusterError("POLICY_VIOLATION", limitMessage("groups", place, groupsPerShardMax));
   }
   return groups.get(groupId) ?? emptyGroup(groupId);
 }

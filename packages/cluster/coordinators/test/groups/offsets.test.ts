@@ -14,7 +14,7 @@ test(
     await b.heartbeat({ memberEpoch: -1 });
     await a.heartbeat();
     expect([await a.commit(0, 1, 1), await a.commit(1, 2, 1)]).toEqual(["ok", "STALE_MEMBER_EPOCH"]);
-    expect(await rig.offsets()).toEqual([7, 1]);
+    expect(await rig.offsets()).toEqual([1, 7]);
   }),
 );
 

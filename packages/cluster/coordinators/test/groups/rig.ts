@@ -55,6 +55,7 @@ class Rig {
   featureLevel = featureLevels.mixedGroups;
   groupSettings = {};
   batches = [];
+  memory = { rejectionOfNew() {}, rejectionOfGrowth() {} };
   topicsCreated = 0;
   idsIssued = 0;
   log = {
@@ -75,13 +76,19 @@ class Rig {
 
   async failOver(changedLimits) {
     this.shard?.close("deposed");
+    this.shard = await this.load(changedLimits);
+    this.shard.topicsChanged();
+  }
+
+  load(changedLimits) {
     const topics = new TopicCatalog(() => this.image);
     const limits = { groupSizeMax: 8, offsetsRetentionMs: retentionMs, expiryIntervalMs: 10_000 };
     const uniqueId = () => String(++this.idsIssued);
-    this.shard = await GroupShard.load(this.log, {
+    return GroupShard.load(this.log, {
       clock: this.clock,
       compression,
       topics,
+      memory: this.memory,
       ...limits,
       ...changedLimits,
       uniqueId,
@@ -89,7 +96,6 @@ class Rig {
       featureLevel: () => this.featureLevel,
       onRebalance() {},
     });
-    this.shard.topicsChanged();
   }
 
   /** Creates or extends a topic; a count of 0 deletes it. */

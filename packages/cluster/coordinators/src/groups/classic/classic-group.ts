@@ -17,10 +17,11 @@ import type {
   SyncGroupResponse,
 } from "@varve/api";
 import { ClusterError } from "@varve/model";
-import type { Clock } from "@varve/runtime";
+import type { Clock, MemoryGate } from "@varve/runtime";
+import { requireMemoryToGrow } from "../decide/growth.ts";
 import { memberLabel } from "../decide/leave.ts";
 import { epochOf } from "../decide/rebalance.ts";
-import { classicGroupBytesMax } from "../limits.ts";
+import { classicGroupBytesMax, classicMemberFreeBytes } from "../limits.ts";
 import type { GroupRecord } from "../records/record.ts";
 import { fencedInstance, type Group, rebalanceInProgress, unknownMember } from "../state.ts";
 import { countGained } from "./consumer-protocol.ts";
@@ -45,6 +46,7 @@ const initialRebalanceDelayMs = 100;
 export interface ClassicGroupOptions {
   readonly clock: Pick<Clock, "wallMs" | "monotonicMs">;
   readonly groupSizeMax: number;
+  readonly memory: MemoryGate;
   /** How much the shard lets a group of this size grow. */
   readonly freeBytes: (sizeBytes: number) => number;
   readonly onRebalance: (groupId: string, rebalance: Rebalance) => void;
@@ -273,6 +275,8 @@ export class ClassicGroup {
         `${name} has no capacity for ${growth} more bytes of member metadata`,
       );
     }
+    if (previous === undefined || (growth > 0 && sizeOf(member) > classicMemberFreeBytes))
+      requireMemoryToGrow(this.#options.memory, this.groupId, "a new or larger member");
   }
 
   #keepsProtocol(previous: ClassicMember, member: ClassicMember): boolean {
@@ -387,6 +391,8 @@ export class ClassicGroup {
     const bytesMax = Math.min(classicGroupBytesMax, this.#assignmentBytes + this.#options.freeBytes(this.sizeBytes));
     if (bytes > bytesMax)
       throw new ClusterError("MESSAGE_TOO_LARGE", `the assignments have ${bytes} bytes, the limit is ${bytesMax}`);
+    if (bytes > Math.max(this.#assignmentBytes, this.size * classicMemberFreeBytes))
+      requireMemoryToGrow(this.#options.memory, this.groupId, "larger assignments");
     const byMember = new Map(assignments.map(({ memberId, assignment }) => [memberId, assignment]));
     let movedPartitions = 0;
     for (const member of this.members) {

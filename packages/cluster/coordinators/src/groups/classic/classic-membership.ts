@@ -17,7 +17,7 @@ import { failureOf } from "@varve/model";
 import { type Clock, sleep, type Timer } from "@varve/runtime";
 import { type ReplicatedState, StepQueue } from "../../shard/index.ts";
 import { storableClientId, validateJoin } from "../decide/validate.ts";
-import { evictIfFull } from "../group-eviction.ts";
+import { admitGroup } from "../group-admission.ts";
 import {
   classicGroupBytesMax,
   classicGroupShareBytes,
@@ -118,9 +118,9 @@ export class ClassicMembership {
   join(request: JoinGroupRequest, signal: AbortSignal): Promise<JoinGroupResponse> {
     return this.#respond<JoinGroupResponse>(signal, async () => {
       validateJoin(request);
-      const { store, topics, uniqueId } = this.#options;
+      const { store, uniqueId } = this.#options;
       const { groupId, memberId, instanceId, clientId } = request;
-      evictIfFull(store, groupId, topics);
+      admitGroup(store, groupId, this.#options);
       const stored = groupOrNew(store.state, groupId);
       let newId: string | undefined;
       if (memberId === "") {

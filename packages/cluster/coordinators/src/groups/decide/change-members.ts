@@ -7,6 +7,7 @@ import { outcomeOf } from "../outcome.ts";
 import type { GroupRecord } from "../records/record.ts";
 import type { Group } from "../state.ts";
 import type { DecisionContext } from "./context.ts";
+import { requireMemoryToGrow } from "./growth.ts";
 import { newMemberRecords } from "./join.ts";
 import { memberLabel, memberTombstones, type Removal } from "./leave.ts";
 import { epochOf, rebalance } from "./rebalance.ts";
@@ -36,7 +37,10 @@ export function changeMembers(
     const isTaken =
       members.has(memberId) || (settings.instanceId !== undefined && instanceIds.has(settings.instanceId));
     if (isTaken || members.size >= context.groupSizeMax) return false;
-    const resolved = outcomeOf(() => [...topicIdsOf([settings], context)].filter((topicId) => !topicIds.has(topicId)));
+    const resolved = outcomeOf(() => {
+      requireMemoryToGrow(context.memory, groupId, "another member");
+      return [...topicIdsOf([settings], context)].filter((topicId) => !topicIds.has(topicId));
+    });
     if (resolved.kind === "failed" || topicIds.size + resolved.value.length > groupTopicsMax) return false;
     for (const topicId of resolved.value) topicIds.add(topicId);
     return true;

@@ -1,11 +1,13 @@
 // What a decision may consult besides the groups.
 
+import type { MemoryGate } from "@varve/runtime";
 import type { TopicCatalog } from "../topic-catalog.ts";
 
 export interface DecisionContext {
   /** Wall clock. */
   readonly nowMs: number;
   readonly topics: TopicCatalog;
+  readonly memory: MemoryGate;
   readonly featureLevel: number;
   readonly groupSizeMax: number;
   readonly offsetsRetentionMs: number;

@@ -8,6 +8,7 @@ import type { GroupRecord } from "../records/record.ts";
 import { type Group, type Groups, groupOfMember, groupOrNew, isClassic, unknownMember } from "../state.ts";
 import type { DecisionContext } from "./context.ts";
 import { classicTombstone } from "./delete.ts";
+import { requireMemoryToGrow } from "./growth.ts";
 import { holderOf, memberLabel, memberTombstones } from "./leave.ts";
 import { epochOf, rebalance } from "./rebalance.ts";
 import { topicIdsOf } from "./subscribed-topics.ts";
@@ -73,6 +74,7 @@ function addMember(group: Group, memberId: string, settings: MemberSettings, con
       `group ${JSON.stringify(group.groupId)} already has ${group.members.size} members`,
     );
   }
+  requireMemoryToGrow(context.memory, group.groupId, "another member");
   const members = withMember(group, memberId, settings, context);
   return [
     ...classicTombstone(group),
@@ -131,6 +133,9 @@ export function updateSettings(
   const differs = (...keys: (keyof MemberSettings)[]) => keys.some((key) => before[key] !== settings[key]);
   const record: GroupRecord = { kind: "member", groupId: group.groupId, memberId, value: settings };
   if (!hasSameSubscription(before, settings)) {
+    const isWider =
+      settings.topicNames.length > before.topicNames.length || settings.topicPattern !== before.topicPattern;
+    if (isWider) requireMemoryToGrow(context.memory, group.groupId, "a wider subscription");
     const detail = `${memberLabel(memberId, settings)} changed its subscription`;
     return [
       record,

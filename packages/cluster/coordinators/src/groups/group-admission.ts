@@ -1,11 +1,23 @@
-// Frees a place in a full shard. Only a group that has nothing to lose is evicted.
+// Makes a place for a new group. A full shard evicts only a group that has nothing to lose.
 
 import type { ReplicatedState } from "../shard/index.ts";
+import type { DecisionContext } from "./decide/context.ts";
 import { deleteGroup } from "./decide/delete.ts";
+import { requireMemoryForGroup } from "./decide/growth.ts";
 import { groupsPerShardMax } from "./limits.ts";
 import type { GroupRecord } from "./records/record.ts";
 import { type Group, type Groups, hasClassicMembers } from "./state.ts";
 import type { TopicCatalog } from "./topic-catalog.ts";
+
+/** Call before a join. @throws {ClusterError} if the group is new and the node has no memory for it. */
+export function admitGroup(
+  store: ReplicatedState<Groups, GroupRecord>,
+  groupId: string,
+  { memory, topics }: Pick<DecisionContext, "memory" | "topics">,
+): void {
+  if (!store.state.has(groupId)) requireMemoryForGroup(memory, groupId);
+  evictIfFull(store, groupId, topics);
+}
 
 /** Call before a request that may create the group. @throws {ClusterError} if the eviction cannot be written. */
 export function evictIfFull(store: ReplicatedState<Groups, GroupRecord>, groupId: string, topics: TopicCatalog): void {

@@ -1,0 +1,114 @@
+// What groups cost, and what a full memory budget rejects.
+
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import { expect, test } from "vitest";
+import { ClassicClient, codeOf, rebalance, stableGroup } from "./classic-client.ts";
+import { retentionMs, withShard } from "./rig.ts";
+
+setFlagsFromString("--expose-gc");
+const collectGarbage = runInNewContext("gc");
+const groupCount = 300;
+const partitionCount = 50;
+
+function heapBytes(): number {
+  collectGarbage();
+  return process.memoryUsage().heapUsed;
+}
+
+function commit(rig, groupId, count, { metadata = () => "", transaction } = {}) {
+  const topicId = rig.image.topicIds.get("t");
+  const offsets = Array.from({ length: count }, (_, partition) => ({
+    id: { topicId, partition },
+    offset: partition,
+    metadata: metadata(partition),
+  }));
+  return codeOf(rig.shard.commitOffsets({ groupId, offsets }, transaction));
+}
+
+const transaction = { producerId: 1, producerEpoch: 0, verify: async () => 1 };
+const kinds = {
+  "idle offsets": (rig, id) => commit(rig, id, partitionCount),
+  "offsets with metadata": (rig, id) => commit(rig, id, 5, { metadata: (at) => `${at}`.repeat(400) }),
+  "pending offsets": (rig, id) => commit(rig, id, 5, { transaction }),
+  members: (rig, id) => rig.join("member", {}, id),
+  "members without partitions": (rig, id) => rig.join("member", { topicNames: ["none"] }, id),
+  "members that left": async (rig, id) => (await rig.join("member", {}, id)).heartbeat({ memberEpoch: -1 }),
+  "classic members": (rig, groupId) => stableGroup(rig, { groupId }, { groupId }),
+};
+
+test.each(Object.keys(kinds))("the estimate for groups with %s is close to the real heap", (kind) =>
+  withShard(async (rig) => {
+    await rig.setTopic("t", partitionCount);
+    await Promise.all(Array.from({ length: groupCount }, (_, at) => kinds[kind](rig, `${at}`.padStart(36, "g"))));
+    // Further copies of the shard stay open beside the first, which has compiled the code.
+    const shards = [await rig.load()];
+    const beforeBytes = heapBytes();
+    for (let copy = 0; copy < 3; copy++) shards.push(await rig.load());
+    const realBytes = (heapBytes() - beforeBytes) / 3;
+    expect(shards[0].heapBytes).toBe(rig.shard.heapBytes);
+    expect(shards[0].heapBytes / realBytes).toBeGreaterThan(0.75);
+    expect(shards[0].heapBytes / realBytes).toBeLessThan(1.5);
+    if (kind === "idle offsets") expect(realBytes / (groupCount * partitionCount)).toBeLessThan(60);
+  })(),
+);
+
+test(
+  "a shard counts no bytes once its members and offsets have expired",
+  withShard(async (rig) => {
+    await rig.setTopic("t", partitionCount);
+    for (const [kind, create] of Object.entries(kinds)) await create(rig, kind);
+    await rig.shard.transactions.end({ producerId: 1, transactionNumber: 1, outcome: "commit" });
+    expect(rig.shard.groupCount).toBe(7);
+    await rig.pass(2 * retentionMs);
+    expect(rig.shard).toMatchObject({ groupCount: 0, heapBytes: 0 });
+  }),
+);
+
+test(
+  "a full budget rejects new groups and then growth, while existing groups keep working",
+  withShard(async (rig) => {
+    const full = () => ({ code: "POLICY_VIOLATION", message: "full" });
+    await commit(rig, "manual", 1);
+    const member = await rig.join("a");
+    const [classic] = await stableGroup(rig, { groupId: "classic" });
+
+    rig.memory.rejectionOfNew = full;
+    expect(await commit(rig, "new", 1)).toBe("POLICY_VIOLATION");
+    expect(await commit(rig, "new", 1, { transaction })).toBe("POLICY_VIOLATION");
+    expect(await codeOf(rig.join("a", {}, "new"))).toBe("POLICY_VIOLATION");
+    expect(await codeOf(new ClassicClient(rig, "a", { groupId: "new" }).join())).toBe("POLICY_VIOLATION");
+    expect(await codeOf(rig.join("b"))).toBe("ok");
+
+    rig.memory.rejectionOfGrowth = full;
+    expect(await commit(rig, "manual", 2)).toBe("POLICY_VIOLATION");
+    expect(await commit(rig, "manual", 1, { metadata: () => "longer" })).toBe("POLICY_VIOLATION");
+    expect(await codeOf(rig.join("c"))).toBe("POLICY_VIOLATION");
+    expect(await codeOf(new ClassicClient(rig, "b", { groupId: "classic" }).join())).toBe("POLICY_VIOLATION");
+
+    await rig.failOver();
+    expect(await commit(rig, "manual", 1)).toBe("ok");
+    expect(await member.commit(0, 5)).toBe("ok");
+    expect(await rebalance(classic)).toEqual([[0, 1]]);
+    expect(await classic.commit(5)).toBe("ok");
+    expect(await codeOf(rig.shard.deleteGroup("manual"))).toBe("ok");
+  }),
+);
+
+test(
+  "the list of idle groups changes only with them, and hides deleted topics",
+  withShard(async (rig) => {
+    const groupIds = (list) => [...list].flat().map(({ groupId }) => groupId);
+    const { positions } = rig.shard;
+    await commit(rig, "manual", 1);
+    const member = await rig.join("a");
+    const idle = positions.idle();
+    await member.commit(0, 5);
+    expect(positions.idle()).toBe(idle);
+    expect(groupIds(positions.active())).toEqual(["g"]);
+    await member.heartbeat({ memberEpoch: -1 });
+    expect(groupIds(positions.idle())).toEqual(["manual", "g"]);
+    await rig.setTopic("t", 0);
+    expect(groupIds(positions.idle())).toEqual([]);
+  }),
+);
