@@ -12,6 +12,7 @@ import { monitorBackupAge } from "./backup/backup-age.ts";
 import { restoreFindings } from "./backup/backup-api.ts";
 import { LimitMonitor } from "./budget/limit-monitor.ts";
 import { MemoryMonitor } from "./budget/memory-monitor.ts";
+import { reportProducerState } from "./budget/producer-state.ts";
 import { createCatalog } from "./catalog/catalog.ts";
 import { clientApi } from "./client-api.ts";
 import type { BrokerCluster } from "./cluster.ts";
@@ -225,6 +226,7 @@ export function createBroker(
     limits,
     metrics: brokerMetrics(metrics, metadata),
   };
+  reportProducerState(context);
   const duplicates = new DuplicateFindings(nodeId, clock);
   context.health.add(() => view.findings());
   context.health.add(() => duplicates.findings());

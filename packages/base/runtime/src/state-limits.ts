@@ -13,6 +13,16 @@ export interface StateLimit {
 
 /** The keys are the values of the label `limit`. Each belongs to a row of the limits page. */
 export const stateLimits = {
+  producers: {
+    counts: "entries of idempotent producers",
+    effect: "the longest idle producer is evicted, and its retries are rejected",
+    remedy: "reuse producers instead of creating new ones, or lower producer.id.expiration.ms",
+  },
+  "open-transactions": {
+    counts: "open transactions",
+    effect: "a transaction's first write to a partition is rejected",
+    remedy: "end transactions sooner, or write to fewer partitions in each",
+  },
   groups: {
     counts: "consumer groups",
     effect: "a new group evicts an unused one, or is rejected",

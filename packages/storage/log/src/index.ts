@@ -5,7 +5,10 @@ export { DataDirectoryError, type DataDirectoryProblem, identityFile } from "./d
 export * from "./log.ts";
 export type * from "./log-repair.ts";
 export type * from "./log-tiering.ts";
+export type * from "./producer-usage.ts";
+export { producersMax } from "./segments/producers.ts";
 export { openLogStore } from "./store/open-store.ts";
 export type { LogPorts } from "./store/opened-directory.ts";
 export type { AbortedRange } from "./transactions/abort-list.ts";
 export { withAborted } from "./transactions/aborted-batches.ts";
+export { openTransactionsMax } from "./transactions/append-rules.ts";

@@ -15,6 +15,7 @@ import type {
 import type { JournalTuning } from "./journal/tuning.ts";
 import type { OffsetRange, RepairSource } from "./log-repair.ts";
 import type { LogTiering } from "./log-tiering.ts";
+import type { ProducerUsage } from "./producer-usage.ts";
 import type { AbortedRange } from "./transactions/abort-list.ts";
 
 /**
@@ -180,7 +181,7 @@ export interface PartitionLog {
   /** The end of the largest known epoch ≤ `epoch`, if there is one (KIP-279). */
   endOfEpoch(epoch: number): EpochEnd | undefined;
 
-  /** The idempotent producers that have written here. Live state: read it synchronously. */
+  /** Copies of the state of the idempotent producers that have written here. Iterate synchronously. */
   producers(): Iterable<ProducerState>;
   producer(id: number): ProducerState | undefined;
   /** The producers with a transaction that has no marker here yet, oldest transaction first. */
@@ -320,6 +321,7 @@ export interface LogStore {
   /** Set while fsyncs are abnormally slow. Clears automatically. */
   readonly syncStall: Failure | undefined;
   readonly commitTotals: CommitTotals;
+  readonly producerUsage: ProducerUsage;
   /** The serial number, from 1, of the oldest segment read in progress. It stays the same while that read hangs. */
   readonly oldestPendingRead?: number | undefined;
   /**

@@ -195,7 +195,7 @@ class Pass {
     const known = new Map(snapshot.producers.map((producer) => [producer.id, producer]));
     return (batch) => {
       const id = producerIdOf(batch, 0);
-      if (state.producers.get(id) === undefined) return false;
+      if (!state.producers.has(id)) return false;
       const producer = known.get(id);
       // A marker that bumps the epoch leaves no batches to remember, and alone carries the state.
       if (producer?.lastOffsets.length === 0) return producerEpochOf(batch, 0) >= producer.epoch;

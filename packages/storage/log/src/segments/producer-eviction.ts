@@ -3,6 +3,9 @@
 
 import { isTransactionalProducerId } from "@varve/model";
 import { maxTimestampOf, producerEpochOf, producerIdOf } from "@varve/record";
+import type { PartitionProducers, ProducerUsage } from "../producer-usage.ts";
+import { none, type Producer } from "./producer.ts";
+import { type ProducerRow, ProducerRows } from "./producer-rows.ts";
 
 /** Producer entries over all partitions of a broker. */
 export const brokerProducersMax = 500_000;
@@ -11,6 +14,13 @@ export const evictedRetryWindowMs = 86_400_000;
 /** A rejection keeps the guard up this long, for the batches in flight behind it. */
 const inFlightWindowMs = 60_000;
 const rejectedProducersMax = 100;
+/** A full memory budget evicts producers that have been idle this long: Kafka's default delivery timeout. */
+export const sheddableIdleMs = 120_000;
+/** This many entries take too little memory to be worth an eviction. */
+export const unsheddableEntries = 10_000;
+const rowsPerShed = 5_000;
+/** An entry's share of its table's map and of the list of tables. */
+const entryHeapBytes = 50;
 
 /** The largest producer id, epoch and timestamp among evicted batches. A retry exceeds none of them. */
 export interface EvictedBounds {
@@ -71,53 +81,90 @@ export class EvictionGuard {
   }
 }
 
-interface Entry {
-  readonly id: number;
-  readonly lastSeenMs: number;
-  readonly transactionStart: number;
-}
-
-interface Table {
+interface Table extends PartitionProducers {
   /** Must call `ProducerBudget.remove`. */
   evict(id: number, nowMs: number): void;
+  /** Tells the table that a producer's row has another number now. */
+  renumber(id: number, row: number): void;
 }
 
-/** Evicts entries across partitions in second-chance order, which costs a known producer's append nothing. */
-export class ProducerBudget {
+/**
+ * Holds the entries of all partitions. It evicts them in second-chance order, which costs a known
+ * producer's append only a flag.
+ */
+export class ProducerBudget implements ProducerUsage {
   /** Over all tables, which keep it current. */
   openTransactions = 0;
-  readonly #entriesMax: number;
-  readonly #entries = new Map<Entry, { readonly table: Table; queuedMs: number }>();
+  readonly entriesMax: number;
+  readonly partitions: Set<PartitionProducers> = new Set();
+  readonly #rows = new ProducerRows();
+  /** The table of each row. */
+  readonly #tables: Table[] = [];
+  /** The row at which `shed` continues. */
+  #shedRow = 0;
 
   constructor(entriesMax: number = brokerProducersMax) {
-    this.#entriesMax = entriesMax;
+    this.entriesMax = entriesMax;
+  }
+
+  get entries(): number {
+    return this.#rows.count;
+  }
+
+  get heapBytes(): number {
+    return this.entries * entryHeapBytes;
+  }
+
+  get bufferBytes(): number {
+    return this.#rows.bufferBytes;
   }
 
   /** Their producers cannot be evicted, so they may fill only half of the budget. */
   get openTransactionsMax(): number {
-    return Math.floor(this.#entriesMax / 2);
+    return Math.floor(this.entriesMax / 2);
   }
 
-  add(entry: Entry, table: Table): void {
-    if (this.#entries.size >= this.#entriesMax) this.#evict(entry.lastSeenMs);
-    this.#entries.set(entry, { table, queuedMs: entry.lastSeenMs });
+  at(row: number): ProducerRow {
+    return this.#rows.at(row);
   }
 
-  remove(entry: Entry): void {
-    this.#entries.delete(entry);
+  /** Stores a copy of `producer`, and may first evict others. @returns its row. */
+  add(producer: Producer, table: Table): number {
+    if (this.entries >= this.entriesMax) this.#evict(producer.lastSeenMs);
+    this.partitions.add(table);
+    this.#tables.push(table);
+    return this.#rows.add(producer);
   }
 
-  /** A hundredth at a time: each new iteration of a Map first skips its deleted slots. */
+  /** Call once the row's table has forgotten it. */
+  remove(row: number): void {
+    if (this.#tables[row]!.size === 0) this.partitions.delete(this.#tables[row]!);
+    this.#rows.remove(row);
+    const moved = this.#tables.at(-1)!;
+    // Unlike an optimized `pop`, this shrinks the array's storage.
+    this.#tables.length -= 1;
+    if (row === this.entries) return;
+    this.#tables[row] = moved;
+    moved.renumber(this.at(row).id, row);
+  }
+
+  shed(nowMs: number): void {
+    for (let visits = 0; visits < rowsPerShed && this.entries > unsheddableEntries; visits++) {
+      if (this.#shedRow >= this.entries) this.#shedRow = 0;
+      const { id, lastSeenMs, transactionStart } = this.at(this.#shedRow);
+      if (transactionStart !== none || nowMs - lastSeenMs < sheddableIdleMs) this.#shedRow += 1;
+      else this.#tables[this.#shedRow]!.evict(id, nowMs);
+    }
+  }
+
   #evict(nowMs: number): void {
     // Followers cannot reject transactions, so the open ones alone may exceed the target.
-    const target = Math.max(Math.floor(this.#entriesMax * 0.99), this.openTransactions);
-    for (const [entry, slot] of this.#entries) {
-      if (this.#entries.size <= target) return;
-      if (entry.lastSeenMs > slot.queuedMs || entry.transactionStart >= 0) {
-        slot.queuedMs = entry.lastSeenMs;
-        this.#entries.delete(entry);
-        this.#entries.set(entry, slot);
-      } else slot.table.evict(entry.id, nowMs);
+    const target = Math.max(Math.floor(this.entriesMax * 0.99), this.openTransactions);
+    while (this.entries > target) {
+      const row = this.#rows.oldest;
+      const entry = this.at(row);
+      if (entry.takeHasWritten() || entry.transactionStart !== none) this.#rows.requeue(row);
+      else this.#tables[row]!.evict(entry.id, nowMs);
     }
   }
 }

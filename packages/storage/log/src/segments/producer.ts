@@ -4,7 +4,7 @@ export const none = -1;
 /** Batches remembered per producer: as many as a client may have in flight. */
 export const producerBatchesMax = 5;
 
-/** The parallel arrays describe the producer's last batches, oldest first. */
+/** A copy of an entry, which producer-rows.ts stores. The parallel arrays describe the producer's last batches, oldest first. */
 export interface Producer {
   readonly id: number;
   epoch: number;

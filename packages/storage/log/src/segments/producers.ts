@@ -1,7 +1,7 @@
 // A partition's idempotent producer state, which detects duplicates and sequence gaps. Apart from
 // evictions, it derives from the log alone. The rules follow Kafka's ProducerStateManager.
 
-import { type Compression, type Failure, isTransactionalProducerId, type Offset } from "@varve/model";
+import { type Compression, type Failure, isTransactionalProducerId, type Offset, type PartitionId } from "@varve/model";
 import {
   attributesOf,
   baseOffsetOf,
@@ -20,8 +20,9 @@ import {
 import { checkMarker, checkTransactionalBatch, readMarker } from "../transactions/append-rules.ts";
 import { noEndedTransactions, TransactionTracker } from "../transactions/transaction-tracker.ts";
 import { isOnlyInherited, isSameBatch, type Promotion } from "./inherited-producers.ts";
-import { emptyProducer, none, type Producer, producerBatchesMax } from "./producer.ts";
+import { emptyProducer, none, type Producer } from "./producer.ts";
 import { EvictionGuard, ProducerBudget } from "./producer-eviction.ts";
+import type { ProducerRow } from "./producer-rows.ts";
 import type { ProducerSnapshot } from "./producer-snapshot.ts";
 
 /**
@@ -43,15 +44,24 @@ export type ProducerCheck =
 const isNew: ProducerCheck = { kind: "new" };
 
 export class ProducerTable {
-  /** Least recent writer first. */
-  #producers = new Map<number, Producer>();
+  readonly id: PartitionId | undefined;
+  /** Each producer's row in the budget, by producer id. Least recent writer first. */
+  readonly #producers = new Map<number, number>();
+  /** The last key of `#producers`, if it is still there. */
+  #lastWriter = none;
   readonly #compression: Compression;
   readonly #holdsKafkaTransactions: boolean;
   readonly #budget: ProducerBudget;
   readonly evicted: EvictionGuard = new EvictionGuard();
   readonly transactions: TransactionTracker = new TransactionTracker();
 
-  constructor(compression: Compression, holdsKafkaTransactions = false, budget: ProducerBudget = new ProducerBudget()) {
+  constructor(
+    compression: Compression,
+    holdsKafkaTransactions = false,
+    budget: ProducerBudget = new ProducerBudget(),
+    id?: PartitionId,
+  ) {
+    this.id = id;
     this.#holdsKafkaTransactions = holdsKafkaTransactions;
     this.#budget = budget;
     this.#compression = compression;
@@ -61,12 +71,23 @@ export class ProducerTable {
     return this.#producers.size;
   }
 
-  get(id: number): Producer | undefined {
-    return this.#producers.get(id);
+  get openTransactions(): number {
+    return this.transactions.openCount;
   }
 
-  all(): Iterable<Producer> {
-    return this.#producers.values();
+  has(id: number): boolean {
+    return this.#producers.has(id);
+  }
+
+  /** Returns a copy. */
+  get(id: number): Producer | undefined {
+    const row = this.#producers.get(id);
+    return row === undefined ? undefined : this.#budget.at(row).read();
+  }
+
+  /** Yields copies. */
+  *all(): Iterable<Producer> {
+    for (const row of this.#producers.values()) yield this.#budget.at(row).read();
   }
 
   clear(): void {
@@ -77,18 +98,23 @@ export class ProducerTable {
 
   /** Forgets all producers without an open transaction. */
   forgetIdle(): void {
-    for (const { id, transactionStart } of this.#producers.values()) if (transactionStart === none) this.#remove(id);
+    for (const [id, row] of this.#producers) if (this.#budget.at(row).transactionStart === none) this.#remove(id);
     this.evicted.clear();
   }
 
   /** Drops a producer before it has expired. */
   evict(id: number, nowMs: number): void {
-    const { epoch, timestampsMs, lastSeenMs } = this.#producers.get(id)!;
+    const { epoch, timestampsMs, lastSeenMs } = this.get(id)!;
     this.evicted.add({ id, epoch, timestampMs: Math.max(none, ...timestampsMs) }, lastSeenMs, nowMs);
     this.#remove(id);
   }
 
-  /** Replaces all state with a snapshot's, and takes ownership of its producers. */
+  /** Only for the budget, which has moved the producer to another row. */
+  renumber(id: number, row: number): void {
+    this.#producers.set(id, row);
+  }
+
+  /** Replaces all state with a snapshot's. */
   load({ producers, evicted, ended = noEndedTransactions }: ProducerSnapshot, nowMs: number): void {
     this.clear();
     const open: [number, number][] = [];
@@ -103,7 +129,7 @@ export class ProducerTable {
     if (evicted !== undefined) this.evicted.add(evicted, nowMs, nowMs);
   }
 
-  /** Validates a batch's epoch and sequence. Does not allocate for a new batch. */
+  /** Validates a batch's epoch and sequence. A new data batch copies no entry. */
   check(
     batch: Uint8Array,
     nowMs: number,
@@ -113,12 +139,13 @@ export class ProducerTable {
   ): ProducerCheck {
     const id = producerIdOf(batch, 0);
     if (id < 0) return isNew;
-    const producer = this.#producers.get(id);
+    const row = this.#producers.get(id);
+    const producer = row === undefined ? undefined : this.#budget.at(row);
     const attributes = attributesOf(batch, 0);
     if (isTransactionalProducerId(id) || (this.#holdsKafkaTransactions && isTransactional(attributes))) {
       const isMarker = isControl(attributes);
       const failure = isMarker
-        ? checkMarker(batch, producer, this.#compression, promotion)
+        ? checkMarker(batch, producer?.read(), this.#compression, promotion)
         : checkTransactionalBatch(batch, producer, this.transactions.openCount, this.#budget);
       if (failure !== undefined) return { kind: "refused", failure };
       if (isMarker) return isNew;
@@ -133,7 +160,7 @@ export class ProducerTable {
     if (producer === undefined || isExpired(producer, nowMs, expiryMs)) return isNew;
     const epoch = producerEpochOf(batch, 0);
     const sequence = baseSequenceOf(batch, 0);
-    const takesOver = sequence === 0 && promotion !== undefined && isOnlyInherited(producer, promotion);
+    const takesOver = sequence === 0 && promotion !== undefined && isOnlyInherited(producer.read(), promotion);
     if (takesOver && epoch !== producer.epoch) return isNew;
     if (epoch < producer.epoch) {
       return rejected(
@@ -149,21 +176,22 @@ export class ProducerTable {
       );
     }
     const lastSequence = sequencePlus(sequence, lastOffsetDeltaOf(batch, 0));
-    for (let at = producer.lastSequences.length - 1; at >= 0; at--) {
-      if (producer.lastSequences[at] !== lastSequence) continue;
-      if (sequenceMinus(lastSequence, producer.offsetDeltas[at]!) !== sequence) continue;
+    for (let at = producer.batchCount - 1; at >= 0; at--) {
+      if (producer.lastSequence(at) !== lastSequence) continue;
+      const known = producer.read();
+      if (sequenceMinus(lastSequence, known.offsetDeltas[at]!) !== sequence) continue;
       const timestampMs = keepsTimestamps ? maxTimestampOf(batch, 0) : undefined;
-      if (promotion !== undefined && !isSameBatch(producer, at, timestampMs, promotion)) continue;
-      const lastOffset = producer.lastOffsets[at]!;
-      const baseOffset = lastOffset - producer.offsetDeltas[at]!;
+      if (promotion !== undefined && !isSameBatch(known, at, timestampMs, promotion)) continue;
+      const lastOffset = known.lastOffsets[at]!;
+      const baseOffset = lastOffset - known.offsetDeltas[at]!;
       return {
         kind: "duplicate",
         baseOffset: baseOffset as Offset,
         lastOffset: lastOffset as Offset,
-        appendTimeMs: producer.timestampsMs[at]!,
+        appendTimeMs: known.timestampsMs[at]!,
       };
     }
-    const last = producer.lastSequences.at(-1);
+    const last = producer.batchCount === 0 ? undefined : producer.lastSequence(producer.batchCount - 1);
     const expected = last === undefined ? 0 : sequencePlus(last, 1);
     if (sequence === expected || takesOver) return isNew;
     return rejected(
@@ -177,17 +205,15 @@ export class ProducerTable {
     const id = producerIdOf(bytes, at);
     if (id < 0) return;
     const attributes = attributesOf(bytes, at);
-    const producer = this.#touch(id, producerEpochOf(bytes, at), nowMs);
-    producer.lastSeenMs = nowMs;
-    producer.lastTimestampMs = maxTimestampOf(bytes, at);
+    const epoch = producerEpochOf(bytes, at);
+    const timestampMs = maxTimestampOf(bytes, at);
+    const producer = this.#budget.at(this.#touch(id, epoch, nowMs));
+    producer.noteWrite(epoch, timestampMs, nowMs);
     if (isControl(attributes)) return this.#noteMarker(producer, bytes, at);
     const baseOffset = baseOffsetOf(bytes, at);
     const offsetDelta = lastOffsetDeltaOf(bytes, at);
-    if (producer.lastSequences.length === producerBatchesMax) dropOldestBatch(producer);
-    producer.lastSequences.push(sequencePlus(Math.max(0, baseSequenceOf(bytes, at)), offsetDelta));
-    producer.lastOffsets.push(baseOffset + offsetDelta);
-    producer.offsetDeltas.push(offsetDelta);
-    producer.timestampsMs.push(producer.lastTimestampMs);
+    const lastSequence = sequencePlus(Math.max(0, baseSequenceOf(bytes, at)), offsetDelta);
+    producer.addBatch(lastSequence, baseOffset + offsetDelta, offsetDelta, timestampMs);
     if (!isTransactional(attributes) || producer.transactionStart !== none) return;
     // A batch that compaction has emptied may outlive its marker on another replica.
     if (!this.#tracksTransactionsOf(id) || recordCountOf(bytes, at) === 0) return;
@@ -199,9 +225,9 @@ export class ProducerTable {
   /** Forgets producers that have not written for `expiryMs`; one with an open transaction stays. @returns how many. */
   expire(nowMs: number, expiryMs: number): number {
     let expired = 0;
-    for (const producer of this.#producers.values()) {
-      if (!isExpired(producer, nowMs, expiryMs)) continue;
-      this.#remove(producer.id);
+    for (const [id, row] of this.#producers) {
+      if (!isExpired(this.#budget.at(row), nowMs, expiryMs)) continue;
+      this.#remove(id);
       expired += 1;
     }
     return expired;
@@ -211,40 +237,41 @@ export class ProducerTable {
     return this.#holdsKafkaTransactions || isTransactionalProducerId(id);
   }
 
-  #add(producer: Producer): void {
+  /** @returns the producer's row. */
+  #add(producer: Producer): number {
+    // A snapshot of another program could list an id twice, and a row must not outlive its key.
+    if (this.#producers.has(producer.id)) this.#remove(producer.id);
     this.#makeSpace(producer.lastSeenMs);
-    this.#budget.add(producer, this);
+    const row = this.#budget.add(producer, this);
     if (producer.transactionStart !== none) this.#budget.openTransactions += 1;
-    this.#producers.set(producer.id, producer);
+    this.#producers.set(producer.id, row);
+    this.#lastWriter = producer.id;
+    return row;
   }
 
   #remove(id: number): void {
-    const producer = this.#producers.get(id)!;
-    this.#budget.remove(producer);
-    if (producer.transactionStart !== none) this.#budget.openTransactions -= 1;
+    const row = this.#producers.get(id)!;
+    if (this.#budget.at(row).transactionStart !== none) this.#budget.openTransactions -= 1;
     this.#producers.delete(id);
+    this.#budget.remove(row);
   }
 
-  #touch(id: number, epoch: number, nowMs: number): Producer {
-    const known = this.#producers.get(id);
-    if (known === undefined) {
-      const producer = emptyProducer(id, epoch);
-      producer.lastSeenMs = nowMs;
-      this.#add(producer);
-      return producer;
-    }
+  /** @returns the producer's row. */
+  #touch(id: number, epoch: number, nowMs: number): number {
+    const row = this.#producers.get(id);
+    if (row === undefined) return this.#add({ ...emptyProducer(id, epoch), lastSeenMs: nowMs });
+    if (id === this.#lastWriter) return row;
     // Reinsert to keep the map in order of last write.
     this.#producers.delete(id);
-    this.#producers.set(id, known);
-    if (known.epoch !== epoch) forgetBatches(known, epoch);
-    return known;
+    this.#producers.set(id, row);
+    this.#lastWriter = id;
+    return row;
   }
 
   /** Compaction empties a marker only after it has removed the transaction's records. */
-  #noteMarker(producer: Producer, bytes: Uint8Array, at: number): void {
+  #noteMarker(producer: ProducerRow, bytes: Uint8Array, at: number): void {
     const marker = readMarker(bytes, at, this.#compression);
-    producer.coordinatorEpoch = marker?.coordinatorEpoch ?? producer.coordinatorEpoch;
-    producer.markerLeaderEpoch = leaderEpochOf(bytes, at);
+    producer.noteMarker(marker?.coordinatorEpoch, leaderEpochOf(bytes, at));
     if (this.#tracksTransactionsOf(producer.id)) this.transactions.noteMarker(baseOffsetOf(bytes, at));
     if (producer.transactionStart === none) return;
     producer.transactionStart = none;
@@ -254,27 +281,12 @@ export class ProducerTable {
 
   #makeSpace(nowMs: number): void {
     if (this.#producers.size < producersMax) return;
-    for (const { id, transactionStart } of this.#producers.values())
-      if (transactionStart === none) return this.evict(id, nowMs);
+    for (const [id, row] of this.#producers)
+      if (this.#budget.at(row).transactionStart === none) return this.evict(id, nowMs);
   }
 }
 
-function forgetBatches(producer: Producer, epoch: number): void {
-  producer.epoch = epoch;
-  producer.lastSequences.length = 0;
-  producer.lastOffsets.length = 0;
-  producer.offsetDeltas.length = 0;
-  producer.timestampsMs.length = 0;
-}
-
-function dropOldestBatch(producer: Producer): void {
-  producer.lastSequences.shift();
-  producer.lastOffsets.shift();
-  producer.offsetDeltas.shift();
-  producer.timestampsMs.shift();
-}
-
-function isExpired(producer: Producer, nowMs: number, expiryMs: number): boolean {
+function isExpired(producer: ProducerRow, nowMs: number, expiryMs: number): boolean {
   return producer.transactionStart === none && nowMs - producer.lastSeenMs >= expiryMs;
 }
 

@@ -133,7 +133,12 @@ export class LogState {
     this.file = file;
     this.cleaner = new CleanerState(context, directory);
     this.scrubFrom = logStart;
-    this.producers = new ProducerTable(context.ports.compression, this.holdsKafkaTransactions, context.producerBudget);
+    this.producers = new ProducerTable(
+      context.ports.compression,
+      this.holdsKafkaTransactions,
+      context.producerBudget,
+      id,
+    );
     this.tail = new LogTail(context.tail);
   }
 

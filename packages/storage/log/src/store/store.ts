@@ -284,6 +284,10 @@ export class JournaledLogStore implements LogStore {
     return this.#journal.stall;
   }
 
+  get producerUsage(): LogStore["producerUsage"] {
+    return this.#opened.context.producerBudget;
+  }
+
   get commitTotals(): LogStore["commitTotals"] {
     return this.#journal.commitTotals;
   }

@@ -37,7 +37,7 @@ export function checkMarker(
  */
 export function checkTransactionalBatch(
   batch: Uint8Array,
-  producer: ProducerState | undefined,
+  producer: Pick<ProducerState, "id" | "epoch" | "transactionStart"> | undefined,
   openCount: number,
   budget: ProducerBudget,
 ): Failure | undefined {

@@ -1,0 +1,45 @@
+// Reports the logs' producer state to the memory budget and to the monitor of limits.
+
+import { openTransactionsMax, type PartitionProducers, producersMax } from "@varve/log";
+import type { Holder, LimitUse } from "@varve/runtime";
+import type { BrokerContext } from "../context.ts";
+
+type Count = "size" | "openTransactions";
+
+export function reportProducerState({ nodeId, clock, logs, partitions, memory, limits }: BrokerContext): void {
+  const usage = logs.producerUsage;
+
+  function holderOf({ id }: PartitionProducers, amount: number): Holder | undefined {
+    const name = id && partitions.get(id)?.topicName;
+    if (name === undefined || amount === 0) return undefined;
+    return { name: `partition ${name}-${id!.partition}`, amount, resource: { type: "topic", name } };
+  }
+
+  function* holders(count: Count, unit = 1): Iterable<Holder> {
+    for (const partition of [...usage.partitions]) {
+      const holder = holderOf(partition, Math.round(unit * partition[count]));
+      if (holder !== undefined) yield holder;
+    }
+  }
+
+  /** The broker as a whole, and its fullest partition. */
+  function* uses(count: Count, used: number, max: number, partitionMax: number): Iterable<LimitUse> {
+    yield { place: `broker ${nodeId}`, used, max, holders: () => holders(count) };
+    let fullest: Holder | undefined;
+    for (const partition of usage.partitions)
+      if (partition[count] > (fullest?.amount ?? 0)) fullest = holderOf(partition, partition[count]) ?? fullest;
+    if (fullest !== undefined)
+      yield { place: fullest.name, used: fullest.amount, max: partitionMax, resources: [fullest.resource!] };
+  }
+
+  // Every replica holds this state, so none of it moves in a failover.
+  memory.add("producers", {
+    use: () => usage,
+    holders: () => holders("size", (usage.heapBytes + usage.bufferBytes) / Math.max(1, usage.entries)),
+    shed: () => usage.shed(clock.monotonicMs()),
+  });
+  limits.watch("producers", () => uses("size", usage.entries, usage.entriesMax, producersMax));
+  limits.watch("open-transactions", () =>
+    uses("openTransactions", usage.openTransactions, usage.openTransactionsMax, openTransactionsMax),
+  );
+}

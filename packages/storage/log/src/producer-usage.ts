@@ -1,0 +1,24 @@
+// How much producer state a store holds, for the broker's memory budget and its limits.
+
+import type { PartitionId } from "@varve/model";
+import type { MemoryUse } from "@varve/runtime";
+
+export interface PartitionProducers {
+  readonly id: PartitionId | undefined;
+  /** The producers that the partition remembers. */
+  readonly size: number;
+  readonly openTransactions: number;
+}
+
+/** An entry is the state of one producer in one partition. */
+export interface ProducerUsage extends Required<MemoryUse> {
+  readonly entries: number;
+  readonly entriesMax: number;
+  /** The entries that have an open transaction. */
+  readonly openTransactions: number;
+  readonly openTransactionsMax: number;
+  /** The partitions that have an entry. */
+  readonly partitions: Iterable<PartitionProducers>;
+  /** Evicts some idle entries, in a few milliseconds. @param nowMs monotonic. */
+  shed(nowMs: number): void;
+}
