@@ -190,7 +190,7 @@ Each is closed beyond these limits, with its protocol's error where there is one
 
 | Limit | Value |
 |---|---|
-| Connections per node | \`gateway.connections\`, and at most [50 to 80%](#file-descriptors) of \`ulimit -n\`. Health warns from 95% of that. At the limit, the oldest connection without a login gives way to a new one. |
+| Connections per node | \`gateway.connections\`, and at most [50 to 80%](#file-descriptors) of \`ulimit -n\`. Health warns from 80% of that. At the limit, the oldest connection without a login gives way to a new one. |
 | Frame before a login | ${size(security.unauthenticatedBytesMax)} |
 | Incomplete frames of up to ${size(host.unpooledFrameBytesMax)}, and input before a login | ${size(host.nodeInputBytesMax)} per node, where the oldest go first |
 | Pause within a frame of over ${size(host.unpooledFrameBytesMax)} | ${time(host.stallMsMax)}; while the node is short of memory ${time(host.contendedStallMsMax)}, and ${time(host.contendedUploadMsMax)} for the whole frame |

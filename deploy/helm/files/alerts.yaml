@@ -195,6 +195,37 @@ groups:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
           description: Raise LimitNOFILE or lower open.files.
 
+      - alert: VarveMemoryBudgetNearlyFull
+        expr: varve_memory_fill_ratio > 0.8
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory budget"
+          description: At 100% it rejects new state of the largest owner. `varve cluster health` names that owner, its largest holders and the remedy.
+
+      - alert: VarveMemoryBudgetRejects
+        expr: increase(varve_memory_rejections_total[5m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has no memory for more {{ $labels.owner }}"
+          description: Existing work goes on. Delete what `varve cluster health` names, or give the brokers more memory.
+
+      - alert: VarveHeapNearLimit
+        expr: min_over_time(varve_heap_used_bytes[15m]) / varve_heap_limit_bytes > 0.85
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The heap of {{ $labels.instance }} stays above {{ $value | humanizePercentage }} of its limit
+          description: The process exits at the limit. Raise it with NODE_OPTIONS=--max-old-space-size=MIB, and see varve_memory_state_bytes for what fills it.
+
+      - alert: VarveLimitNear
+        expr: varve_limit_fill_ratio{limit!="groups",limit!="transactional-ids"} > 0.8
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is at {{ $value | humanizePercentage }} of the limit {{ $labels.limit }}"
+          description: Run `varve cluster health`, which names the place, the largest holders and the remedy.
+
   - name: varve-coordinators
     rules:
       - alert: VarveTransactionalIdsNearLimit

@@ -12,6 +12,7 @@ import { monitorBackupAge } from "./backup/backup-age.ts";
 import { restoreFindings } from "./backup/backup-api.ts";
 import { LimitMonitor } from "./budget/limit-monitor.ts";
 import { MemoryMonitor } from "./budget/memory-monitor.ts";
+import { MetadataMemory } from "./budget/metadata-memory.ts";
 import { reportProducerState } from "./budget/producer-state.ts";
 import { createCatalog } from "./catalog/catalog.ts";
 import { clientApi } from "./client-api.ts";
@@ -224,6 +225,7 @@ export function createBroker(
     health: new HealthSources(nodeId, clock),
     memory: memory.budget,
     limits,
+    topicAdmission: new MetadataMemory({ ...options, link, memory: memory.budget, metadata, partitions }),
     metrics: brokerMetrics(metrics, metadata),
   };
   reportProducerState(context);

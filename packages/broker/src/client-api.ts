@@ -56,7 +56,7 @@ export function clientApi(context: BrokerContext, gate: WriteGate, listener: Lis
       const failureOf = ({ name, config }: NewTopic) =>
         isInternal(image, name) ? internalTopicFailure(name) : context.tiering.configFailure(name, config);
       const outcomes = [
-        ...(await link.createTopics(
+        ...(await context.topicAdmission.createTopics(
           topics.filter((topic) => failureOf(topic) === undefined),
           validateOnly,
           signal,
@@ -76,7 +76,7 @@ export function clientApi(context: BrokerContext, gate: WriteGate, listener: Lis
     createPartitions: async (name, target, validateOnly, signal) => {
       rejectIfDiskFull(context, "user");
       rejectInternal(metadata.image, name);
-      await link.createPartitions(name, target, validateOnly, signal);
+      await context.topicAdmission.createPartitions(name, target, validateOnly, signal);
       if (!validateOnly) logGrowth(logger, metadata.image, name);
     },
     alterConfigs: async (change, signal) => {

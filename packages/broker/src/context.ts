@@ -5,6 +5,7 @@ import type { LogStore } from "@varve/log";
 import type { Compression, Failure, NodeId, ServerConfig } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { Clock, Counter, Disk, LimitWatcher, Metrics, StateMemory } from "@varve/runtime";
+import type { TopicAdmission } from "./budget/metadata-memory.ts";
 import type { ControllerLink } from "./controller-link/controller-link.ts";
 import type { PeerLinks } from "./coordinators/peer-links.ts";
 import type { FetchBudget } from "./fetch-budget.ts";
@@ -77,6 +78,7 @@ export interface BrokerContext {
   readonly health: HealthSources;
   readonly memory: StateMemory;
   readonly limits: LimitWatcher;
+  readonly topicAdmission: TopicAdmission;
   readonly metrics: BrokerMetrics;
   readonly view: Pick<ViewMonitor, "ageMs" | "findings" | "staleness">;
   readonly redirects: Pick<ClientRedirects, "isRedirecting" | "redirectReader" | "whileCoordinating">;

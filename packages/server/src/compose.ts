@@ -24,6 +24,7 @@ import { DuplicateSearch } from "./lifecycle/duplicate-id.ts";
 import { NodeStatus } from "./lifecycle/node-status.ts";
 import { leaveCluster, warnWhileClosing } from "./lifecycle/shutdown.ts";
 import { followLogLevel } from "./log-level.ts";
+import { watchMetadataLimits } from "./monitoring/metadata-limits.ts";
 import { MetricTap } from "./monitoring/metric-tap.ts";
 import { nodeFigures } from "./monitoring/node-figures.ts";
 import { peerApi } from "./peer-api.ts";
@@ -208,6 +209,7 @@ async function start(
         closeComponent,
       )
     : undefined;
+  if (broker !== undefined) watchMetadataLimits(broker);
   const relay = new RelayEndpoint(identity);
   const describe = (): NodeDescription => ({
     incarnation: identity.incarnation,

@@ -3,9 +3,8 @@
 import type { GatewayFinding, ProtocolContext } from "@varve/gateway";
 import type { ConnectionHost } from "@varve/listener";
 import { clusterResource, principalOf, superUsersOf } from "@varve/model";
+import { limitWarningRatio } from "@varve/runtime";
 
-/** Health warns from this share of the limit, so that the warning lasts while clients come and go. */
-const warningShare = 0.95;
 const logIntervalMs = 60_000;
 
 export class ConnectionLimitWarning {
@@ -22,7 +21,7 @@ export class ConnectionLimitWarning {
     const { config, gateway } = this.#context;
     const limit = this.#connectionsMax;
     const open = limit - host.freeConnections;
-    if (open < limit * warningShare) return [];
+    if (open < limit * limitWarningRatio) return [];
     let what = `the protocol gateways of node ${gateway.nodeId} have ${open} of at most ${limit} connections`;
     let next =
       limit < config["gateway.connections"]

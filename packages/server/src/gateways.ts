@@ -175,6 +175,8 @@ export class Gateways {
         queues: localQueueCalls(broker.queueApi, metrics, local.isServing),
       },
       links,
+      memory: broker.memory,
+      limits: broker.limits,
       routes: this.#config["gateway.routes"],
       cluster: clusterView(this.#config, broker, ports.disk, this.#served.logs, metrics),
       permissionsOf: (principal) => this.#served.access.permissionsOf(principal),

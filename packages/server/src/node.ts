@@ -29,6 +29,7 @@ import { type ExitReason, exitCodes } from "./exit-codes.ts";
 import type { ServeGateway } from "./gateways.ts";
 import { serveHttp } from "./http/listener.ts";
 import { chooseDataPath } from "./node/data-path.ts";
+import { measureMemory } from "./node/memory.ts";
 import type { Environment } from "./node/object-store/s3-credentials.ts";
 import { limitSockets } from "./node/socket-limits.ts";
 import type { Observed } from "./observed.ts";
@@ -141,6 +142,7 @@ export async function startNodeServer(
       return { cpuMs: (userCPUTime + systemCPUTime) / 1000, diskBytes: 512 * (fsRead + fsWrite) };
     },
     loopDelayMs,
+    memoryCapacity: measureMemory(metrics, siblings?.brokerCount ?? 1),
     setLogLevel,
   };
   const serverPorts = {

@@ -30,6 +30,8 @@ interface Served {
   readonly image: () => MetadataImage;
 }
 
+/** An idle connection with its session. */
+const connectionBytes = { heap: 8_500, native: 4_000 };
 const level = featureLevels.protocolGateways;
 const belowLevel = `the protocol gateways are served once all nodes are up and the cluster reaches feature level ${level}`;
 
@@ -47,7 +49,30 @@ export async function listenForProtocols(
   const tls = ports.security?.tls?.clients;
   const warning = new ConnectionLimitWarning(context, connectionsMax);
   const onFull = (): void => warning.log(host);
-  const host = new ConnectionHost({ ...ports, pool, gatekeeper, tls, connectionsMax, onFull, unavailable });
+  const { memory, limits: stateLimits, nodeId } = context.gateway;
+  const gate = memory.gate("gateways");
+  // A connection may belong to existing work, such as a consumer whose node has failed.
+  const lacksMemory = () => gate.rejectionOfGrowth("another connection") !== undefined;
+  const host = new ConnectionHost({
+    ...ports,
+    pool,
+    gatekeeper,
+    tls,
+    connectionsMax,
+    onFull,
+    lacksMemory,
+    unavailable,
+  });
+  const openCount = () => connectionsMax - host.freeConnections;
+  memory.add("gateways", {
+    use: () => ({ heapBytes: openCount() * connectionBytes.heap, bufferBytes: openCount() * connectionBytes.native }),
+    holders: () =>
+      Array.from(host.connectionsByUser(), ([user, count]) => ({
+        name: `the connections of user ${user}`,
+        amount: count * connectionBytes.heap,
+      })),
+  });
+  stateLimits.watch("gateway-connections", () => [{ place: `node ${nodeId}`, used: openCount(), max: connectionsMax }]);
   redirects.onRejection("gateway", (reason) => host.disconnectAll(reason));
   context.broker.addHealthSource(() => warning.findings(host));
   const addresses: { [Name in ProtocolName]?: string } = {};

@@ -16,6 +16,8 @@ export interface ServingBroker {
 }
 
 export interface Siblings {
+  /** Including this one. They share the node's memory. */
+  readonly brokerCount: number;
   /** Returns networks whose gateway listeners share their ports with the other brokers. */
   sharePorts(networks: Networks): Networks;
   /** Takes the place of `serve`: the first broker serves the probes and metrics of all. */

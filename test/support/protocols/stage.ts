@@ -48,6 +48,8 @@ export class Stage implements Time {
   derivationsBlocked: Promise<void> | undefined;
   /** Gets the nodes' HTTP requests. */
   post: HttpPost = async () => 404;
+  /** The memory budget of each node. A change takes effect within a second. */
+  budgetBytes = 2 ** 30;
   readonly #plans: ReturnType<typeof planServers>;
   readonly #running = new Map<number, RunningServer>();
   #modules!: Awaited<ReturnType<typeof loadProtocolModules>>;
@@ -124,9 +126,10 @@ export class Stage implements Time {
       loadNetwork: async () => ports.network,
     };
     const fatal = (_: unknown, error: Error) => void Promise.reject(error);
+    const memoryCapacity = () => ({ heapBytes: this.budgetBytes, totalBytes: 2 * this.budgetBytes });
     this.#running.set(
       node,
-      await startServer({ ...config, ...overrides }, all, { fatal }, new AbortController().signal),
+      await startServer({ ...config, ...overrides }, all, { fatal, memoryCapacity }, new AbortController().signal),
     );
   }
 

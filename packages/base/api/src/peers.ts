@@ -108,7 +108,7 @@ export interface NodeDetails {
   /** Of the protocol gateways, as bound. */
   readonly protocolListeners: readonly { readonly protocol: string; readonly address: string }[];
   /** Absent from a node that is no broker, and from an older release. */
-  readonly memory?: MemorySummary | undefined;
+  readonly memory?: MemorySummary;
 }
 
 /** A group's lag, or a queue's depth, in one topic. */

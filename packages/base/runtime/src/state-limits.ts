@@ -3,12 +3,17 @@
 import type { AclResource } from "@varve/model";
 import type { Holder } from "./state-memory.ts";
 
+/** The fill ratio from which health warns, for every limit and for the memory budget. */
+export const limitWarningRatio = 0.8;
+
 export interface StateLimit {
   /** What the limit counts, in the plural. */
   readonly counts: string;
   /** What happens at the limit. */
   readonly effect: string;
   readonly remedy: string;
+  /** Set if the owner reports a finding of its own kind, from `limitWarningRatio` on. */
+  readonly hasOwnFinding?: true;
 }
 
 /** The keys are the values of the label `limit`. Each belongs to a row of the limits page. */
@@ -23,10 +28,134 @@ export const stateLimits = {
     effect: "a transaction's first write to a partition is rejected",
     remedy: "end transactions sooner, or write to fewer partitions in each",
   },
+  brokers: { counts: "brokers", effect: "new ones are rejected", remedy: "decommission the brokers that are gone" },
+  topics: {
+    counts: "topics",
+    effect: "new ones are rejected",
+    remedy: "delete unused topics with `varve topic rm`",
+  },
+  partitions: {
+    counts: "partitions",
+    effect: "new ones are rejected",
+    remedy: "delete unused topics with `varve topic rm`",
+  },
+  replicas: {
+    counts: "replicas",
+    effect: "new partitions and moves are rejected",
+    remedy: "delete unused topics with `varve topic rm`",
+  },
+  "deleted-topics": {
+    counts: "deleted topics that await cleanup",
+    effect: "new topics are rejected",
+    remedy: "start or decommission the brokers that are down",
+  },
+  "group-settings": {
+    counts: "groups with settings",
+    effect: "settings for further groups are rejected",
+    remedy: "remove the settings of unused groups",
+  },
+  users: { counts: "users", effect: "new ones are rejected", remedy: "delete unused users with `varve user rm`" },
+  acls: {
+    counts: "ACLs",
+    effect: "new ones are rejected",
+    remedy: "delete unused ACLs, or replace many with one for a prefix",
+  },
+  quotas: {
+    counts: "quotas",
+    effect: "new ones are rejected",
+    remedy: "delete unused quotas, or replace many with a default",
+  },
+  "access-keys": { counts: "access keys", effect: "new ones are rejected", remedy: "delete unused access keys" },
+  "transactional-ids": {
+    counts: "transactional ids",
+    effect: "a new id evicts the longest idle one, or is rejected",
+    remedy: "reuse transactional ids, or lower transactional.id.expiration.ms",
+  },
+  "catalog-entries": {
+    counts: "entries",
+    effect: "new ones are rejected",
+    remedy: "delete what the table holds, through the protocol that created it",
+  },
+  "catalog-bytes": {
+    counts: "bytes of entries",
+    effect: "new ones are rejected",
+    remedy: "delete what the table holds, through the protocol that created it",
+  },
+  schedules: {
+    counts: "schedules",
+    effect: "new ones are rejected",
+    remedy: "delete unused schedules with `varve schedule rm`",
+  },
+  "schedule-bytes": {
+    counts: "bytes of schedules",
+    effect: "new ones are rejected",
+    remedy: "delete unused schedules with `varve schedule rm`",
+  },
+  "gateway-connections": {
+    counts: "gateway connections",
+    effect: "new ones are rejected",
+    remedy: "raise gateway.connections and `ulimit -n`, or set a quota for connections",
+    hasOwnFinding: true,
+  },
+  "subscription-bytes": {
+    counts: "bytes of subscriptions",
+    effect: "only users who hold little get more",
+    remedy: "close unused subscriptions, or spread the clients over more nodes",
+  },
+  streams: {
+    counts: "HTTP and gRPC subscriptions",
+    effect: "only users who hold little get more",
+    remedy: "close unused subscriptions, or spread the clients over more nodes",
+  },
+  "streamed-topics": {
+    counts: "streamed topics",
+    effect: "only users who hold little get more",
+    remedy: "close unused subscriptions, or spread the clients over more nodes",
+  },
+  "stream-filters": {
+    counts: "complex filters",
+    effect: "only users who hold little get more",
+    remedy: "close unused subscriptions, or spread the clients over more nodes",
+  },
+  "mqtt-session-bytes": {
+    counts: "bytes of MQTT sessions",
+    effect: "only users who hold little get more",
+    remedy: "lower mqtt.session.expiry.max.ms, or raise mqtt.sessions.bytes",
+  },
+  "mqtt-retained-messages": {
+    counts: "retained messages",
+    effect: "only users who hold little get more",
+    remedy: "publish empty retained messages to unused topics, or raise mqtt.retained.messages",
+  },
+  "mqtt-retained-bytes": {
+    counts: "bytes of retained messages",
+    effect: "only users who hold little get more",
+    remedy: "publish empty retained messages to unused topics, or raise mqtt.retained.bytes",
+  },
+  "amqp-declarations": {
+    counts: "exchanges, queues and bindings",
+    effect: "new ones are rejected",
+    remedy: "delete unused exchanges, queues and bindings; `varve amqp` lists them",
+  },
+  "amqp-declaration-bytes": {
+    counts: "bytes of declarations",
+    effect: "new ones are rejected",
+    remedy: "delete unused exchanges, queues and bindings; `varve amqp` lists them",
+  },
+  "amqp-queues": {
+    counts: "queues that are not exclusive",
+    effect: "new ones are rejected",
+    remedy: "delete unused exchanges, queues and bindings; `varve amqp` lists them",
+  },
+  "amqp-comparisons": {
+    counts: "header, selector and inner '#' comparisons in bindings",
+    effect: "new bindings with comparisons are rejected",
+    remedy: "delete unused exchanges, queues and bindings; `varve amqp` lists them",
+  },
   groups: {
     counts: "consumer groups",
     effect: "a new group evicts an unused one, or is rejected",
-    remedy: "delete unused groups with `varve group delete`, or lower offsets.retention.minutes",
+    remedy: "delete unused groups with `varve group rm`, or lower offsets.retention.minutes",
   },
 } as const satisfies Record<string, StateLimit>;
 

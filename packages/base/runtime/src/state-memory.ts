@@ -68,3 +68,17 @@ export interface MemoryCapacity {
 
 /** The port that sizes a node's budget. The node passes its own use, which other nodes in its process then lack. */
 export type MeasureCapacity = (use: Required<MemoryUse>) => MemoryCapacity;
+
+export function totalUse<Item>(items: Iterable<Item>, useOf: (item: Item) => MemoryUse): Required<MemoryUse> {
+  const sum = { heapBytes: 0, bufferBytes: 0 };
+  for (const item of items) {
+    const { heapBytes, bufferBytes = 0 } = useOf(item);
+    sum.heapBytes += heapBytes;
+    sum.bufferBytes += bufferBytes;
+  }
+  return sum;
+}
+
+export function resourceHolder(type: AclResource["type"], name: string, amount: number): Holder {
+  return { name: `${type.replace("-", " ")} ${JSON.stringify(name)}`, amount, resource: { type, name } };
+}

@@ -4,13 +4,14 @@ import {
   type Clock,
   type LimitUse,
   type LimitWatcher,
+  limitWarningRatio,
   type Metrics,
+  type StateLimit,
   type StateLimitName,
   stateLimits,
 } from "@varve/runtime";
 import type { LocalFinding } from "../health/health-sources.ts";
 import { HolderSearch } from "./largest-holders.ts";
-import { warningRatio } from "./pressure.ts";
 
 interface Fill {
   readonly limit: StateLimitName;
@@ -42,8 +43,9 @@ export class LimitMonitor implements LimitWatcher {
     const search = new HolderSearch(this.#clock);
     const findings: LocalFinding[] = [];
     for (const { limit, ratio, fullest } of this.#fills()) {
-      if (fullest === undefined || ratio < warningRatio) break;
-      const { counts, effect, remedy } = stateLimits[limit];
+      if (fullest === undefined || ratio < limitWarningRatio) break;
+      const { counts, effect, remedy, hasOwnFinding }: StateLimit = stateLimits[limit];
+      if (hasOwnFinding) continue;
       const { place, used, max, resources = [] } = fullest;
       const what = `${place} has ${used} of at most ${max} ${counts} (${Math.floor(100 * ratio)}%); at the limit, ${effect}`;
       findings.push({ kind: "limit", severity: "warning", what, next: remedy, resources });

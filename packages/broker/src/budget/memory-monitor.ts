@@ -2,22 +2,21 @@
 
 import type { MemoryReport } from "@varve/api";
 import { failureOf, type NodeId } from "@varve/model";
-import { type Logger, type MeasureCapacity, type Metrics, sleep, ThrottledLogger } from "@varve/runtime";
+import {
+  type Logger,
+  limitWarningRatio,
+  type MeasureCapacity,
+  type Metrics,
+  sleep,
+  ThrottledLogger,
+} from "@varve/runtime";
 import { attempt } from "../attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import type { LocalFinding } from "../health/health-sources.ts";
 import { bytesOf, fillRatio, successionOf } from "./forecast.ts";
 import { HolderSearch } from "./largest-holders.ts";
 import { type Assessment, MemoryBudget } from "./memory-budget.ts";
-import {
-  criticalRatio,
-  forecastText,
-  largestOwner,
-  remedyText,
-  sheddingRatio,
-  sizeText,
-  warningRatio,
-} from "./pressure.ts";
+import { criticalRatio, forecastText, largestOwner, remedyText, sheddingRatio, sizeText } from "./pressure.ts";
 
 const assessmentIntervalMs = 1_000;
 const exchangeTimeoutMs = 3_000;
@@ -86,7 +85,7 @@ export class MemoryMonitor {
     // A successor's budget is this broker's concern only if this broker adds to its largest owner.
     const forecast = this.budget.assess().forecasts.find((one) => one.localOwners?.has(largestOwner(one)) ?? true)!;
     const ratio = fillRatio(forecast);
-    if (ratio < warningRatio) return [];
+    if (ratio < limitWarningRatio) return [];
     const owner = largestOwner(forecast);
     const rejected = ratio < criticalRatio ? "that owner's new state" : "new state of every large owner";
     const what = `${forecastText(forecast)}; ${ratio < 1 ? "at 100%, " : ""}broker ${nodeId} rejects ${rejected}`;
@@ -106,7 +105,7 @@ export class MemoryMonitor {
       const assessment = this.budget.assess();
       const { own } = assessment;
       const ratio = fillRatio(own);
-      if (ratio >= warningRatio) {
+      if (ratio >= limitWarningRatio) {
         const message = ratio < 1 ? "the memory budget is nearly full" : "the memory budget is full";
         warnings.warn(message, { use: forecastText(own), remedy: remedyText(own) }, message);
       }

@@ -3,22 +3,20 @@
 import type { MemoryOwner, MemoryUse } from "@varve/runtime";
 import { bytesOf, type Forecast } from "./forecast.ts";
 
-/** The fill ratio from which health warns, for the budget and for every limit. */
-export const warningRatio = 0.8;
 /** Owners drop what they can load again. At 1, the largest owner gets no new entities. */
 export const sheddingRatio = 0.9;
 /** No owner grows any more, or else each could grow until it is the largest. */
 export const criticalRatio = 1.1;
 /** An owner below this share of the budget endangers nothing, and is never rejected. */
-const harmlessShare = 0.01;
+const harmlessShare = 0.02;
 
 const remedies: Readonly<Record<MemoryOwner, string>> = {
-  groups: "delete unused groups with `varve group delete`, or lower offsets.retention.minutes",
+  groups: "delete unused groups with `varve group rm`, or lower offsets.retention.minutes",
   transactions: "reuse transactional ids, or lower transactional.id.expiration.ms",
   producers: "reuse producers, or lower producer.id.expiration.ms",
-  queues: "finish or purge waiting jobs, or delete unused queues with `varve queue delete`",
+  queues: "finish or purge waiting jobs, or delete unused queues with `varve queue rm`",
   catalog: "delete unused schedules, schemas, retained messages, sessions or declarations",
-  metadata: "delete unused topics with `varve topic delete`",
+  metadata: "delete unused topics with `varve topic rm`",
   gateways: "close unused connections and subscriptions",
 };
 

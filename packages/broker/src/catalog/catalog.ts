@@ -9,6 +9,7 @@ import type { BrokerContext } from "../context.ts";
 import { loadedShard } from "../coordinators/loaded-shard.ts";
 import { ShardHost } from "../coordinators/shard-host.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
+import { CatalogBudget } from "./catalog-budget.ts";
 import { exportUsage } from "./catalog-metrics.ts";
 import { CatalogRouter } from "./catalog-router.ts";
 import { getEntry, listEntries } from "./reads.ts";
@@ -34,6 +35,7 @@ export function createCatalog(
   const services = new Map<string, HostedService>();
   const readBarrier = sharedBarrier(context, closeSignal);
   const image = () => metadata.image;
+  const memory = context.memory.gate("catalog");
   const host: ShardHost<CatalogShard> = new ShardHost(context, logger, {
     topic: {
       name: catalogTopicName,
@@ -46,9 +48,10 @@ export function createCatalog(
     count: (shard) => shard.usage().reduce((sum, { entries }) => sum + entries, 0),
     load(log, { partition: shard, leaderEpoch }) {
       const place = { shard, shardCount: host.topic!.partitions.size, leaderEpoch };
-      return CatalogShard.load(log, { ...place, clock, compression, services, image, readBarrier });
+      return CatalogShard.load(log, { ...place, clock, compression, services, image, readBarrier, memory });
     },
   });
+  const budget = new CatalogBudget(context, host);
 
   async function shardOf({ topicId, partition }: PartitionId, signal: AbortSignal): Promise<CatalogShard> {
     const shard = await loadedShard(clock, host, partition, signal);
@@ -58,8 +61,10 @@ export function createCatalog(
 
   const peerApi: CatalogPeerApi = {
     readCatalog: async (read, signal) => (await shardOf(read.id, signal)).read(read),
-    writeCatalog: async ({ id, table, changes, attempt }, signal) =>
-      (await shardOf(id, signal)).write(table, changes, attempt),
+    async writeCatalog({ id, table, changes, attempt }, signal) {
+      budget.declare(table);
+      return (await shardOf(id, signal)).write(table, changes, attempt);
+    },
     pollCatalog: async (poll, signal) => (await shardOf(poll.id, signal)).poll(poll, signal),
   };
   const router = new CatalogRouter(context, peerApi, readBarrier, closeSignal);
@@ -69,8 +74,11 @@ export function createCatalog(
     api: {
       get: (table, key, signal) => getEntry(router, table, key, signal),
       list: (table, query, signal) => listEntries(router, table, query, signal),
-      write: (table, changes, signal) => writer.write(table, changes, signal),
-      watch: (table, prefix, signal) => watchEntries(router, table, prefix, signal),
+      write(table, changes, signal) {
+        budget.declare(table);
+        return writer.write(table, changes, signal);
+      },
+      watch: (table, prefix, signal) => budget.counted(table, watchEntries(router, table, prefix, signal)),
       host(table, start) {
         invariant(!isStarted && !services.has(table.name), `${table.name} is hosted too late, or twice`);
         services.set(table.name, { table, start });

@@ -15,6 +15,7 @@ import {
   type StateLimitName,
   sleep,
   type Timer,
+  totalUse,
 } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import type { LocalFinding } from "../health/health-sources.ts";
@@ -159,16 +160,7 @@ export class ShardHost<Shard extends HostedShard> {
   ): void {
     const slots = this.#slots;
     this.#context.memory.add(owner, {
-      use() {
-        const sum = { heapBytes: 0, bufferBytes: 0 };
-        for (const slot of slots.values()) {
-          if (slot.kind !== "loaded") continue;
-          const { heapBytes, bufferBytes = 0 } = use(slot.shard);
-          sum.heapBytes += heapBytes;
-          sum.bufferBytes += bufferBytes;
-        }
-        return sum;
-      },
+      use: () => totalUse(slots.values(), (slot) => (slot.kind === "loaded" ? use(slot.shard) : { heapBytes: 0 })),
       *led() {
         for (const [{ id }, slot] of slots) if (slot.kind === "loaded") yield [id, use(slot.shard)];
       },

@@ -118,10 +118,10 @@ async function clusterFindings(context: BrokerContext, signal: AbortSignal): Pro
   return mostSevere(Array.from(distinct.values(), ([first]) => first!));
 }
 
-/** Each node's gateway finds the same shared names, and both the controller and a broker report its disk. */
+/** Each node finds the same shared names and cluster limits, and both the controller and a broker report its disk. */
 function subjectOf(finding: HealthFinding): unknown {
   if (finding.kind === "node-disk") return finding.brokerId;
-  return finding.kind === "shared-name" ? finding.what : finding;
+  return ["shared-name", "limit", "largest-holders"].includes(finding.kind) ? finding.what : finding;
 }
 
 /** Only a warning, since a busy broker can miss the deadline too. */

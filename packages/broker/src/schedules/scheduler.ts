@@ -66,7 +66,7 @@ export class Scheduler implements CatalogService {
   readonly #due = new DueTimes();
   /** By `partitionKey`, the due schedules that wait for that partition's intent to be delivered. */
   readonly #waiting = new Map<string, Set<string>>();
-  readonly #usage = new Usage((key) => this.#table.get(key) !== undefined);
+  readonly usage: Usage = new Usage((key) => this.#table.get(key) !== undefined);
   #timer: Timer | undefined;
   #timerMs = Number.POSITIVE_INFINITY;
   /** Loading or firing. It sets the timer when it ends. */
@@ -124,7 +124,7 @@ export class Scheduler implements CatalogService {
         const name = nameOfSpec(key);
         if (name !== undefined) this.#loadSchedule(name);
         else if (key.startsWith(intentPrefix)) this.#loadIntent(intentCodec.decode(value));
-        else if (key.startsWith(fullKey)) this.#usage.check(key);
+        else if (key.startsWith(fullKey)) this.usage.check(key);
         if (slicer.shouldYield) await slicer.yieldNow();
         signal.throwIfAborted();
       }
@@ -177,11 +177,11 @@ export class Scheduler implements CatalogService {
     const entry = this.#table.get(specKey(name));
     const known = this.#loaded.get(name);
     if (entry?.version === known?.version) return known?.schedule;
-    if (known !== undefined) this.#usage.count(known.schedule.spec.user, -1, known.bytes);
+    if (known !== undefined) this.usage.count(known.schedule.spec.user, -1, known.bytes);
     if (entry === undefined) return void this.#loaded.delete(name);
     const schedule = new Schedule(this.#context, name, specCodec.decode(entry.value));
     this.#loaded.set(name, { schedule, version: entry.version, bytes: entry.value.length });
-    this.#usage.count(schedule.spec.user, 1, entry.value.length);
+    this.usage.count(schedule.spec.user, 1, entry.value.length);
     return schedule;
   }
 
@@ -199,7 +199,7 @@ export class Scheduler implements CatalogService {
   /** When `#fire` next has work. */
   #nextWorkMs(): number {
     for (const partition of this.#waiting.keys()) if (!this.outbox.isBusy(partition)) return 0;
-    return this.#usage.nextChange() === undefined ? this.#due.firstMs : 0;
+    return this.usage.nextChange() === undefined ? this.#due.firstMs : 0;
   }
 
   /** Removes each schedule as it yields it: first those whose partition is free again, then those that are due. */
@@ -272,7 +272,7 @@ export class Scheduler implements CatalogService {
       changes.push(putProgress(name, progress));
       this.#enqueue(name, progress);
     }
-    const fullChange = this.#usage.nextChange();
+    const fullChange = this.usage.nextChange();
     if (fullChange !== undefined) changes.push(fullChange);
     if (changes.length === 0) return slicer.yieldNow();
     try {

@@ -34,6 +34,8 @@ export function createSchedules(
   metrics.gauge({ name: "varve_schedule_next_tick_timestamp_seconds", help }, () =>
     running !== undefined && Number.isFinite(running.nextDueMs) ? running.nextDueMs / 1_000 : 0,
   );
+  broker.limits.watch("schedules", () => (running ? [running.usage.limitUse("schedules")] : []));
+  broker.limits.watch("schedule-bytes", () => (running ? [running.usage.limitUse("bytes")] : []));
   broker.health.add((signal) => (running === undefined ? [] : scheduleFindings(context, running, signal)));
   return { apiFor: (caller) => scheduleApi(context, caller) };
 }

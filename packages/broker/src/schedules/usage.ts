@@ -3,6 +3,7 @@
 
 import type { CatalogChange } from "@varve/api";
 import { scheduleLimits } from "@varve/model";
+import type { LimitUse } from "@varve/runtime";
 import { fullKey, ownerFullKey } from "./stored.ts";
 
 export class Usage {
@@ -26,6 +27,20 @@ export class Usage {
       else this.#totals.set(key, total);
       this.#unchecked.add(key);
     }
+  }
+
+  /** The cluster's use of one of its two limits. */
+  limitUse(unit: "schedules" | "bytes"): LimitUse {
+    const totals = this.#totals;
+    return {
+      place: "the cluster",
+      used: totals.get(fullKey)?.[unit] ?? 0,
+      max: scheduleLimits[`${unit}Max`],
+      *holders() {
+        for (const [key, total] of totals)
+          if (key !== fullKey) yield { name: `user ${key.slice(ownerFullKey("").length)}`, amount: total[unit] };
+      },
+    };
   }
 
   /** Call for each marker that a load finds. */

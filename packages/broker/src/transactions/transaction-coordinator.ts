@@ -1,6 +1,6 @@
 // Sets up the transaction coordinator: its topic, shards and metrics.
 
-import { partitionForId, TransactionShard } from "@varve/coordinators";
+import { partitionForId, TransactionShard, transactionalIdsPerShardMax } from "@varve/coordinators";
 import {
   ClusterError,
   failureOf,
@@ -77,6 +77,7 @@ export function transactionCoordinator(
         writeMarkers: (order, signal) => sender.send(order, coordinatorEpoch, signal),
         onCompleted: (outcome) => completed.add(1, { outcome }),
         commitHold,
+        memory: context.memory.gate("transactions"),
         onEvicted: () => evictions.add(1),
         onTimeout(transactionalId, timeoutMs) {
           timeouts.add(1);
@@ -84,6 +85,12 @@ export function transactionCoordinator(
         },
       }),
   });
+  host.reportMemory(
+    "transactions",
+    ({ heapBytes }) => ({ heapBytes }),
+    (shard) => shard.memoryHolders(),
+  );
+  host.watchLimit("transactional-ids", (shard) => ({ used: shard.idCount, max: transactionalIdsPerShardMax }));
   const startTimesMs = () => host.shards().flatMap((shard) => shard.startTimesMs());
   metrics.gauge(
     { name: "varve_open_transactions", help: "Incomplete transactions that this broker coordinates." },

@@ -38,6 +38,8 @@ export class Gateway {
   readonly ports: GatewayPorts;
   readonly nodeId: NodeId;
   readonly links: NodeLinks;
+  readonly memory: GatewayOptions["memory"];
+  readonly limits: GatewayOptions["limits"];
   readonly cluster: GatewayOptions["cluster"];
   readonly subscriptions: Subscriptions;
   readonly decoders: Decoders;
@@ -65,6 +67,8 @@ export class Gateway {
     this.ports = ports;
     this.nodeId = nodeId;
     this.links = links;
+    this.memory = options.memory;
+    this.limits = options.limits;
     this.ignoredOptions = new IgnoredOptions(ports.logger);
     this.cluster = cluster;
     this.permissionsOf = permissionsOf;
@@ -94,6 +98,9 @@ export class Gateway {
     const { feeds } = this.subscriptions;
     this.bus = new SubjectBus({ ports, routes: this.routes, feeds, ensure: (name) => busTopics.ensure(name) });
     this.interest = new Interests({ ports, nodeId, links });
+    this.subscriptionMemory.chargeTo(this.memory, 1);
+    this.limits.watch("subscription-bytes", () => [this.subscriptionMemory.limitUse(`node ${nodeId}`)]);
+    this.subscriptions.reportTo(options);
     ports.metrics.gauge(
       { name: "varve_gateway_clients", help: "SDK clients that act for the gateway's callers." },
       () => this.#pool.size,

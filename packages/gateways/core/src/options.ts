@@ -2,7 +2,7 @@
 
 import type { ClientPorts, TopicId } from "@varve/client";
 import type { NodeId, TopicConfig } from "@varve/model";
-import type { Logger, MessageNetwork, Metrics } from "@varve/runtime";
+import type { LimitWatcher, Logger, MessageNetwork, Metrics, StateMemory } from "@varve/runtime";
 import type { Permissions, Principal } from "@varve/security";
 import type { ClusterView } from "./cluster-view.ts";
 import type { NodeLinks } from "./node-links.ts";
@@ -28,6 +28,8 @@ export interface GatewayOptions {
   /** For the node's own client only, since it checks no permissions. */
   readonly localCalls?: ClientPorts["localCalls"];
   readonly links: NodeLinks;
+  readonly memory: StateMemory;
+  readonly limits: LimitWatcher;
   readonly cluster: ClusterView;
   /** The setting `gateway.routes`. */
   readonly routes?: readonly string[] | undefined;

@@ -33,7 +33,16 @@ test("each node has its listeners, partitions and disk, whichever node responds"
   ]);
   for (const { listeners, details } of all) {
     expect(listeners.map(({ protocol }) => protocol)).toEqual(["grpc", "kafka", "cluster"]);
-    expect(Object.keys(details).sort()).toEqual(["diskFreeBytes", "diskTotalBytes", "logBytes", "uptimeMs", "version"]);
+    expect(Object.keys(details).sort()).toEqual([
+      "diskFreeBytes",
+      "diskTotalBytes",
+      "logBytes",
+      "memory",
+      "uptimeMs",
+      "version",
+    ]);
+    expect(details.memory.owners[0].owner).toBe("metadata");
+    expect(details.memory.budgetBytes).toBeGreaterThan(details.memory.owners[0].usedBytes);
     expect(details.logBytes).toBeGreaterThan(0);
     expect(details.diskTotalBytes).toBeGreaterThan(details.diskFreeBytes);
   }

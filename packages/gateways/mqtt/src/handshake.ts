@@ -1,7 +1,7 @@
 // The steps between CONNECT and CONNACK: the login, the will's check, and taking the session.
 
 import type { Connection, Credentials } from "@varve/listener";
-import { ClusterError, failureOf, uuidToText } from "@varve/model";
+import { ClusterError, failureOf, throwIfFailed, uuidToText } from "@varve/model";
 import { type ConnectPacket, encodeConnack, type Properties, parseTopicFilter, type Recipient } from "./codec/index.ts";
 import { checkResponseSize, PacketError, reasonCodes } from "./errors.ts";
 import { clientIdBytesMax, receiveMaximum, sessionOverheadBytes, topicAliasesMax } from "./limits.ts";
@@ -83,6 +83,8 @@ export async function handshake(
       plan = planOf(previous, own, connect.cleanStart, clock.wallMs());
       const error = node.store.mirror.checkGrowth(principal.user, growthOf(previous, plan.next));
       if (error !== undefined) throw error;
+      if (previous === undefined && expiryMs > 0)
+        throwIfFailed(node.store.memory.rejectionOfNew("a new persistent session"));
       return plan.dueWill ?? plan.next;
     };
     await node.store.take(claim, replace, signal);

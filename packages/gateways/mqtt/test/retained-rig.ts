@@ -67,6 +67,7 @@ class Rig {
     });
     const gateway = {
       ports: { clock },
+      limits: { watch() {} },
       routes: { route: (_, key) => ({ topic: this.routedTo, key }) },
       links: { serve() {}, liveNodes: () => [] },
       topicOf: (name) => this.topicIds[name] && { topicId: this.topicIds[name] },

@@ -3,6 +3,18 @@
 import { nodeFields } from "./cluster.ts";
 import { array, boolean, integer, nullable, object, type Static, text } from "./schema.ts";
 
+const memorySchema = {
+  ...object({
+    budgetBytes: integer("What its long-lived state may take."),
+    failoverBytes: integer("The most that it would inherit from one failed broker. This counts against the budget."),
+    owners: array(
+      object({ owner: text('Such as "groups" or "queues".'), usedBytes: integer("An estimate.") }),
+      "Largest first.",
+    ),
+  }),
+  description: "Absent from a node that is no broker, or that runs an older release.",
+};
+
 export type NodeList = Static<typeof nodeListSchema>;
 export type NodeRow = NodeList["nodes"][number];
 export const nodeListSchema = object({
@@ -21,13 +33,16 @@ export const nodeListSchema = object({
       replicas: integer(),
       details: {
         ...nullable(
-          object({
-            version: text("Empty if the node does not know its release."),
-            uptimeMs: integer(),
-            diskTotalBytes: integer("Of the file system that holds the data directory."),
-            diskFreeBytes: integer(),
-            logBytes: integer("The segments of its replicas."),
-          }),
+          object(
+            {
+              version: text("Empty if the node does not know its release."),
+              uptimeMs: integer(),
+              diskTotalBytes: integer("Of the file system that holds the data directory."),
+              diskFreeBytes: integer(),
+              logBytes: integer("The segments of its replicas."),
+            },
+            { memory: memorySchema },
+          ),
         ),
         description: "Null if the node is down or slow, and for other nodes below feature level 5.",
       },

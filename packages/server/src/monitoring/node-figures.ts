@@ -41,6 +41,7 @@ export function nodeFigures(
         diskFreeBytes: freeBytes,
         logBytes,
         protocolListeners,
+        ...(broker && { memory: broker.memory.summary() }),
       };
     },
     async brokerSample(signal) {

@@ -6,7 +6,7 @@ import { Gateway as ClientGateway } from "@varve/gateway";
 import { Mirrors } from "@varve/mirror";
 import { enabledProtocols, type ProtocolName, protocols, type ServerConfig } from "@varve/model";
 import type { Clock, Disk, MessageNetwork, OpenKeyValueStore } from "@varve/runtime";
-import { nodeHttpPost } from "@varve/runtime/node";
+import { nodeHttpPost, nodeMemoryCapacity } from "@varve/runtime/node";
 import { type ProtocolModules, type RunningServer, type SecurityPorts, startServer } from "@varve/server";
 import type { Death, SimNode } from "@varve/sim";
 import { serveKafka } from "@varve/transport-kafka";
@@ -43,6 +43,7 @@ interface Incarnation {
 export class TestNode {
   readonly machine: SimNode;
   readonly http: HttpPort = new HttpPort();
+  readonly #memoryCapacity = nodeMemoryCapacity();
   readonly #options: NodeOptions;
   #tcpGateway: TcpGateway | undefined;
   #kafkaAddresses: readonly string[] = [];
@@ -141,7 +142,7 @@ export class TestNode {
       protocols: this.#options.protocols,
     };
     incarnation.running = await Promise.race([
-      startServer(config, serverPorts, { ...hooks, trustsClock: true }, signal),
+      startServer(config, serverPorts, { ...hooks, trustsClock: true, memoryCapacity: this.#memoryCapacity }, signal),
       incarnation.ended.promise,
     ]);
     for (const name of grpcProtocols) this.#grpcAddresses.set(name, incarnation.running.protocolAddresses[name]!);

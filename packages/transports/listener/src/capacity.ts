@@ -12,10 +12,15 @@ export interface Occupant {
   abort(reason: CloseReason): void;
 }
 
+const outOfMemory: CloseReason = { kind: "overloaded", message: "the node has no memory for another connection" };
+
 export class Capacity<Member extends Occupant> {
   /** Oldest first. A closed connection stays until its socket has closed. */
   readonly connections: Set<Member> = new Set();
-  readonly reason: CloseReason;
+  /** Why the latest socket found no free place. */
+  reason: CloseReason;
+  readonly #atLimit: CloseReason;
+  readonly #lacksMemory: (() => boolean) | undefined;
   readonly #connectionsMax: number;
   readonly #onFull: (() => void) | undefined;
   /** Over the limit, and being told so. */
@@ -26,10 +31,12 @@ export class Capacity<Member extends Occupant> {
   readonly #evictable = new Set<Occupant>();
 
   /** @param onFull told of each socket that finds no place. */
-  constructor(connectionsMax: number, onFull?: () => void) {
+  constructor(connectionsMax: number, onFull?: () => void, lacksMemory?: () => boolean) {
+    this.#lacksMemory = lacksMemory;
     this.#onFull = onFull;
     this.#connectionsMax = connectionsMax;
-    this.reason = { kind: "overloaded", message: `the node has reached its limit of ${connectionsMax} connections` };
+    this.#atLimit = { kind: "overloaded", message: `the node has reached its limit of ${connectionsMax} connections` };
+    this.reason = this.#atLimit;
   }
 
   get free(): number {
@@ -38,7 +45,9 @@ export class Capacity<Member extends Occupant> {
 
   /** Decides on a new socket, and may evict a connection for it. "reject" tells the client why. */
   admit(): "accept" | "reject" | "reset" {
-    if (this.free > 0 || this.#evict()) return "accept";
+    if (this.free > 0 && !this.#lacksMemory?.()) return "accept";
+    this.reason = this.free > 0 ? outOfMemory : this.#atLimit;
+    if (this.#evict()) return "accept";
     this.#onFull?.();
     return this.#rejected.size < rejectedConnectionsMax ? "reject" : "reset";
   }

@@ -36,6 +36,8 @@ export interface ConnectionHostOptions extends Pick<Ports, "clock" | "logger" | 
   readonly connectionsMax: number;
   /** Told of each socket that is rejected because of `connectionsMax`. */
   readonly onFull?: (() => void) | undefined;
+  /** Whether the node has no memory for another connection. It then acts as at `connectionsMax`. */
+  readonly lacksMemory?: (() => boolean) | undefined;
   /** Why the node cannot serve clients yet, if so. Logins then fail with BROKER_NOT_AVAILABLE. */
   readonly unavailable?: (() => string | undefined) | undefined;
 }
@@ -70,7 +72,7 @@ export class ConnectionHost {
   constructor(options: ConnectionHostOptions) {
     const { clock, logger, metrics, pool } = options;
     this.#options = options;
-    this.#capacity = new Capacity(options.connectionsMax, options.onFull);
+    this.#capacity = new Capacity(options.connectionsMax, options.onFull, options.lacksMemory);
     this.#connections = this.#capacity.connections;
     this.#frameMemory = new FrameMemory(clock, pool);
     this.#scheduler = new ConnectionScheduler(clock, () => this.#afterTurn());

@@ -14,7 +14,7 @@ import type {
 } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, failureOf, invariant } from "@varve/model";
-import { sleep } from "@varve/runtime";
+import { type MemoryGate, type MemoryUse, sleep } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../shard/index.ts";
 import {
   type DecisionContext,
@@ -27,6 +27,7 @@ import {
 import { History, writeBytes } from "./history.ts";
 import { catalogShardOf, checkCatalogQuery, checkCatalogWrite } from "./keys.ts";
 import { tableUncommittedBytesMax } from "./limits.ts";
+import { tableMemory } from "./memory.ts";
 import { isLive } from "./owners.ts";
 import type { CatalogRecord } from "./records.ts";
 import { type CatalogState, catalogMachine, tableOf } from "./state.ts";
@@ -41,6 +42,7 @@ export interface CatalogShardOptions extends CoordinatorPorts {
   readonly shard: number;
   readonly shardCount: number;
   readonly leaderEpoch: number;
+  readonly memory?: MemoryGate;
   /** By table name. */
   readonly services: ReadonlyMap<string, HostedService>;
   /** Has every owner that an earlier leader knew, so an unknown owner was fenced. */
@@ -88,6 +90,11 @@ export class CatalogShard {
   /** Includes uncommitted changes; for monitoring. */
   usage(): { readonly table: string; readonly entries: number; readonly bytes: number }[] {
     return [...this.#replicated.state.tables].map(([table, { size, bytes }]) => ({ table, entries: size, bytes }));
+  }
+
+  /** The estimate for each table. */
+  *memory(): Iterable<readonly [string, Required<MemoryUse>]> {
+    for (const [name, table] of this.#replicated.state.tables) yield [name, tableMemory(name, table)];
   }
 
   async read({ table, isExact, ...query }: Omit<CatalogRead, "id">): Promise<CatalogShardPage> {
@@ -163,9 +170,9 @@ export class CatalogShard {
   }
 
   #context(): DecisionContext {
-    const { clock, image } = this.#options;
+    const { clock, image, memory } = this.#options;
     const version = Math.max(this.#replicated.state.revision + 1, this.#firstVersion);
-    return { image: image(), nowMs: clock.wallMs(), version };
+    return { image: image(), nowMs: clock.wallMs(), version, memory };
   }
 
   /** @throws as `ReplicatedState.accept` */

@@ -10,8 +10,10 @@ import type {
 } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError } from "@varve/model";
+import type { MemoryGate } from "@varve/runtime";
 import { entryBytes } from "./keys.ts";
 import { sweepBytesTarget, sweepEntriesMax, tablesMax } from "./limits.ts";
+import { memoryRejection } from "./memory.ts";
 import { isLive } from "./owners.ts";
 import type { CatalogRecord } from "./records.ts";
 import { type CatalogState, slotKey, tableOf } from "./state.ts";
@@ -19,6 +21,7 @@ import { type CatalogState, slotKey, tableOf } from "./state.ts";
 export interface DecisionContext {
   readonly image: MetadataImage;
   readonly nowMs: number;
+  readonly memory?: MemoryGate | undefined;
   /** For the write that is being decided. */
   readonly version: number;
 }
@@ -41,7 +44,7 @@ export function decideWrite(
   state: CatalogState,
   table: CatalogTable,
   changes: readonly CatalogChange[],
-  { image, version }: DecisionContext,
+  { image, version, memory }: DecisionContext,
 ): WriteDecision {
   const stored = tableOf(state, table.name);
   for (const { key, ifVersion } of changes) {
@@ -67,6 +70,8 @@ export function decideWrite(
   }
   const problem = capacityProblem(state, table, updates);
   if (problem !== undefined) return { response: new ClusterError("POLICY_VIOLATION", `${table.name}: ${problem}`) };
+  const rejection = memory && memoryRejection(memory, table.name, stored, updates);
+  if (rejection !== undefined) return { response: new ClusterError(rejection.code, rejection.message) };
   return { write: { table: table.name, version, updates }, response: { kind: "written", version } };
 }
 

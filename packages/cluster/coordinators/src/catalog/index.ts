@@ -2,4 +2,5 @@ export { CatalogShard, type CatalogShardOptions, type HostedService } from "./ca
 export { detachCatalog } from "./detach.ts";
 export { catalogShardOf, catalogShardsOf, checkCatalogQuery, checkCatalogWrite } from "./keys.ts";
 export { lastingTablesOf } from "./lasting-tables.ts";
+export { tableCopyMemory } from "./memory.ts";
 export { catalogOwnerOf } from "./owners.ts";

@@ -15,6 +15,7 @@ export class TableState {
   revision = 0;
   /** Of keys and values. */
   bytes = 0;
+  valueBytes = 0;
   readonly #entries = new Map<string, CatalogEntry>();
   readonly #keys = new SortedList<string>((a, b) => a < b);
   readonly #byExpiry = new SortedList<CatalogEntry>(expiresBefore);
@@ -78,6 +79,7 @@ export class TableState {
   #index(entry: CatalogEntry): void {
     const { owner } = entry;
     this.bytes += entryBytes(entry);
+    this.valueBytes += entry.value.length;
     if (entry.expiresAtMs !== undefined) this.#byExpiry.add(entry);
     if (owner === undefined) return;
     const owned = this.#byOwner.get(ownerKey(owner)) ?? { owner, entries: new Set() };
@@ -88,6 +90,7 @@ export class TableState {
   #unindex(entry: CatalogEntry): void {
     const { owner } = entry;
     this.bytes -= entryBytes(entry);
+    this.valueBytes -= entry.value.length;
     if (entry.expiresAtMs !== undefined) this.#byExpiry.delete(entry);
     if (owner === undefined) return;
     const { entries } = this.#byOwner.get(ownerKey(owner))!;

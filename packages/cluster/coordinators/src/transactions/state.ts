@@ -53,14 +53,37 @@ export interface Transactions {
   readonly active: Map<number, string>;
   /** The other transactional ids, least recently written first. */
   readonly idle: Set<string>;
+  /** The sum of `heapBytesOf`. */
+  heapBytes: number;
+  /** In all active transactions. */
+  partitionCount: number;
+}
+
+const entryHeapBytes = 800;
+const partitionHeapBytes = 100;
+
+/** An estimate for the memory budget. */
+export function heapBytesOf(transactionalId: string, entry: TransactionEntry | undefined): number {
+  if (entry === undefined) return 0;
+  // `entries` and `idle` may each hold their own copy of the id.
+  const textBytes = 2 * transactionalId.length + (entry.producerKey?.length ?? 0);
+  return entryHeapBytes + textBytes + partitionCountOf(entry) * partitionHeapBytes;
+}
+
+export function partitionCountOf(entry: TransactionEntry | undefined): number {
+  return activeOf(entry)?.partitions.length ?? 0;
 }
 
 export function initial(): Transactions {
-  return { entries: new Map(), active: new Map(), idle: new Set() };
+  return { entries: new Map(), active: new Map(), idle: new Set(), heapBytes: 0, partitionCount: 0 };
 }
 
-export function replay({ entries, active, idle }: Transactions, { transactionalId, value }: TransactionRecord): void {
-  const before = activeOf(entries.get(transactionalId));
+export function replay(state: Transactions, { transactionalId, value }: TransactionRecord): void {
+  const { entries, active, idle } = state;
+  const replaced = entries.get(transactionalId);
+  state.heapBytes += heapBytesOf(transactionalId, value) - heapBytesOf(transactionalId, replaced);
+  state.partitionCount += partitionCountOf(value) - partitionCountOf(replaced);
+  const before = activeOf(replaced);
   if (before !== undefined) active.delete(before.writer.producerId);
   if (value === undefined) entries.delete(transactionalId);
   else entries.set(transactionalId, value);

@@ -13,8 +13,8 @@ import type {
   TransactionSummary,
   VerifyRequest,
 } from "@varve/api";
-import { ClusterError, failureOf, invariant, type PartitionId, type TopicId } from "@varve/model";
-import { deletionTimeMs, sleep, TimeSlicer } from "@varve/runtime";
+import { ClusterError, failureOf, invariant, type PartitionId, type TopicId, throwIfFailed } from "@varve/model";
+import { deletionTimeMs, type Holder, type MemoryGate, resourceHolder, sleep, TimeSlicer } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../shard/index.ts";
 import { decode, encode } from "./codec.ts";
 import { addPartitions, verify } from "./decide/add-partitions.ts";
@@ -25,8 +25,10 @@ import { completionWaitMsMax, transactionalIdsPerShardMax } from "./limits.ts";
 import { describe, existing, pageOf, summaryOf, willEnd } from "./queries.ts";
 import {
   activeOf,
+  heapBytesOf,
   initial,
   isCompleting,
+  partitionCountOf,
   replay,
   type TransactionEntry,
   type TransactionRecord,
@@ -41,6 +43,7 @@ export interface TransactionShardOptions extends CoordinatorPorts, DriverOptions
   readonly coordinatorEpoch: number;
   readonly timeoutMsMax: number;
   readonly idExpirationMs: number;
+  readonly memory?: MemoryGate;
   /** @throws {ClusterError} */
   allocateProducerId(): Promise<number>;
   topicNameOf(topicId: TopicId): string | undefined;
@@ -52,6 +55,8 @@ export interface TransactionShardOptions extends CoordinatorPorts, DriverOptions
 type Decide<Response> = (entry: TransactionEntry | undefined, context: DecisionContext) => Transition<Response>;
 
 const expiryIntervalMsMax = 600_000;
+/** A shard's open transactions may always have this many partitions, so existing producers go on at a full budget. */
+const assuredPartitionCount = 5_000;
 
 export class TransactionShard {
   readonly #options: TransactionShardOptions;
@@ -77,6 +82,15 @@ export class TransactionShard {
 
   get idCount(): number {
     return this.#store.state.entries.size;
+  }
+
+  get heapBytes(): number {
+    return this.#store.state.heapBytes;
+  }
+
+  *memoryHolders(): Iterable<Holder> {
+    for (const [id, entry] of this.#store.state.entries)
+      yield resourceHolder("transactional-id", id, heapBytesOf(id, entry));
   }
 
   /** For metrics: the ids as a fraction of their limit. */
@@ -117,6 +131,8 @@ export class TransactionShard {
     const decide: Decide<ProducerIdentity> = (entry, context) => {
       const transition = init(entry, request, context);
       if (entry === undefined && entries.size >= transactionalIdsPerShardMax) this.#evictLongestIdle();
+      else if (entry === undefined)
+        throwIfFailed(this.#options.memory?.rejectionOfNew(`transactional id ${JSON.stringify(transactionalId)}`));
       return transition;
     };
     const spareProducerId = mayNeedProducerId(entries.get(transactionalId))
@@ -216,6 +232,9 @@ export class TransactionShard {
     let transition: Transition<Response>;
     try {
       transition = decide(before, { nowMs: this.#options.clock.wallMs(), spareProducerId });
+      const added = partitionCountOf(transition.entry) - partitionCountOf(before);
+      if (added > 0 && this.#store.state.partitionCount + added > assuredPartitionCount)
+        throwIfFailed(this.#options.memory?.rejectionOfGrowth("more partitions in open transactions"));
     } catch (error) {
       if (failureOf(error).code !== "CONCURRENT_TRANSACTIONS") await this.#write(transactionalId, before);
       throw error;

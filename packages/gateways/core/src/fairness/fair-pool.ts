@@ -1,6 +1,7 @@
 // Shares a node-wide limit between callers, so that none of them can use it up.
 
 import { ClusterError } from "@varve/model";
+import type { Holder, LimitUse, MemoryGate, StateMemory } from "@varve/runtime";
 import type { Principal } from "@varve/security";
 import { poolReserveShare } from "../limits.ts";
 
@@ -45,12 +46,42 @@ export class FairPool {
   readonly #held = new Map<string, number>();
   /** For each shared unit, how many times each holder uses it. */
   readonly #shared = new Map<string, Map<string, number>>();
+  #gate: MemoryGate | undefined;
 
   /** @param what a plural, as in "streamed topics". */
   constructor(what: string, max: number) {
     this.#what = what;
     this.#max = max;
     this.#capacity = max + Math.ceil(max * poolReserveShare);
+  }
+
+  limitUse(place: string): LimitUse {
+    return { place, used: this.total, max: this.#max, holders: () => this.#holders(1) };
+  }
+
+  /** Counts the pool in the node's memory budget, which can then reject a `take` too. */
+  chargeTo(memory: StateMemory, heapBytesPerUnit: number): void {
+    this.#gate = memory.gate("gateways");
+    memory.add("gateways", {
+      use: () => ({ heapBytes: this.total * heapBytesPerUnit }),
+      holders: () => this.#holders(heapBytesPerUnit),
+    });
+  }
+
+  *#holders(scale: number): Iterable<Holder> {
+    for (const [name, held] of this.#held) yield { name, amount: held * scale };
+  }
+
+  #holdsLittle(holder: string): boolean {
+    return this.#heldBy(holder) * 4 < this.total;
+  }
+
+  /** As with the pool's own reserve, a holder of little goes on after the one that filled the budget is stopped. */
+  #requireMemory(gate: MemoryGate, holder: string): void {
+    const what = `more ${this.#what} of ${holder}`;
+    const rejection = this.#holdsLittle(holder) ? gate.rejectionOfGrowth(what) : gate.rejectionOfNew(what);
+    if (rejection !== undefined)
+      throw new PoolError(rejection.message, "Close unused subscriptions, or use another node.");
   }
 
   #heldBy(holder: string): number {
@@ -65,6 +96,7 @@ export class FairPool {
   take(holder: string, amount: number, max: number = this.#max): void {
     if (this.total + amount > max && this.#heldBy(holder) + amount > this.#capacity - this.total)
       throw this.#errorFor(holder);
+    if (this.#gate !== undefined) this.#requireMemory(this.#gate, holder);
     this.total += amount;
     add(this.#held, holder, amount);
   }
@@ -102,7 +134,7 @@ export class FairPool {
   #errorFor(holder: string): PoolError {
     const held = this.#heldBy(holder);
     const usage = `${held} of the ${this.total} in use`;
-    if (held * 4 < this.total) {
+    if (this.#holdsLittle(holder)) {
       const message = `other callers have used up this node's ${this.#what}; ${holder} has ${usage}`;
       return new PoolError(message, "Retry shortly, or use another node.");
     }

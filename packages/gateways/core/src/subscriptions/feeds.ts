@@ -51,7 +51,7 @@ export class Feeds {
   readonly #liveCache: ChunkCache;
   readonly #catchUpCache: ChunkCache;
   readonly #feeds = new Map<TopicId, Feed>();
-  readonly #pool = new FairPool("streamed topics", subscribedTopicsMax);
+  readonly topicPool: FairPool = new FairPool("streamed topics", subscribedTopicsMax);
   /** The names that each pattern matches, until the next `refresh`. */
   readonly #matches = new Map<string, readonly string[]>();
   #catalog: ReturnType<GatewayOptions["catalog"]> | undefined;
@@ -108,7 +108,7 @@ export class Feeds {
 
   /** @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED */
   use(holder: string, name: string, { topicId, partitionCount }: KnownTopic): FeedLease {
-    const share = this.#pool.share(holder, topicId);
+    const share = this.topicPool.share(holder, topicId);
     let feed = this.#feeds.get(topicId);
     if (feed === undefined || feed.isClosed) {
       if (this.#feeds.size >= subscribedTopicsMax) this.#closeUnused();

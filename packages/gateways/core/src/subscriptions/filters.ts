@@ -11,7 +11,7 @@ export interface FilterLease extends Disposable {
 
 export class SharedFilters {
   readonly #filters = new Map<string, { readonly compiled: Promise<BoundedFilter>; users: number }>();
-  readonly #complex = new FairPool("complex filters", subscriptionFiltersMax);
+  readonly complexPool: FairPool = new FairPool("complex filters", subscriptionFiltersMax);
 
   /** @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED; as `compileBoundedFilter`. */
   async use(holder: string, expression: string): Promise<FilterLease> {
@@ -25,7 +25,7 @@ export class SharedFilters {
     };
     try {
       const filter = await shared.compiled;
-      if (!filter.isSimple) share = this.#complex.share(holder, expression);
+      if (!filter.isSimple) share = this.complexPool.share(holder, expression);
       return { filter, [Symbol.dispose]: release };
     } catch (error) {
       release();

@@ -3,6 +3,7 @@
 import { ClusterError } from "@varve/model";
 import { FairPool, holderOf } from "../fairness/fair-pool.ts";
 import { shuttingDown } from "../node-client.ts";
+import type { GatewayOptions } from "../options.ts";
 import type { Decoders } from "../reading/decoders.ts";
 import type { Subscriber, SubscriptionQuery } from "./contract.ts";
 import { Feeds, type FeedsOptions } from "./feeds.ts";
@@ -13,6 +14,9 @@ import { TopicSelector } from "./selector.ts";
 import { locateStart } from "./start.ts";
 import { Subscription, type SubscriptionHost } from "./subscription.ts";
 import { Tracks } from "./tracks.ts";
+
+/** An estimate for a subscription with its part of a connection. */
+const streamHeapBytes = 8_000;
 
 export class Subscriptions {
   /** Shared with the subject bus. */
@@ -92,6 +96,14 @@ export class Subscriptions {
     this.#open.add(subscription);
     signal.addEventListener("abort", abort);
     return subscription;
+  }
+
+  reportTo({ nodeId, memory, limits }: Pick<GatewayOptions, "nodeId" | "memory" | "limits">): void {
+    const place = `node ${nodeId}`;
+    this.#pool.chargeTo(memory, streamHeapBytes);
+    limits.watch("streams", () => [this.#pool.limitUse(place)]);
+    limits.watch("streamed-topics", () => [this.feeds.topicPool.limitUse(place)]);
+    limits.watch("stream-filters", () => [this.#filters.complexPool.limitUse(place)]);
   }
 
   close(): void {

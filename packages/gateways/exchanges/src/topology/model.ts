@@ -60,6 +60,7 @@ export class Model implements Topology {
     this.tasks = new Tasks(gateway.ports, gateway.node.signal);
     this.mirror = new Mirror(gateway.ports.clock, catalog, gateway.node.signal);
     this.state = this.mirror.state;
+    this.state.usage.reportTo(gateway.limits);
     this.leases = new RoutingLeases(context, this.mirror, this.tasks);
     this.writer = new Writer(catalog, this.mirror, this.leases, this.tasks);
     this.holds = new Holds(this);

@@ -1,5 +1,6 @@
 // Counts declarations against the limits of their user and of the cluster.
 
+import { type LimitUse, type LimitWatcher, type StateLimitName, stateLimits } from "@varve/runtime";
 import { ExchangeError } from "../errors.ts";
 import { clusterBytesMax, clusterEntriesMax, declarationBytesMax, type Usage, usagePerUserMax } from "../limits.ts";
 import { hashType, localRandomType } from "./arguments.ts";
@@ -10,13 +11,13 @@ export type Declaration = ExchangeValue | QueueValue | BindingValue | VirtualHos
 
 const trieNodeBytes = 128;
 const selectorCharactersPerComparison = 32;
-const nouns: Readonly<Record<keyof Usage, string>> = {
-  entries: "exchanges, queues and bindings",
-  bytes: "bytes of declarations",
-  storedQueues: "queues that are not exclusive",
-  comparisons: "header, selector and inner '#' comparisons in bindings",
+const limitNames: Readonly<Record<keyof Usage, StateLimitName>> = {
+  entries: "amqp-declarations",
+  bytes: "amqp-declaration-bytes",
+  storedQueues: "amqp-queues",
+  comparisons: "amqp-comparisons",
 };
-const measures = Object.keys(nouns) as (keyof Usage)[];
+const measures = Object.keys(limitNames) as (keyof Usage)[];
 
 /** @param bytes of its entry. */
 function usageOf(declaration: Declaration, bytes: number): Usage {
@@ -39,6 +40,18 @@ export class UsageTable {
   #entries = 0;
   #bytes = 0;
 
+  reportTo(limits: LimitWatcher): void {
+    for (const measure of measures) limits.watch(limitNames[measure], () => this.#uses(measure));
+  }
+
+  *#uses(measure: keyof Usage): Iterable<LimitUse> {
+    const users = Array.from(this.#byUser, ([user, usage]) => ({ name: `user ${user}`, amount: usage[measure] }));
+    for (const { name, amount } of users) yield { place: name, used: amount, max: usagePerUserMax[measure] };
+    const cluster = { place: "the cluster", holders: () => users };
+    if (measure === "entries") yield { ...cluster, used: this.#entries, max: clusterEntriesMax };
+    if (measure === "bytes") yield { ...cluster, used: this.#bytes, max: clusterBytesMax };
+  }
+
   /** @param sign -1 for one that is removed. */
   count(declaration: Declaration | undefined, bytes: number, sign: 1 | -1): void {
     this.#entries += sign;
@@ -60,7 +73,10 @@ export class UsageTable {
     for (const measure of measures) {
       const used = (this.#byUser.get(user)?.[measure] ?? 0) + (pending.#byUser.get(user)?.[measure] ?? 0);
       if (added[measure] > 0 && used + added[measure] > usagePerUserMax[measure])
-        throw new ExchangeError("limit", `user ${user} may have at most ${usagePerUserMax[measure]} ${nouns[measure]}`);
+        throw new ExchangeError(
+          "limit",
+          `user ${user} may have at most ${usagePerUserMax[measure]} ${stateLimits[limitNames[measure]].counts}`,
+        );
     }
     if (this.#entries + pending.#entries >= clusterEntriesMax || this.#bytes + pending.#bytes >= clusterBytesMax)
       throw new ExchangeError("limit", "the cluster has reached its limit of exchanges, queues and bindings");

@@ -1,7 +1,15 @@
 // Decides changes by this node's copy, and stores those that wait together in one compare-and-set.
 
-import { type CatalogApi, type CatalogChange, type CatalogOwnership, exchangesTable } from "@varve/api";
+import {
+  type CatalogApi,
+  type CatalogChange,
+  type CatalogOwnership,
+  type CatalogWriteResult,
+  exchangesTable,
+} from "@varve/api";
+import { ClusterError } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
+import { ExchangeError } from "../errors.ts";
 import type { Declarations } from "./declarations.ts";
 import { encodeValue, keys, type Value } from "./entries.ts";
 import type { Mirror } from "./mirror.ts";
@@ -121,9 +129,17 @@ export class Writer {
   async #write(batch: readonly Pending[], signal: AbortSignal): Promise<Pending[]> {
     const mirror = this.#mirror;
     while (!mirror.isWhole) await mirror.until(() => true, signal);
-    const { changes, included, deferred } = this.#merge(batch);
+    const { changes, included, deferred, adding } = this.#merge(batch);
     if (included.length === 0) return deferred;
-    const result = await this.#catalog.write(exchangesTable, [...changes.values()], signal);
+    let result: CatalogWriteResult;
+    try {
+      result = await this.#catalog.write(exchangesTable, [...changes.values()], signal);
+    } catch (error) {
+      if (!(error instanceof ClusterError) || error.code !== "POLICY_VIOLATION" || adding.length === 0) throw error;
+      // A full catalog rejects new declarations. The claims and deletions in their batch must go on.
+      for (const { reject } of adding) reject(new ExchangeError("limit", error.message));
+      return [...included.filter((pending) => !adding.includes(pending)), ...deferred];
+    }
     if (result.kind === "conflict") {
       const { ifVersion } = changes.get(result.key)!;
       const { version } = mirror;
@@ -137,11 +153,17 @@ export class Writer {
   }
 
   /** Defers a draft that shares a key with an earlier one, unless both only check or mark it. */
-  #merge(batch: readonly Pending[]): { changes: Map<string, CatalogChange>; included: Pending[]; deferred: Pending[] } {
+  #merge(batch: readonly Pending[]): {
+    changes: Map<string, CatalogChange>;
+    included: Pending[];
+    deferred: Pending[];
+    adding: Pending[];
+  } {
     const { state } = this.#mirror;
     const changes = new Map<string, CatalogChange>();
     const included: Pending[] = [];
     const deferred: Pending[] = [];
+    const adding: Pending[] = [];
     const added = new UsageTable();
     const fits = (change: CatalogChange) => {
       const other = changes.get(change.key);
@@ -159,11 +181,12 @@ export class Writer {
           if (draft.added !== undefined) state.usage.admit(draft.added.declaration, draft.added.bytes, added);
           for (const change of draft.changes) changes.set(change.key, change);
           included.push(pending);
+          if (draft.added !== undefined) adding.push(pending);
         }
       } catch (error) {
         pending.reject(error);
       }
     }
-    return { changes, included, deferred };
+    return { changes, included, deferred, adding };
   }
 }

@@ -3,6 +3,7 @@
 import type { CatalogTable } from "@varve/api";
 import { FairPool, PoolError } from "@varve/gateway";
 import { ClusterError, type Subject } from "@varve/model";
+import type { LimitUse } from "@varve/runtime";
 import { keysStart, retainedTable, userOf } from "./table.ts";
 
 /** Half as much again is a reserve for users who hold little. The table has capacity for both. */
@@ -35,6 +36,10 @@ export class RetainedUsage {
     this.#limits = limits;
     this.#messages = new FairPool("retained messages", limits.messagesMax);
     this.#bytes = new FairPool("bytes of retained messages", limits.bytesMax);
+  }
+
+  limitUse(unit: "messages" | "bytes"): LimitUse {
+    return (unit === "messages" ? this.#messages : this.#bytes).limitUse("the cluster");
   }
 
   /** Counts what the catalog has stored. */

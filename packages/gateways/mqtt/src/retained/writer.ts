@@ -18,7 +18,10 @@ import { changeOf, fenceOf, measure, type RetainedChange, retainedTable, version
 import { type RetainedLimits, RetainedUsage, tableFor } from "./usage.ts";
 
 export interface RetainedContext {
-  readonly gateway: Pick<Gateway, "ports" | "routes" | "busTopics" | "publisher" | "links" | "nodeId" | "topicOf">;
+  readonly gateway: Pick<
+    Gateway,
+    "ports" | "routes" | "busTopics" | "publisher" | "links" | "limits" | "nodeId" | "topicOf"
+  >;
   readonly catalog: Catalog;
 }
 
@@ -63,12 +66,18 @@ export class RetainedWriter {
   readonly #batches: BatchWriter<Write, ClusterError>;
   /** Follows the table from the first write on. */
   #usage: Promise<RetainedUsage> | undefined;
+  /** What `#usage` has resolved to. */
+  #syncedUsage: RetainedUsage | undefined;
 
   constructor({ catalog, gateway }: RetainedContext, limits: RetainedLimits, signal: AbortSignal) {
     this.#catalog = catalog;
     this.#gateway = gateway;
     this.#limits = limits;
     this.#signal = signal;
+    for (const unit of ["messages", "bytes"] as const)
+      gateway.limits.watch(`mqtt-retained-${unit}`, () =>
+        this.#syncedUsage ? [this.#syncedUsage.limitUse(unit)] : [],
+      );
     this.#order = new RecordOrder(gateway, signal);
     this.#sweeper = new RetainedSweeper(gateway, catalog, signal);
     this.#batches = new BatchWriter({
@@ -178,6 +187,7 @@ export class RetainedWriter {
       },
       synced: () => {
         synced(usage);
+        this.#syncedUsage = usage;
         this.#usage = Promise.resolve(usage);
       },
     };
@@ -187,6 +197,7 @@ export class RetainedWriter {
       );
     } finally {
       this.#usage = undefined;
+      this.#syncedUsage = undefined;
     }
   }
 }

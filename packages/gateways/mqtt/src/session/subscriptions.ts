@@ -97,7 +97,10 @@ export class Subscriptions implements OrderOwner {
     const checkGrowth = (subscription: Subscription) => {
       const growth = this.#bytes - bytesBefore + bytesOf(subscription);
       const error = this.#checkLimits(subscription);
-      return error ?? (expiryMs > 0 ? node.store.mirror.checkGrowth(caller.session.principal.user, growth) : undefined);
+      if (error !== undefined || expiryMs === 0) return error;
+      const rejection = node.store.memory.rejectionOfGrowth("another subscription of a persistent session");
+      if (rejection !== undefined) return quotaExceeded(rejection.message);
+      return node.store.mirror.checkGrowth(caller.session.principal.user, growth);
     };
     const results = packet.subscriptions.map((request): Subscription | ClusterError => {
       const { text, filter, shareName, noLocal, retainAsPublished } = request;

@@ -3,6 +3,7 @@
 import type { CatalogApi, CatalogEntry, CatalogTable, CatalogUpdate } from "@varve/api";
 import { type GatewayPorts, type TableCopy, TableFollower } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
+import type { LimitUse } from "@varve/runtime";
 import { sessionOverheadBytes, sessionReserveShare } from "../limits.ts";
 import { sessionTable, userOfKey } from "./stored-session.ts";
 
@@ -34,6 +35,11 @@ export class SessionMirror {
 
   get(key: string): CatalogEntry | undefined {
     return this.#entries.get(key);
+  }
+
+  limitUse(): LimitUse {
+    const holders = () => Array.from(this.#bytesByUser, ([user, amount]) => ({ name: `user ${user}`, amount }));
+    return { place: "the cluster", used: this.#bytes, max: this.#bytesMax, holders };
   }
 
   /** Whether optional state may be stored. The other half is left for sessions and their messages in flight. */

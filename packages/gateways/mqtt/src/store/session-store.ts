@@ -4,7 +4,7 @@
 import type { Catalog, CatalogChange, CatalogEntry, CatalogOwner, CatalogWriteResult } from "@varve/api";
 import type { Gateway, ProtocolContext } from "@varve/gateway";
 import { ClusterError, failureOf, type NodeId } from "@varve/model";
-import { sleep, untilAborted } from "@varve/runtime";
+import { type MemoryGate, sleep, untilAborted } from "@varve/runtime";
 import { type ClaimHolder, type ClaimHost, isSameOwner, SessionClaim } from "./claim.ts";
 import { SessionMirror } from "./session-mirror.ts";
 import { SessionWriter } from "./session-writer.ts";
@@ -21,6 +21,8 @@ type Replace = (previous: StoredSession | undefined) => StoredSession;
 
 export class SessionStore implements ClaimHost {
   readonly mirror: SessionMirror;
+  /** For persistent sessions. Every node keeps a copy of them all, so its own budget stands for the others. */
+  readonly memory: MemoryGate;
   readonly #gateway: Gateway;
   readonly #catalog: Catalog;
   readonly #writer: SessionWriter;
@@ -31,6 +33,8 @@ export class SessionStore implements ClaimHost {
   /** @param changed called when a key's entry in the mirror changes, or its claim here ends. */
   constructor({ gateway, catalog, config }: ProtocolContext, changed: (key: string) => void, signal: AbortSignal) {
     this.mirror = new SessionMirror(config["mqtt.sessions.bytes"]);
+    gateway.limits.watch("mqtt-session-bytes", () => [this.mirror.limitUse()]);
+    this.memory = gateway.memory.gate("catalog");
     this.#gateway = gateway;
     this.#catalog = catalog;
     this.#changed = changed;

@@ -15,6 +15,8 @@ export interface BrokerReport
 export interface Assignment {
   readonly config: ServerConfig;
   readonly pretty: boolean;
+  /** Without the surplus ones. */
+  readonly brokerCount: number;
   /** The listeners that every broker binds. */
   readonly sharedAddresses: readonly string[];
   /** The brokers beyond the `brokers` setting, which run only to hand over their partitions. */

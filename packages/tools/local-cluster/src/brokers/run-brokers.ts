@@ -88,6 +88,7 @@ async function planMembers(
     assignment: {
       config: brokerConfig(node, position, sharesPorts && position <= count),
       pretty,
+      brokerCount: count,
       sharedAddresses: sharesPorts ? gateways : [],
       surplus,
     },

@@ -15,6 +15,7 @@ import { column, numberColumn, Table } from "../ui/table.tsx";
 import { showToast } from "../ui/toast.tsx";
 import { useDialog } from "../ui/use-dialog.ts";
 import { alterCluster, BalanceProgress } from "./balance-progress.tsx";
+import { MemoryCard } from "./memory-card.tsx";
 import { nodeColumns } from "./node-columns.tsx";
 import { PlanDialog } from "./plan-dialog.tsx";
 
@@ -68,6 +69,7 @@ export function NodesScreen() {
             <section class="card nodes" aria-label="Nodes">
               <Table columns={data.nodes.length > 1 ? [...nodeColumns, actions] : nodeColumns} rows={data.nodes} />
             </section>
+            <MemoryCard nodes={data.nodes} />
             <Quorum list={data} />
           </>
         )}

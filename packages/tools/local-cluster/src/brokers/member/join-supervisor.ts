@@ -73,6 +73,7 @@ function siblingsOf(
     } else if (await retireIfSurplus(assignment, serving, signal)) await supervisor.reportRetired();
   }
   return {
+    brokerCount: assignment.brokerCount,
     sharePorts: ({ tcp, loadNetwork }) => ({
       tcp: {
         ...tcp,

@@ -1,0 +1,102 @@
+// Reports the catalog to the memory budget and the limits: its shards, and the copies that watchers keep.
+
+import type { CatalogTable, CatalogWatchEvent } from "@varve/api";
+import { type CatalogShard, tableCopyMemory } from "@varve/coordinators";
+import { type Holder, type LimitUse, type MemoryUse, totalUse } from "@varve/runtime";
+import type { BrokerContext } from "../context.ts";
+import type { ShardHost } from "../coordinators/shard-host.ts";
+
+/** The sizes of the entries that one watch has delivered. */
+class CopyTotals {
+  bytes = 0;
+  valueBytes = 0;
+  readonly table: string;
+  /** A deletion does not say how large its entry was. */
+  readonly #valueLengths = new Map<string, number>();
+
+  constructor(table: string) {
+    this.table = table;
+  }
+
+  get size(): number {
+    return this.#valueLengths.size;
+  }
+
+  apply(event: CatalogWatchEvent): void {
+    if (event.kind === "synced") return;
+    if (event.kind === "reset") {
+      this.#valueLengths.clear();
+      this.bytes = 0;
+      this.valueBytes = 0;
+      return;
+    }
+    for (const { key, entry } of event.updates) {
+      this.#count(key, -1);
+      if (entry === undefined) this.#valueLengths.delete(key);
+      else this.#valueLengths.set(key, entry.value.length);
+      this.#count(key, 1);
+    }
+  }
+
+  #count(key: string, sign: 1 | -1): void {
+    const length = this.#valueLengths.get(key);
+    if (length === undefined) return;
+    this.bytes += sign * (key.length + length);
+    this.valueBytes += sign * length;
+  }
+}
+
+export class CatalogBudget {
+  readonly #host: ShardHost<CatalogShard>;
+  readonly #copies = new Set<CopyTotals>();
+  /** By name. Only the gateways' code declares tables, so there are few. */
+  readonly #declared = new Map<string, CatalogTable>();
+
+  constructor({ memory, limits }: Pick<BrokerContext, "memory" | "limits">, host: ShardHost<CatalogShard>) {
+    this.#host = host;
+    host.reportMemory(
+      "catalog",
+      (shard) => totalUse(shard.memory(), ([, use]) => use),
+      (shard) => Array.from(shard.memory(), ([table, use]) => holderOf(`table ${table}`, use)),
+    );
+    const memoryOf = (copy: CopyTotals) => tableCopyMemory(copy.table, copy);
+    memory.add("catalog", {
+      use: () => totalUse(this.#copies, memoryOf),
+      holders: () => Array.from(this.#copies, (copy) => holderOf(`the copy of table ${copy.table}`, memoryOf(copy))),
+    });
+    limits.watch("catalog-entries", () => this.#uses("entries"));
+    limits.watch("catalog-bytes", () => this.#uses("bytes"));
+  }
+
+  /** A table's limits are not stored: each write declares them. */
+  declare(table: CatalogTable): void {
+    this.#declared.set(table.name, table);
+  }
+
+  /** Passes a watch through, and counts its entries as long as it runs. */
+  async *counted(table: CatalogTable, events: AsyncIterable<CatalogWatchEvent>): AsyncIterable<CatalogWatchEvent> {
+    const copy = new CopyTotals(table.name);
+    this.#copies.add(copy);
+    try {
+      for await (const event of events) {
+        copy.apply(event);
+        yield event;
+      }
+    } finally {
+      this.#copies.delete(copy);
+    }
+  }
+
+  *#uses(unit: "entries" | "bytes"): Iterable<LimitUse> {
+    for (const [partition, shard] of this.#host.loaded()) {
+      for (const usage of shard.usage()) {
+        const max = this.#declared.get(usage.table)?.[`${unit}Max`];
+        if (max !== undefined) yield { place: `shard ${partition} of table ${usage.table}`, used: usage[unit], max };
+      }
+    }
+  }
+}
+
+function holderOf(name: string, { heapBytes, bufferBytes }: Required<MemoryUse>): Holder {
+  return { name, amount: heapBytes + bufferBytes };
+}

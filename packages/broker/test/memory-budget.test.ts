@@ -1,0 +1,107 @@
+// The decisions of a memory budget, for broker 1 with 1,000 bytes of heap and 2,000 in all.
+
+import type { MemoryReport } from "@varve/api";
+import type { NodeId, PartitionId, TopicId } from "@varve/model";
+import { type MemoryOwner, type MemoryUse, memoryOwners } from "@varve/runtime";
+import { expect, test } from "vitest";
+import { MemoryBudget } from "../src/budget/memory-budget.ts";
+
+const idOf = (partition: number): PartitionId => ({ topicId: "shards" as TopicId, partition });
+
+/** Broker 2 leads partition 0, and broker 1 all others. Each succeeds the other. */
+function rig() {
+  const state = { nowMs: 0, firstLeader: 2 };
+  const budget = new MemoryBudget({
+    nodeId: 1 as NodeId,
+    clock: { monotonicMs: () => state.nowMs },
+    capacity: () => ({ heapBytes: 1_000, totalBytes: 2_000 }),
+    succession({ partition }) {
+      const leader = partition === 0 ? state.firstLeader : 1;
+      return { leader: leader as NodeId, successor: (3 - leader) as NodeId };
+    },
+    onRejection() {},
+  });
+  return {
+    state,
+    budget,
+    hold(owner: MemoryOwner, use: MemoryUse, partition?: number) {
+      budget.add(owner, { use: () => use, led: () => (partition === undefined ? [] : [[idOf(partition), use]]) });
+    },
+    receive(heapBytes: number, more: Partial<MemoryReport> = {}) {
+      const led = [{ id: idOf(0), owner: "groups", heapBytes, bufferBytes: 0 }];
+      budget.receive({
+        nodeId: 2 as NodeId,
+        heapBudgetBytes: 1_000,
+        totalBudgetBytes: 2_000,
+        resident: [],
+        led,
+        ...more,
+      });
+      budget.assess();
+    },
+    closedToNew: () => memoryOwners.filter((owner) => budget.gate(owner).rejectionOfNew("x")),
+    closedToGrowth: () => memoryOwners.filter((owner) => budget.gate(owner).rejectionOfGrowth("x")),
+  };
+}
+
+test("a full budget stops the largest owner's new entities, and a tenth more stops every large owner", () => {
+  const { hold, closedToNew, closedToGrowth } = rig();
+  hold("groups", { heapBytes: 700 });
+  hold("queues", { heapBytes: 290 });
+  expect(closedToNew()).toEqual([]);
+  hold("catalog", { heapBytes: 10 });
+  expect(closedToNew()).toEqual(["groups"]);
+  expect(closedToGrowth()).toEqual([]);
+  hold("queues", { heapBytes: 100 });
+  expect(closedToNew()).toEqual(["groups", "queues"]);
+  expect(closedToGrowth()).toEqual(["groups", "queues"]);
+});
+
+test("buffers count against the container, and not against the heap", () => {
+  const { hold, closedToNew, budget } = rig();
+  hold("queues", { heapBytes: 0, bufferBytes: 1_900 });
+  expect(closedToNew()).toEqual([]);
+  hold("groups", { heapBytes: 100 });
+  expect(closedToNew()).toEqual(["queues"]);
+  expect(budget.summary().budgetBytes).toBe(2_000);
+});
+
+test("a broker keeps space for a peer's shard, and counts it once after taking it over", () => {
+  const { hold, receive, budget, state, closedToNew } = rig();
+  receive(600);
+  expect(budget.summary().failoverBytes).toBe(600);
+  state.firstLeader = 1;
+  hold("groups", { heapBytes: 600 }, 0);
+  expect(closedToNew()).toEqual([]);
+  expect(budget.summary().failoverBytes).toBe(0);
+});
+
+test("a broker stops the state that its smaller successor could not load", () => {
+  const { hold, receive, budget } = rig();
+  hold("groups", { heapBytes: 300 }, 1);
+  receive(0, { heapBudgetBytes: 300 });
+  expect(budget.gate("groups").rejectionOfNew("x")?.message).toMatch(/broker 2 uses 100% .* if broker 1 fails/);
+});
+
+test("a successor's own connections do not stop those of this broker", () => {
+  const { hold, receive, closedToNew } = rig();
+  hold("groups", { heapBytes: 50 }, 1);
+  receive(0, { resident: [{ owner: "gateways", heapBytes: 1_000, bufferBytes: 0 }] });
+  expect(closedToNew()).toEqual([]);
+});
+
+test("a successor without a recent report is presumed as full as this broker", () => {
+  const { hold, receive, closedToNew, state, budget } = rig();
+  hold("groups", { heapBytes: 500 }, 1);
+  receive(0);
+  expect(closedToNew()).toEqual([]);
+  state.nowMs += 60_000;
+  budget.assess();
+  expect(closedToNew()).toEqual(["groups"]);
+});
+
+test("the report of many partitions is small, and keeps their sum", () => {
+  const { hold, budget } = rig();
+  for (let partition = 1; partition <= 1_500; partition += 1) hold("queues", { heapBytes: 2 }, partition);
+  expect(budget.assess().report.led).toMatchObject([{ owner: "queues", heapBytes: 3_000 }]);
+});

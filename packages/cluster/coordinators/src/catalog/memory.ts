@@ -1,0 +1,94 @@
+// What the catalog's tables cost in memory, and which of their writes the memory budget may reject.
+
+import type { CatalogUpdate } from "@varve/api";
+import type { Failure } from "@varve/model";
+import type { MemoryGate, MemoryUse } from "@varve/runtime";
+import type { TableState } from "./table-state.ts";
+
+interface TableProfile {
+  /**
+   * Matches the keys of what clients create. A table's other keys, such as leases, claims and
+   * tombstones, serve existing work and deletions, so the budget never rejects them.
+   */
+  readonly entityKeys?: RegExp;
+  /** The entries come and go with the messages of existing queues, so they count as growth. */
+  readonly followsTraffic?: true;
+  /** The heap that the table's hosted service needs for each entry. */
+  readonly serviceBytes?: number;
+  /** What a watcher keeps of each value. By default it keeps the parsed value. */
+  readonly copiedValues?: "bytes" | "none";
+}
+
+const anyKey = { entityKeys: /^/ };
+const named = { entityKeys: /^entry\0/ };
+const traffic = { ...anyKey, followsTraffic: true } as const;
+
+/** By name, since a shard's leader need not have loaded the gateway that declares the table. */
+const profiles = new Map<string, TableProfile>([
+  ["amqp-declarations", { entityKeys: /^(exchange|queue|binding|vhost|policy)\0/ }],
+  ["mqtt-retained-messages", { entityKeys: /^[^\0]/, copiedValues: "none" }],
+  // Every connection has an entry, so the gateway itself decides which sessions are new state.
+  ["mqtt.sessions", { copiedValues: "bytes" }],
+  ["pubsub.schemas", anyKey],
+  ["pubsub.snapshots", named],
+  ["pubsub.subscriptions", named],
+  ["pubsub.topics", named],
+  ["pulsar-namespaces", anyKey],
+  ["pulsar-schemas", anyKey],
+  ["pulsar-subscriptions", named],
+  ["schedules", { entityKeys: /^schedule .*spec$/s, serviceBytes: 1_800 }],
+  ["schemas", { entityKeys: /^(body|i\/version|i\/settings)\// }],
+  ["sns.outbox", traffic],
+  ["sns.subscriptions", anyKey],
+  ["sns.topics", named],
+  ["sqs.deduplication-ids", traffic],
+  ["sqs.queues", named],
+  ["temporary-queues", { entityKeys: /^queue\0/ }],
+]);
+
+/** The entry, its typed array and its places in the indexes. */
+const entryHeapBytes = 380;
+const copiedEntryHeapBytes = { bytes: 1_400, none: 280, parsed: 400 };
+/** An entity may always grow by this much in one write, so that it can be marked as paused or deleted. */
+const statusBytesMax = 256;
+
+export interface TableTotals {
+  readonly size: number;
+  /** Of keys and values. */
+  readonly bytes: number;
+  readonly valueBytes: number;
+}
+
+export function tableMemory(name: string, { size, bytes, valueBytes }: TableTotals): Required<MemoryUse> {
+  const perEntry = entryHeapBytes + (profiles.get(name)?.serviceBytes ?? 0);
+  return { heapBytes: size * perEntry + bytes - valueBytes, bufferBytes: valueBytes };
+}
+
+/** The memory of the copy that a watcher keeps of these entries. */
+export function tableCopyMemory(name: string, { size, bytes, valueBytes }: TableTotals): Required<MemoryUse> {
+  const values = profiles.get(name)?.copiedValues ?? "parsed";
+  return {
+    heapBytes: size * copiedEntryHeapBytes[values] + bytes - (values === "parsed" ? 0 : valueBytes),
+    bufferBytes: values === "bytes" ? valueBytes : 0,
+  };
+}
+
+/** Asks the gate if the updates, taken together, add entities to the table or enlarge them. */
+export function memoryRejection(
+  gate: MemoryGate,
+  name: string,
+  stored: TableState,
+  updates: readonly CatalogUpdate[],
+): Failure | undefined {
+  const { entityKeys, followsTraffic = false } = profiles.get(name) ?? {};
+  let addedCount = 0;
+  let addedBytes = 0;
+  for (const { key, entry } of updates) {
+    if (!entityKeys?.test(key)) continue;
+    const before = stored.get(key);
+    addedCount += (entry ? 1 : 0) - (before ? 1 : 0);
+    addedBytes += (entry?.value.length ?? 0) - (before?.value.length ?? 0) - statusBytesMax;
+  }
+  if (addedCount > 0 && !followsTraffic) return gate.rejectionOfNew(`a new entry in ${name}`);
+  return addedCount > 0 || addedBytes > 0 ? gate.rejectionOfGrowth(`more data in ${name}`) : undefined;
+}

@@ -1,0 +1,50 @@
+// Each broker's memory budget, and the owners of the state that fills it.
+
+import type { NodeRow } from "@varve/rest-api";
+import { bytes } from "../text/format.ts";
+import { Card } from "../ui/page.tsx";
+import { column, Table } from "../ui/table.tsx";
+
+type Row = NonNullable<NonNullable<NodeRow["details"]>["memory"]> & { readonly nodeId: number };
+
+/** Health warns from the first of these shares, and the broker rejects new state from the second. */
+const budgetShares = { warn: 0.8, bad: 1 };
+
+export function MemoryCard({ nodes }: { nodes: readonly NodeRow[] }) {
+  const rows = nodes.flatMap(({ nodeId, details }): Row[] => (details?.memory ? [{ nodeId, ...details.memory }] : []));
+  if (rows.length === 0) return null;
+  const inUse = rows.flatMap(({ owners }) => owners.filter(({ usedBytes }) => usedBytes > 0));
+  const names = [...new Set(inUse.map(({ owner }) => owner))].sort();
+  const columns = [
+    column<Row>("Broker", ({ nodeId }) => <strong>Broker {nodeId}</strong>),
+    column<Row>("Budget", (row) => <Fill row={row} />),
+    ...names.map((name) =>
+      bytesColumn(
+        name.charAt(0).toUpperCase() + name.slice(1),
+        ({ owners }) => owners.find(({ owner }) => owner === name)?.usedBytes ?? 0,
+      ),
+    ),
+    bytesColumn("Kept for a failover", ({ failoverBytes }) => failoverBytes),
+  ];
+  return (
+    <Card title="Memory by owner">
+      <Table columns={columns} rows={rows} />
+    </Card>
+  );
+}
+
+function bytesColumn(title: string, bytesOf: (row: Row) => number) {
+  return { title, isNumeric: true, cell: (row: Row) => bytes(bytesOf(row)) };
+}
+
+function Fill({ row: { owners, failoverBytes, budgetBytes } }: { row: Row }) {
+  const total = owners.reduce((sum, { usedBytes }) => sum + usedBytes, failoverBytes);
+  const share = total / budgetBytes;
+  const tone = share >= budgetShares.bad ? "bad" : share >= budgetShares.warn ? "warn" : "";
+  return (
+    <div class="disk">
+      {bytes(total)} of {bytes(budgetBytes)}
+      <progress class={tone} aria-label="Share of the memory budget in use" value={share} />
+    </div>
+  );
+}

@@ -1,0 +1,18 @@
+// Sizes the memory budget of a server that has its own process, and exports the size of its heap.
+
+import type { MeasureCapacity, Metrics } from "@varve/runtime";
+import { nodeMemoryCapacity, processMemoryLimits } from "@varve/runtime/node";
+
+/** @param brokerCount the broker processes that share this node's container. */
+export function measureMemory(metrics: Metrics, brokerCount: number): MeasureCapacity {
+  const { heapBytes, totalBytes } = processMemoryLimits();
+  metrics.gauge(
+    { name: "varve_heap_limit_bytes", help: "Limit of the JavaScript heap's old generation." },
+    () => heapBytes,
+  );
+  metrics.gauge(
+    { name: "varve_heap_used_bytes", help: "JavaScript heap in use, including garbage." },
+    () => process.getBuiltinModule("node:v8").getHeapStatistics().used_heap_size,
+  );
+  return nodeMemoryCapacity({ heapBytes, totalBytes: totalBytes / brokerCount });
+}

@@ -1,0 +1,148 @@
+// Three nodes with a small memory budget are filled with each kind of state, until they reject it.
+
+import { connect } from "@varve/client";
+import { expect, test } from "vitest";
+import { drivers } from "../../support/protocols/drivers.ts";
+import { password, Stage } from "../../support/protocols/stage.ts";
+import { simulatedHashing, superUser } from "../security/plan.ts";
+
+const config = {
+  "access.control": "enforce",
+  "offsets.topic.num.partitions": 3,
+  "transaction.state.log.num.partitions": 1,
+  "transactional.id.expiration.ms": 20_000,
+  "catalog.topic.num.partitions": 1,
+  "mqtt.retained.messages": 10,
+} as const;
+const stage = await Stage.start(3, config, ["mqtt", "amqp"]);
+const { varve, world } = stage;
+const { admin } = varve;
+const mqtt = drivers.find(({ protocol }) => protocol === "mqtt")!;
+const amqp = drivers.find(({ protocol }) => protocol === "amqp")!;
+const root = { user: superUser.username, password: superUser.password };
+await stage.run(admin.createTopic({ name: "orders", partitions: 3 }));
+
+const noMemory = (text: string) => ({
+  code: "POLICY_VIOLATION",
+  message: expect.stringMatching(`no memory for .*${text}`),
+});
+const metric = (node: number, name: `varve_${string}`, labels?: Record<string, string>) =>
+  world.node(`n${node}`).ports.metrics.value(name, labels);
+const fillRatio = (nodes = [1, 2, 3]) => Math.max(...nodes.map((node) => metric(node, "varve_memory_fill_ratio")));
+const findings = async (kind: string, client = varve) =>
+  (await stage.run(client.admin.describeHealth())).findings!.filter((finding) => finding.kind === kind);
+
+async function setBudget(bytes: number): Promise<void> {
+  stage.budgetBytes = Math.ceil(bytes);
+  await world.runFor(3_000);
+}
+
+/** Adds entities in waves, until a whole wave is rejected. */
+async function fill(add: (name: string) => Promise<unknown>, nameLength = 200) {
+  const names: string[] = [];
+  for (let wave = 0; wave < 100; wave += 1) {
+    const tried = Array.from({ length: 20 }, () => stage.name("x").padStart(nameLength, "x"));
+    const results = await stage.run(Promise.allSettled(tried.map((name) => add(name).then(() => names.push(name)))));
+    if (results.every((result) => result.status === "rejected")) return { names, error: results[0]!.reason };
+    await world.runFor(200);
+  }
+  throw new Error("nothing was rejected");
+}
+
+test("topics are rejected before they are created, and only those that do not fit", async () => {
+  await setBudget(400_000);
+  const create = (name: string, partitions: number) => stage.run(admin.createTopic({ name, partitions }));
+  await expect(create("wide", 1_000)).rejects.toMatchObject(noMemory("topic wide with 1000 partitions"));
+  await expect(create("invalid", 1_000_000)).rejects.toMatchObject({ code: "INVALID_PARTITIONS" });
+  await expect(create("orders", 1_000)).rejects.toMatchObject({ code: "TOPIC_ALREADY_EXISTS" });
+  const { names, error } = await fill((name) => admin.createTopic({ name, partitions: 2 }), 8);
+  expect(error).toMatchObject(noMemory("varve topic rm"));
+  expect(fillRatio()).toBeGreaterThan(0.9);
+  expect(fillRatio()).toBeLessThan(1);
+
+  const username = await stage.user("monitor");
+  await stage.grant({ principal: `User:${username}`, operation: "describe", resourceType: "cluster" });
+  const ports = { ...world.node("monitor").ports, hashing: simulatedHashing };
+  const [{ address }] = (await stage.run(admin.describeHealth())).brokers;
+  const monitor = await stage.run(connect(address, { ports, auth: { username, password } }));
+  expect((await findings("largest-holders"))[0]!.what).toContain('topic "orders"');
+  expect(await findings("largest-holders", monitor)).toEqual([]);
+  expect(await findings("memory-budget", monitor)).toHaveLength(3);
+  await stage.run(monitor.close());
+
+  await stage.run(Promise.all(names.map((name) => admin.deleteTopic(name))));
+  await stage.settle();
+  expect(await findings("memory-budget")).toEqual([]);
+});
+
+test("new transactional ids are rejected until old ones expire, and a known id still commits", async () => {
+  await setBudget(250_000);
+  const commit = (id: string) => varve.transaction((tx) => tx.send("orders", { value: "v", partition: 0 }), { id });
+  const { names, error } = await fill(commit);
+  expect(error).toMatchObject(noMemory("transactional.id.expiration.ms"));
+  await stage.run(commit(names[0]!));
+  await world.runFor(41_000);
+  for (const node of [1, 2, 3]) expect(metric(node, "varve_memory_state_bytes", { owner: "transactions" })).toBe(0);
+  await stage.run(commit("later"));
+});
+
+test("a limit has a fill ratio, and one finding that names its largest holder", async () => {
+  await setBudget(2 ** 30);
+  for (const node of [1, 2]) {
+    const client = await stage.publisher(mqtt, { ...root, node });
+    for (let at = 0; at < 4; at += 1) client.publish(`kept/${node}/${at}`, "v", { isRetained: true });
+    expect(await stage.until(() => client.acks === 4)).toBe(true);
+    await stage.settle();
+    expect(metric(1, "varve_limit_fill_ratio", { limit: "mqtt-retained-messages" })).toBe(0.4 * node);
+    expect(await findings("limit")).toHaveLength(node - 1);
+  }
+  expect(await findings("limit")).toMatchObject([
+    {
+      what: expect.stringContaining("8 of at most 10 retained"),
+      next: expect.stringContaining("mqtt.retained.messages"),
+    },
+  ]);
+  expect(await findings("largest-holders")).toMatchObject([{ what: expect.stringContaining(`${root.user} (8)`) }]);
+});
+
+test("a full catalog rejects new schedules and declarations, while existing ones work and can be deleted", async () => {
+  const consumer = await stage.subscriber(amqp, "news", root);
+  const publisher = await stage.publisher(amqp, root);
+  await stage.publisher(mqtt, { ...root, clientId: "known", isPersistent: true });
+  await setBudget(2.3 * metric(1, "varve_memory_state_bytes", { owner: "metadata" }) + 100_000);
+  const upsert = (name: string) =>
+    admin.schedules.upsert(name, { everyMs: 86_400_000, topic: "orders", record: { value: "v" } });
+  const { names, error } = await fill(upsert, 100);
+  expect(error).toMatchObject(noMemory("a new entry in schedules"));
+  await setBudget(stage.budgetBytes * 0.98);
+  expect((await stage.subscriber(amqp, "more", root)).errors.join()).toMatch(/506|no memory/);
+  const leader = [1, 2, 3].find((node) => metric(node, "varve_schedules") > 0)!;
+  const stranger = await stage.dial(mqtt, { node: leader });
+  expect(await stranger.logIn({ ...root, clientId: "new", isPersistent: true })).toBe(false);
+  await stage.publisher(mqtt, { ...root, node: leader, clientId: "known", isPersistent: true });
+  await stage.publisher(mqtt, { ...root, node: leader, clientId: "clean" });
+  publisher.publish("news", "still");
+  expect(await stage.until(() => consumer.payloads.includes("still"))).toBe(true);
+  await stage.run(admin.schedules.pause(names[0]!));
+  await stage.run(Promise.all(names.map((name) => admin.schedules.delete(name))));
+  await stage.run(upsert("later"));
+});
+
+test("subscriptions fill only their own node, and those that it has still get messages", async () => {
+  await setBudget(3 * metric(1, "varve_memory_state_bytes", { owner: "metadata" }) + 100_000);
+  const greedy = await stage.subscriber(mqtt, "first", root);
+  for (let at = 0; at < 500 && !greedy.isRejected; at += 1) await greedy.subscribe(`${at}${"/level".repeat(30)}`);
+  expect(greedy.errors).toHaveLength(1);
+  expect(await findings("memory-budget")).toMatchObject([
+    { brokerId: 1, severity: "problem", what: expect.stringContaining("the largest owner is gateways") },
+  ]);
+  expect((await stage.subscriber(mqtt, "other", { ...root, node: 2 })).errors).toEqual([]);
+  (await stage.publisher(mqtt, root)).publish("first", "still");
+  expect(await stage.until(() => greedy.payloads.includes("still"))).toBe(true);
+
+  await setBudget(stage.budgetBytes * 0.85);
+  expect(await (await stage.dial(mqtt)).logIn(root)).toBe(false);
+  greedy.wire.destroy();
+  await stage.settle();
+  expect((await stage.subscriber(mqtt, "later", root)).errors).toEqual([]);
+});
