@@ -155,6 +155,8 @@ export const featureLevels = {
   settledMarker: 7,
   /** Demotions in broker records, and the cluster's setting `auto.demotion.enable`. */
   demotions: 8,
+  /** Blocks of queue state with packed delayed jobs. */
+  packedJobs: 8,
 } as const;
 
 /** The run-time settings that a node does not know below a level. */

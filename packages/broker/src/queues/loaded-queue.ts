@@ -22,7 +22,7 @@ import { SlowRead } from "./reading/slow-read.ts";
 import { withInherited } from "./state/inherited-config.ts";
 import { Reservation } from "./state/reservation.ts";
 import { ReservationHandover } from "./state/reservation-handover.ts";
-import { StateWriter } from "./state/state-writer.ts";
+import { enableStoredForms, StateWriter } from "./state/state-writer.ts";
 
 export interface LoadedQueueOptions {
   /**
@@ -128,6 +128,7 @@ export class LoadedQueue {
       admitted: (offset, entry) => this.tracker.admitted(offset, entry),
       succeededBy: (offset, nextOffset) => this.tracker.succeededBy(offset, nextOffset),
     });
+    enableStoredForms(this.jobs, context.broker.metadata.image.featureLevel);
     this.tracker = new JobTracker(context, place, { ...options, commit: () => this.commit() });
     this.slowRead = new SlowRead(context.broker.clock, () => this.wakeNext());
     this.slowBacklogScan = new SlowRead(context.broker.clock, () => this.wakeNext());
@@ -209,6 +210,7 @@ export class LoadedQueue {
     this.source.followLogStart();
     if (this.waiters.size > 0) this.jobs.times.noteUse(now);
     this.jobs.advance(now);
+    if (this.source.isBehindLogStart) this.#schedule();
     return now;
   }
 
@@ -255,7 +257,7 @@ export class LoadedQueue {
   hasWork(selection?: Selection): boolean {
     if (this.isSuspended || this.slowRead.isPending) return false;
     // Dropping deleted jobs may free their keys and locks.
-    if (this.place.partition.history.logStart > this.jobs.head.floor) return true;
+    if (this.source.isBehindLogStart) return true;
     const { clock } = this.#context.broker;
     if (selection?.follows !== undefined) return this.jobs.next(instant(clock), selection) !== undefined;
     return this.jobs.canLock && (this.canScan || this.jobs.hasCandidates(instant(clock), selection?.view));
@@ -292,8 +294,8 @@ export class LoadedQueue {
    */
   get canReadAhead(): boolean {
     if (!this.source.hasUnread) return false;
-    const { jobs, blocks } = this.jobs.counts;
-    return jobs < trackedJobsMax && blocks < this.#options.blocksMax() && !this.tracker.isBlocked;
+    const { indexed, blocks } = this.jobs.counts;
+    return indexed < trackedJobsMax && blocks < this.#options.blocksMax() && !this.tracker.isBlocked;
   }
 
   /**

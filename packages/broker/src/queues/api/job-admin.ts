@@ -27,6 +27,8 @@ const listStepJobs = 4_096;
  * a transaction marker.
  */
 const purgeReadJobsMax = 100_000;
+/** How many jobs a purge removes before it responds, which bounds the request's duration and its state write. */
+const purgedJobsMax = 500_000;
 
 /**
  * Lists one page of a queue partition's jobs in offset order, including records that the queue has not
@@ -53,7 +55,8 @@ export async function listJobs(
     queue.advance();
     if (jobs.head.readOffset < aheadEnd && queue.canReadAhead) await queue.scan({ isAhead: true });
     else if (next < jobs.head.readOffset) {
-      const tracked = jobs.peek(next, states.length === 0 ? wanted : listStepJobs);
+      const tracked =
+        states.length === 0 ? jobs.peek(next, wanted) : jobs.peek(next, listStepJobs, states.includes("delayed"));
       found.push(...tracked.filter(isListed));
       next = tracked.length === 0 ? jobs.head.readOffset : tracked.at(-1)!.offset + 1;
     } else {
@@ -113,6 +116,7 @@ export async function purgeJobs(queue: LoadedQueue, request: PurgeRequest, clock
     purged += step.purged;
     next = step.next;
     const { readOffset } = jobs.head;
+    if (purged >= purgedJobsMax) return { purged, beforeOffset, more: true };
     if (next < Math.min(readOffset, beforeOffset)) continue;
     if (readOffset >= beforeOffset || unreadStates === 0) return { purged, beforeOffset, more: false };
     if (unreadStates === 2 && beforeOffset - readOffset > purgeReadJobsMax) {

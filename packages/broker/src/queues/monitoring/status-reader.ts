@@ -116,6 +116,7 @@ export class StatusReader {
     const queue = this.#queue;
     const { jobs, source } = queue;
     const now = queue.advance();
+    if (source.isBehindLogStart) return async () => source.followLogStart();
     if (!jobs.hasCandidates(now) && queue.canScan) return async () => queue.scan();
     if (!queue.canReadAhead) return undefined;
     if (jobs.head.readOffset < source.backlogScanner.expiredEnd(now.wallMs))

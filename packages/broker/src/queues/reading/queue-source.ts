@@ -68,6 +68,8 @@ export class QueueSource {
    */
   #hasLargeRecords = false;
   #compiled: Filter = { text: "" };
+  /** The jobs that the steps of `followLogStart` have dropped so far. The last step logs them in one line. */
+  #unloggedLoss = 0;
 
   constructor(
     context: QueueContext,
@@ -126,24 +128,27 @@ export class QueueSource {
       .record();
   }
 
-  /** Drops the jobs that retention or DeleteRecords removed. */
+  /** Whether the log has lost records that the queue has yet to drop, with `followLogStart`. */
+  get isBehindLogStart(): boolean {
+    return this.#place.partition.history.logStart > this.#jobs.head.floor;
+  }
+
+  /** Drops a bounded number of the jobs that retention or DeleteRecords removed. */
   followLogStart(): void {
+    if (!this.isBehindLogStart) return;
     const { partition, leadership } = this.#place;
     const { logStart } = partition.history;
-    if (logStart <= this.#jobs.head.floor) return;
-    this.reportLoss(
-      this.#jobs.dropBelow(logStart, leadership.leaderEpoch),
-      "deleted",
-      `the log now starts at offset ${logStart}`,
-    );
+    const jobs = this.#jobs.dropBelow(logStart, leadership.leaderEpoch);
+    this.#countLoss(jobs, "deleted");
+    this.#unloggedLoss += jobs;
+    if (this.isBehindLogStart) return;
+    this.#logLoss(this.#unloggedLoss, "deleted", `the log now starts at offset ${logStart}`);
+    this.#unloggedLoss = 0;
   }
 
   reportLoss(jobs: number, cause: LossCause, reason: string): void {
-    if (jobs === 0) return;
-    this.#context.metrics.lost.add(jobs, { cause });
-    // Compaction removes superseded records by design.
-    this.#jobs.noteRemoved(jobs, cause === "compacted" ? undefined : this.#context.broker.clock.wallMs());
-    this.#place.logger[cause === "compacted" ? "debug" : "warn"]("queue lost unfinished jobs", { jobs, cause, reason });
+    this.#countLoss(jobs, cause);
+    this.#logLoss(jobs, cause, reason);
   }
 
   /**
@@ -177,6 +182,18 @@ export class QueueSource {
       return summaryOf({ ...job, state, deliveryCount: 0, priority, expiresMs });
     });
     return { jobs, nextOffset: Math.max(nextOffset, this.#place.partition.history.logStart) };
+  }
+
+  #countLoss(jobs: number, cause: LossCause): void {
+    if (jobs === 0) return;
+    this.#context.metrics.lost.add(jobs, { cause });
+    // Compaction removes superseded records by design.
+    this.#jobs.noteRemoved(jobs, cause === "compacted" ? undefined : this.#context.broker.clock.wallMs());
+  }
+
+  #logLoss(jobs: number, cause: LossCause, reason: string): void {
+    if (jobs === 0) return;
+    this.#place.logger[cause === "compacted" ? "debug" : "warn"]("queue lost unfinished jobs", { jobs, cause, reason });
   }
 
   get #filter(): Filter {
@@ -259,7 +276,7 @@ export class QueueSource {
     const { runs, nextOffset, bytes, chunks, corruption } = isComplete ? found : yield* this.#read(offset, undefined);
     this.#cache.add(runs, bytes, chunks, (cached) => this.#jobs.has(cached));
     if (nextOffset <= offset || runs[0]?.offset === offset) return;
-    const gone = this.#jobs.finishRange(offset, runs[0]?.offset ?? nextOffset);
+    const gone = this.#jobs.edits.drop(offset, runs[0]?.offset ?? nextOffset).dropped;
     const cause = corruption === undefined ? "compacted" : "corrupt";
     this.reportLoss(gone, cause, corruption ?? `offset ${offset} has no record`);
   }

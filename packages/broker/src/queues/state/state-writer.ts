@@ -121,10 +121,11 @@ export class StateWriter {
 }
 
 /** Lets the queue store the fields that every broker at the cluster's feature level can read. */
-function enableStoredForms(jobs: JobQueue, featureLevel: number): void {
+export function enableStoredForms(jobs: JobQueue, featureLevel: number): void {
   if (featureLevel >= featureLevels.jobs) jobs.storeAllCounters();
   if (featureLevel >= featureLevels.jobHandovers) jobs.storeRevokedJobs();
   if (featureLevel >= featureLevels.orphanedLocks) jobs.storeHolders();
   if (featureLevel >= featureLevels.inheritedWaits) jobs.storeWaits();
   if (featureLevel >= featureLevels.storedRuns) jobs.storeRuns();
+  if (featureLevel >= featureLevels.packedJobs) jobs.packJobs();
 }

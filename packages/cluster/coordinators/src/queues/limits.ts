@@ -28,6 +28,14 @@ export const queueSessionTimeoutMs = 15_000;
  */
 export const reservationLeaseMs = 2_000;
 
+/** The most jobs that one call moves between indexes or drops, so that no call blocks the event loop for long. */
+export const stepJobs = 4_096;
+/**
+ * How many packed jobs a partition may have before further ones get their ledger entries only when they
+ * are due. An entry takes several times the memory of a packed job.
+ */
+export const registeredDelayedJobsMax = 100_000;
+
 /** The most unfinished jobs that a leader keeps per group and partition. At the limit it reads no more records. */
 export const trackedJobsMax = 2_000_000;
 /**

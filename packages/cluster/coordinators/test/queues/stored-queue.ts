@@ -3,7 +3,7 @@
 import { parseQueueConfig } from "@varve/model";
 import { JobQueue, ReadyView } from "../../src/queues/index.ts";
 
-const observer = { count() {}, finished() {}, admitted() {}, succeededBy() {} };
+const silent = { count() {}, finished() {}, admitted() {}, succeededBy() {} };
 
 export class StoredQueue {
   readonly blocks = new Map<number, Uint8Array>();
@@ -11,9 +11,18 @@ export class StoredQueue {
   /** How far the wall clock is off. */
   wallErrorMs = 0;
   jobs: JobQueue;
+  /** Whether delayed jobs are packed. A change applies from the next `reload`. */
+  isPacked: boolean;
+  readonly #create: (settings) => JobQueue;
 
-  constructor(config: Record<string, string | number> = {}) {
-    this.jobs = new JobQueue(settingsOf(config), observer);
+  constructor(config: Record<string, string | number> = {}, { isPacked = false, observer = {} } = {}) {
+    this.#create = (settings) => {
+      const jobs = new JobQueue(settings, { ...silent, ...observer });
+      if (this.isPacked) jobs.packJobs();
+      return jobs;
+    };
+    this.isPacked = isPacked;
+    this.jobs = this.#create(settingsOf(config));
     this.jobs.reset(0, 0);
   }
 
@@ -68,11 +77,13 @@ export class StoredQueue {
     }
   }
 
-  /** Continues from the stored blocks, as a new leader would. */
-  reload(): void {
-    this.jobs = new JobQueue(this.jobs.settings, observer);
-    for (const [index, bytes] of [...this.blocks].sort(([one], [other]) => one - other))
+  /** Continues from the stored blocks, as a new leader would, whose log may end at `truncatedTo`. */
+  reload(truncatedTo?: number): void {
+    this.jobs = this.#create(this.jobs.settings);
+    for (const [index, bytes] of [...this.blocks].sort(([one], [other]) => one - other)) {
       this.jobs.restore({ index, bytes }, this.now);
+      if (index === 0 && truncatedTo !== undefined) this.jobs.truncate(truncatedTo, 0);
+    }
   }
 
   offsets(): number[] {

@@ -22,6 +22,7 @@ import {
 } from "@varve/model";
 import type { Decision } from "../../shard/index.ts";
 import { guaranteedBlocks, queuePartitionsPerShardMax, queueShardBytesMax, queuesPerShardMax } from "../limits.ts";
+import { keepable } from "../partition/block-bytes.ts";
 import { hashText } from "../partition/hash.ts";
 import type { QueueRecord } from "./records.ts";
 import { type ShardState, type StoredGroup, type StoredPartition, takeBlocks } from "./state.ts";
@@ -199,12 +200,11 @@ export function writeState(
     );
     if (growth > 0 && stored.size > guaranteedBlocks) throw shardFull(groupId);
   }
-  // The copy keeps a stored block from pinning the buffer of a whole request.
   const records = blocks.map(
     ({ index, bytes }): QueueRecord => ({
       kind: "block",
       key: { groupId, topicId: id.topicId, partition: id.partition, index },
-      value: bytes.length === 0 ? null : { bytes: new Uint8Array(bytes) },
+      value: bytes.length === 0 ? null : { bytes: keepable(bytes) },
     }),
   );
   return { records, response: configOf(state, groupId) };

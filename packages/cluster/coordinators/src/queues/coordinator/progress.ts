@@ -1,7 +1,7 @@
 // Reads from a partition's stored blocks how far its group has come, without asking the leader.
 
 import { failureOf } from "@varve/model";
-import { decodeJobs } from "../partition/block-codec.ts";
+import { offsetsIn } from "../partition/block-codec.ts";
 import { blockIndexesPerLog } from "../partition/block-log.ts";
 import { decodeHead, headIndex } from "../partition/head-codec.ts";
 import type { StoredPartition } from "./state.ts";
@@ -18,7 +18,7 @@ export function storedStartOf(partition: StoredPartition | undefined): number {
     let index = Number.POSITIVE_INFINITY;
     for (const each of partition.blocks.keys()) if (each !== headIndex && each < index) index = each;
     const bytes = index < blockIndexesPerLog ? partition.blocks.get(index) : undefined;
-    const first = bytes && decodeJobs({ index, bytes })[0]?.job.offset;
+    const first = bytes && Math.min(...offsetsIn({ index, bytes }));
     return Math.max(floor, Math.min(readOffset, first ?? readOffset));
   } catch (error) {
     failureOf(error);

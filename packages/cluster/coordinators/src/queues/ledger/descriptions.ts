@@ -11,7 +11,7 @@ import { admissionOf, isNeeded, nextOffsetOf } from "./entry-links.ts";
 import { hashJobId, isSameId } from "./id-hash.ts";
 import { entryAt, type LedgerPartition, type Located } from "./ledger-state.ts";
 import { endingKeptMsMin } from "./limits.ts";
-import { liveJobsWithId, settingsOf, storedHead } from "./stored-queue.ts";
+import { isUnregistered, liveJobsWithId, settingsOf, storedHead } from "./stored-queue.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -132,6 +132,8 @@ export class LedgerView {
       progress: progress?.bytes ?? noBytes,
       progressTimeMs: progress?.timeMs ?? 0,
     };
+    if (entry === undefined && jobId === "" && this.#isUnregistered(position))
+      return { ...known, state: "unfinished", keepsResult: true };
     if (entry === undefined || isOtherJob) return known;
     const { ending, keepsResult } = entry;
     if (ending === undefined) return { ...known, state: "unfinished", keepsResult };
@@ -164,6 +166,7 @@ export class LedgerView {
   admissionAt(position: JobPosition): JobAdmission | undefined {
     const entry =
       this.readState(position) === "read" ? entryAt(this.#partitionOf(position), position.offset) : undefined;
+    if (entry === undefined && this.#isUnregistered(position)) return "added";
     return entry && admissionOf(entry);
   }
 
@@ -202,6 +205,11 @@ export class LedgerView {
     const nextOffset = nextOffsetOf(entry);
     if (nextOffset === undefined) return this.#mustHaveOriginal(entry);
     return this.readState({ id, offset: nextOffset as Offset, topicName: "" }) === "unread";
+  }
+
+  #isUnregistered(position: JobPosition): boolean {
+    if (this.readState(position) !== "read") return false;
+    return isUnregistered(this.#state, { groupId: this.#groupId, ...position.id }, position.offset);
   }
 
   #partitionOf({ id }: JobPosition): LedgerPartition | undefined {

@@ -91,6 +91,7 @@ export class JobLedger {
     const heads = blocks.flatMap(({ index, bytes }) => (index === headIndex ? (headOf(bytes) ?? []) : []));
     this.#wake(records);
     this.#wakeRange(key, before?.readOffset ?? 0, heads.at(-1)?.readOffset ?? 0);
+    this.#wakeRange(key, before?.floor ?? 0, heads.at(-1)?.floor ?? 0);
     this.#keeper.changed();
     const response = await stored;
     if (before !== undefined && heads.length > 0) await this.#clean(key, stateEpoch, this.#follow(key, before, heads));
@@ -186,7 +187,7 @@ export class JobLedger {
     return this.#keeper.run(cleanup, isCurrent, (records) => this.#wake(records));
   }
 
-  /** Wakes the requests that wait for the offsets [start, end), which the leader has now read. */
+  /** Wakes the requests that wait for the offsets [start, end), which the leader has now read or dropped. */
   #wakeRange(key: PartitionKey, start: number, end: number): void {
     const ofGroup = this.#watchers.get(key.groupId);
     if (ofGroup === undefined || start >= end) return;

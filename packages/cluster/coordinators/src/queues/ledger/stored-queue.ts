@@ -5,9 +5,10 @@ import { failureOf, parseQueueConfig } from "@varve/model";
 import { configOf } from "../coordinator/decisions.ts";
 import type { PartitionKey } from "../coordinator/records.ts";
 import type { ShardState, StoredPartition } from "../coordinator/state.ts";
-import { decodeJobs } from "../partition/block-codec.ts";
+import { decodeBlock, offsetsIn } from "../partition/block-codec.ts";
 import { decodeHead, type Head, headIndex } from "../partition/head-codec.ts";
 import { blockOf } from "../partition/job-table.ts";
+import { hasPackedJob } from "../partition/packed-block.ts";
 import type { Located } from "./ledger-state.ts";
 
 export interface LedgerSettings {
@@ -63,11 +64,21 @@ export function listedJobs(state: ShardState, key: PartitionKey): (offset: numbe
     const index = blockOf(offset) + 1;
     if (last?.index !== index) {
       const bytes = storedPartition(state, key)?.blocks.get(index);
-      const jobs = bytes === undefined ? [] : readable(() => decodeJobs({ index, bytes }));
-      last = { index, offsets: jobs && new Set(jobs.map(({ job }) => job.offset)) };
+      const offsets = bytes === undefined ? [] : readable(() => offsetsIn({ index, bytes }));
+      last = { index, offsets: offsets && new Set(offsets) };
     }
     return last.offsets?.has(offset) ?? true;
   };
+}
+
+/** Whether the job at an offset that the queue has read is delayed, and gets its ledger entry only when it is due. */
+export function isUnregistered(state: ShardState, key: PartitionKey, offset: number): boolean {
+  const index = blockOf(offset) + 1;
+  const bytes = storedPartition(state, key)?.blocks.get(index);
+  if (bytes === undefined || !hasPackedJob(bytes, offset) || offset < (storedHead(state, key)?.floor ?? 0))
+    return false;
+  const packed = readable(() => decodeBlock({ index, bytes }).packed);
+  return packed?.job(packed.offsets.indexOf(offset)).isUnregistered ?? false;
 }
 
 /**

@@ -213,10 +213,11 @@ export class Acknowledgements {
   }
 
   #wasAccepted(offset: number): boolean {
-    const { head, bookkeeping } = this.#options.store;
+    const { head, bookkeeping, packed } = this.#options.store;
     return (
       head.floor <= offset &&
       offset < head.readOffset &&
+      !packed.has(offset) &&
       !this.#failed.has(offset) &&
       !bookkeeping.lapsed.includes(offset)
     );

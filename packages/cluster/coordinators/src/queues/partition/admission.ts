@@ -6,10 +6,12 @@ import { invariant, type Offset } from "@varve/model";
 import type { Flows } from "./flows.ts";
 import type { JobEdits } from "./job-edits.ts";
 import type { JobEndings, JobQueueObserver } from "./job-endings.ts";
+import type { JobPacking } from "./job-packing.ts";
 import type { JobRules } from "./job-rules.ts";
 import type { JobStore } from "./job-store.ts";
 import { blockOf, blockOffsets } from "./job-table.ts";
 import type { NewJob } from "./new-job.ts";
+import { isPackable } from "./packed-block.ts";
 import type { RecordRules } from "./record-rules.ts";
 import type { ReservedJobs } from "./reserved-jobs.ts";
 
@@ -20,6 +22,7 @@ export interface AdmissionOptions {
   readonly endings: JobEndings;
   readonly edits: JobEdits;
   readonly flows: Flows;
+  readonly packing: JobPacking;
   readonly observer: JobQueueObserver;
 }
 
@@ -64,6 +67,7 @@ export class Admission {
         this.#deduplicate(added, added.rules);
       else this.#add(added, "added", added.rules && this.#link(added, added.rules));
     }
+    this.#options.packing.flush();
     this.#options.endings.countSkipped();
     if (this.#skippedParents.size > 0) this.#skippedParents.clear();
     while (this.#newParents.length > 0) this.#options.flows.checkChildren(this.#newParents.pop()!);
@@ -193,6 +197,10 @@ export class Admission {
       keepsKeyPlace: false,
     };
     invariant(count === 1 || (rules === undefined && state === "ready"), "a job with a rule is part of a run");
+    if (store.packsJobs && isPackable(job, rules)) {
+      if (this.#options.packing.add(job, rules, added)) this.#report(added, admission);
+      return;
+    }
     this.#report(added, admission);
     if (rules !== undefined) index.rules.add(offset, rules);
     for (; job.offset < offset + count; job.offset += 1) {

@@ -2,12 +2,21 @@
 
 import type { QueueStateBlock } from "@varve/api";
 import { ByteWriter, ClusterError } from "@varve/model";
+import { isLeased } from "@varve/runtime";
 
 /**
  * The writer that all encoders of queue state share. The bytes that they return are views into its
  * buffers, not copies.
  */
 export const writer: ByteWriter = new ByteWriter(16_384);
+
+/**
+ * Returns bytes that may be kept: a copy, if they are part of a larger buffer that they would keep alive.
+ * A leader and a coordinator on one node thus share the blocks of packed jobs.
+ */
+export function keepable(bytes: Uint8Array): Uint8Array {
+  return bytes.length === bytes.buffer.byteLength && !isLeased(bytes) ? bytes : new Uint8Array(bytes);
+}
 
 /**
  * Checks a block's format version, and calls `decode` with its bytes.

@@ -9,6 +9,7 @@ import type { JobFailure } from "./job-index.ts";
 import type { JobRules } from "./job-rules.ts";
 import { blockOffsets, type Job } from "./job-table.ts";
 import type { Lock } from "./locks.ts";
+import { hasPackedJob, PackedBlock, packedVersion } from "./packed-block.ts";
 import { hasWaits, readRules, readWaits, writeRules, writeWaits } from "./rules-codec.ts";
 
 export interface StoredJob {
@@ -53,7 +54,7 @@ export interface JobDetails {
 }
 
 /**
- * A job block's highest format version. A version is written only once the cluster has reached its level
+ * The highest format version of unpacked jobs. A version is written only once the cluster has reached its level
  * in `featureLevels`: version 1 needs `jobs`, 2 `jobRules`, 3 `inheritedWaits`, and 4 `storedRuns`.
  */
 const versionMax = 4;
@@ -197,8 +198,42 @@ function writeTraits(job: Job, details: JobDetails): void {
   }
 }
 
+/** Puts a block's packed jobs, if it has any, before its other jobs, as `encodeJobs` has encoded them. */
+export function withPacked(packed: Uint8Array | undefined, rest: QueueStateBlock): QueueStateBlock {
+  if (packed === undefined) return rest;
+  if (rest.bytes.length === 0) return { index: rest.index, bytes: packed };
+  writer.restart();
+  writer.raw(packed);
+  writer.raw(rest.bytes);
+  return { index: rest.index, bytes: writer.view() };
+}
+
 /**
- * Decodes a stored block of unfinished jobs.
+ * Decodes a stored block of unfinished jobs into its packed jobs and its other jobs.
+ * @throws {ClusterError} INVALID_RECORD if it is malformed.
+ */
+export function decodeBlock(block: QueueStateBlock): { packed: PackedBlock | undefined; jobs: StoredJob[] } {
+  if (block.bytes[0] !== packedVersion) return { packed: undefined, jobs: decodeJobs(block) };
+  return decoding(block, packedVersion, () => {
+    const packed = new PackedBlock(block.index - 1, block.bytes);
+    const bytes = block.bytes.subarray(packed.byteLength);
+    const jobs = bytes.length === 0 ? [] : decodeJobs({ index: block.index, bytes });
+    if (jobs.some(({ job }) => hasPackedJob(block.bytes, job.offset))) throw new RangeError("it has a job twice");
+    return { packed, jobs };
+  });
+}
+
+/**
+ * The offsets of all jobs in a stored block, in no particular order.
+ * @throws {ClusterError} INVALID_RECORD if it is malformed.
+ */
+export function offsetsIn(block: QueueStateBlock): number[] {
+  const { packed, jobs } = decodeBlock(block);
+  return jobs.map(({ job }) => job.offset).concat(packed?.offsets ?? []);
+}
+
+/**
+ * Decodes what `encodeJobs` has written.
  * @throws {ClusterError} INVALID_RECORD if it is malformed.
  */
 export function decodeJobs(block: QueueStateBlock): StoredJob[] {

@@ -4,18 +4,18 @@ import type { JobChangeRequest, JobChangeResult, JobState } from "@varve/api";
 import { expiredJobCause } from "@varve/model";
 import type { Acknowledgements } from "./acknowledgements.ts";
 import type { JobEndings } from "./job-endings.ts";
+import { type JobPacking, jobsIn, stepEnd } from "./job-packing.ts";
 import type { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
-
-/** Jobs that one step of a purge looks at. */
-const purgeStepJobs = 4_096;
 
 export class JobEdits {
   readonly #store: JobStore;
   readonly #endings: JobEndings;
   readonly #acks: Acknowledgements;
+  readonly #packing: JobPacking;
 
-  constructor(store: JobStore, endings: JobEndings, acks: Acknowledgements) {
+  constructor(store: JobStore, endings: JobEndings, acks: Acknowledgements, packing: JobPacking) {
+    this.#packing = packing;
     this.#store = store;
     this.#endings = endings;
     this.#acks = acks;
@@ -28,6 +28,7 @@ export class JobEdits {
    */
   change(offset: number, action: JobChangeRequest["action"], nowMs: number): JobChangeResult {
     const { index } = this.#store;
+    this.#packing.unpack(offset);
     const job = index.table.get(offset);
     if (job === undefined) return "finished";
     if (action === "promote") {
@@ -58,22 +59,37 @@ export class JobEdits {
    */
   purge(states: readonly JobState[], start: number, end: number): { readonly purged: number; readonly next: number } {
     const { index, head } = this.#store;
-    let next = Math.min(end, head.readOffset);
+    const hasDelayed = states.includes("delayed");
+    const next = stepEnd(
+      hasDelayed ? jobsIn(this.#store, start) : index.table.from(start),
+      Math.min(end, head.readOffset),
+    );
+    if (hasDelayed) this.#packing.unpackToDrop(start, next);
     let purged = 0;
-    let seen = 0;
     for (const job of index.table.from(start)) {
-      if (job.offset >= end) break;
-      if (seen === purgeStepJobs) {
-        next = job.offset;
-        break;
-      }
-      seen += 1;
+      if (job.offset >= next) break;
       if (!states.includes(job.state) && !(job.state === "blocked" && states.includes("ready"))) continue;
       this.#remove(job, "purged");
       purged += 1;
     }
     this.#endings.count("purged", purged);
     return { purged, next };
+  }
+
+  /**
+   * Removes a bounded number of the jobs in [start, end), whose records are gone.
+   * @returns the number of jobs removed, and the offset at which to continue.
+   */
+  drop(start: number, end: number): { readonly dropped: number; readonly next: number } {
+    const next = stepEnd(jobsIn(this.#store, start, end), end);
+    this.#packing.unpackToDrop(start, next);
+    let dropped = 0;
+    for (const job of this.#store.index.table.from(start)) {
+      if (job.offset >= next) break;
+      this.#endings.finish(job, "removed");
+      dropped += 1;
+    }
+    return { dropped, next };
   }
 
   /**

@@ -7,6 +7,7 @@ import {
   deadCauseCharactersMax,
   deadStackCharactersMax,
   hotKeysMax,
+  stepJobs,
   trackedJobsMax,
 } from "../limits.ts";
 import type { LetterTarget } from "./dead-letter.ts";
@@ -21,8 +22,6 @@ import type { ReadyView } from "./ready-view.ts";
 import { type RevokedJob, RevokedJobs } from "./revoked-jobs.ts";
 import { SweptHeap } from "./swept-heap.ts";
 
-/** The most jobs that one call moves between indexes, so that no call blocks the event loop for long. */
-const stepJobs = 4_096;
 /**
  * The highest delivery count that Kafka's protocol can carry. The count of a job with unlimited attempts
  * stops here.
@@ -105,6 +104,8 @@ export class JobIndex {
   readonly #expiries = new SweptHeap((offset) => this.table.has(offset));
   #delayedCount = 0;
   #blockedCount = 0;
+  /** The offset from which blocked jobs must still be made ready, after the rules per key have changed. */
+  #unblockFrom: number | undefined;
   #causeCharacters = 0;
   #stackCharacters = 0;
 
@@ -135,9 +136,9 @@ export class JobIndex {
     return this.#ready.size > 0;
   }
 
-  /** The Unix time at which the next delayed job may be due; Infinity if no job is delayed. */
+  /** The Unix time from which `promote` may make a job ready; Infinity if it has no job to wait for. */
   get nextDueMs(): number {
-    return this.#delayed.firstRank;
+    return this.#unblockFrom === undefined ? this.#delayed.firstRank : 0;
   }
 
   /** The Unix time at which the next job may expire; Infinity if no job has an expiry. */
@@ -151,8 +152,9 @@ export class JobIndex {
    */
   configure(settings: QueueSettings): void {
     if (!this.keys.configure(settings)) return;
-    for (const job of this.table.from(0)) {
-      if (job.state === "blocked") this.#makeReady(job);
+    if (this.hasBlocked) this.#unblockFrom = 0;
+    this.#unblockSome();
+    for (const job of this.table.started()) {
       this.keys.adopt(job);
       this.earlyAccepts.changed(job);
     }
@@ -177,7 +179,7 @@ export class JobIndex {
     this.earlyAccepts.add(job);
   }
 
-  /** Adds a job, whose offset must be above all others. If the job is locked, the caller adds its lock. */
+  /** Adds a job. Jobs that were delivered must come in offset order, and the caller adds their locks. */
   add(job: Job, failure?: JobFailure): void {
     this.#place(job, failure);
     this.#watchExpiry(job);
@@ -204,8 +206,9 @@ export class JobIndex {
     if (job?.state === "blocked") this.#makeReady(job);
   }
 
-  /** Makes the delayed jobs that are due ready, at most `stepJobs` per call. */
+  /** Makes a bounded number of jobs ready: those that are due, or blocked by rules that no longer apply. */
   promote(nowMs: number): void {
+    this.#unblockSome();
     for (let step = 0; step < stepJobs && this.#delayed.firstRank <= nowMs; step += 1) {
       const job = this.table.get(this.#delayed.pop()!);
       if (job?.state !== "delayed" || job.dueMs > nowMs) continue;
@@ -255,7 +258,7 @@ export class JobIndex {
   next(nowMs: number, { view, keyBatching, ignoresLaterLocks = false, follows }: Selection): Job | undefined {
     // A due job that is still to be promoted may precede the ready jobs of its key.
     if (this.keys.order !== undefined && this.nextDueMs <= nowMs) return undefined;
-    if (this.nextExpiryMs <= nowMs) return undefined;
+    if (this.nextExpiryMs <= nowMs || this.#unblockFrom !== undefined) return undefined;
     if (follows !== undefined) return this.#follower(follows.owner, follows.offsets);
     const ready = view?.candidates ?? this.#ready;
     for (let step = 0; step < stepJobs; step += 1) {
@@ -271,6 +274,11 @@ export class JobIndex {
       if (isWanted || (job?.state === "ready" && !this.keys.passOver(job))) this.#place({ ...job!, state: "blocked" });
     }
     return undefined;
+  }
+
+  /** The offsets of up to `limit` ready jobs that are near the front of the queue, in no particular order. */
+  upcoming(limit: number): number[] {
+    return this.#ready.nearFirst(limit).filter((offset) => this.table.get(offset)?.state === "ready");
   }
 
   /** How many consecutive jobs can be locked in one step, starting with the job that `next` has just returned. */
@@ -350,14 +358,11 @@ export class JobIndex {
   /** Moves the due time of each job in backoff `byMs` earlier. @returns their offsets. */
   hastenRetries(byMs: number): number[] {
     const offsets: number[] = [];
-    this.#delayed.clear();
-    for (const job of this.table.from(0)) {
-      if (job.state !== "delayed") continue;
-      if (job.deliveryCount > 0) {
-        job.dueMs -= byMs;
-        this.table.put(job);
-        offsets.push(job.offset);
-      }
+    for (const job of this.table.started()) {
+      if (job.state !== "delayed" || job.deliveryCount === 0) continue;
+      job.dueMs -= byMs;
+      this.table.put(job);
+      offsets.push(job.offset);
       this.#delayed.push(job.offset, job.dueMs);
     }
     return offsets;
@@ -406,6 +411,18 @@ export class JobIndex {
     this.#ready.trim(this.table.size);
     this.#expiries.trim(this.table.size);
     this.#delayed.trim(this.#delayedCount);
+  }
+
+  #unblockSome(): void {
+    if (this.#unblockFrom === undefined) return;
+    let seen = 0;
+    for (const job of this.table.from(this.#unblockFrom)) {
+      if (!this.hasBlocked) break;
+      this.#unblockFrom = job.offset;
+      if (seen++ === stepJobs) return;
+      if (job.state === "blocked") this.#makeReady(job);
+    }
+    this.#unblockFrom = undefined;
   }
 
   #follower(owner: number, offsets: readonly number[]): Job | undefined {

@@ -13,7 +13,8 @@ import type { Instant } from "./instant.ts";
 import { JobEdits } from "./job-edits.ts";
 import { JobEndings, type JobQueueObserver } from "./job-endings.ts";
 import type { JobIndex, Selection } from "./job-index.ts";
-import { type JobsStatus, statusOf, summaryOf } from "./job-status.ts";
+import { JobPacking, jobsIn } from "./job-packing.ts";
+import { countsOf, type JobCounts, type JobsStatus, statusOf, summaryOf } from "./job-status.ts";
 import { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
 import { LockOwners } from "./lock-owners.ts";
@@ -37,6 +38,7 @@ export class JobQueue {
   /** The changes to jobs that do not come from their workers: cancelling, promoting, purging and expiry. */
   readonly edits: JobEdits;
   readonly dead: DeadJobs;
+  readonly packing: JobPacking;
   readonly #endings: JobEndings;
   readonly #admission: Admission;
   readonly #observer: JobQueueObserver;
@@ -53,15 +55,19 @@ export class JobQueue {
     countFailed: (deliveries) => this.#observer.count("failed", deliveries),
   });
   #settings: QueueSettings;
+  /** Whether `dropBelow` has left jobs whose records are deleted. No job is delivered until they are dropped. */
+  #isDropping = false;
 
   constructor(settings: QueueSettings, observer: JobQueueObserver) {
     this.#settings = settings;
     this.#observer = observer;
     const flows = new Flows(this.#store);
     this.#endings = new JobEndings(this.#store, flows, observer);
-    this.edits = new JobEdits(this.#store, this.#endings, this.#acks);
+    this.packing = new JobPacking(this.#store, observer);
+    this.edits = new JobEdits(this.#store, this.#endings, this.#acks, this.packing);
     this.dead = new DeadJobs(this.#store, this.#endings, this.#acks);
-    this.#admission = new Admission({ store: this.#store, endings: this.#endings, edits: this.edits, flows, observer });
+    const { edits, packing } = this;
+    this.#admission = new Admission({ store: this.#store, endings: this.#endings, edits, packing, flows, observer });
     this.configure(settings);
   }
 
@@ -90,9 +96,8 @@ export class JobQueue {
     return this.#acks.failures;
   }
 
-  get counts(): { readonly locked: number; readonly dead: number; readonly blocks: number; readonly jobs: number } {
-    const { locks, dead, table } = this.#index;
-    return { locked: locks.size, dead: dead.size, blocks: table.blockCount, jobs: table.size };
+  get counts(): JobCounts {
+    return countsOf(this.#store);
   }
 
   get hasChanges(): boolean {
@@ -141,7 +146,7 @@ export class JobQueue {
 
   /** Whether a job in memory may be ready or due, so that a request need not read more records first. */
   hasCandidates(now: Instant, view?: ReadyView): boolean {
-    return (view?.hasCandidates ?? this.#index.hasReady) || this.#index.nextDueMs <= now.wallMs;
+    return (view?.hasCandidates ?? this.#index.hasReady) || this.#nextDueMs <= now.wallMs;
   }
 
   /**
@@ -149,10 +154,10 @@ export class JobQueue {
    * Infinity if there is none. Call `advance` then.
    */
   idleMs(now: Instant): number {
-    const { nextDueMs, nextExpiryMs, locks, revoked, earlyAccepts, keys } = this.#index;
-    if (earlyAccepts.hasChanges) return 0;
+    const { nextExpiryMs, locks, revoked, earlyAccepts, keys } = this.#index;
+    if (earlyAccepts.hasChanges || this.#isDropping) return 0;
     const nextScanMs = Math.min(locks.nextScanMs, revoked.locks.nextScanMs);
-    const nextWallMs = Math.min(nextDueMs, nextExpiryMs, keys.nextPermitMs);
+    const nextWallMs = Math.min(this.#nextDueMs, nextExpiryMs, keys.nextPermitMs);
     return Math.max(0, Math.min(nextWallMs - now.wallMs, nextScanMs - now.monotonicMs));
   }
 
@@ -188,6 +193,11 @@ export class JobQueue {
    */
   storeRuns(): void {
     this.#store.storesRuns = true;
+  }
+
+  /** Packs the delayed jobs that are read or loaded from now on. Needs `featureLevels.packedJobs`. */
+  packJobs(): void {
+    this.#store.packsJobs = true;
   }
 
   configure(settings: QueueSettings): void {
@@ -259,6 +269,7 @@ export class JobQueue {
   /** Forgets all jobs and continues at `offset`. */
   reset(offset: number, readEpoch: number): void {
     this.#admission.reserved = undefined;
+    this.#isDropping = false;
     this.#acks.clear();
     this.#store.reset(offset, readEpoch);
     this.configure(this.#settings);
@@ -291,11 +302,13 @@ export class JobQueue {
       if (expired.length > 0) this.#observer.count("expired", expired.length);
     }
     if (revoked.locks.nextScanMs <= now.monotonicMs) this.#acks.endRevoked(revoked.locks.expired(now.monotonicMs));
+    this.packing.unpackDue(now.wallMs);
     if (this.#index.nextExpiryMs <= now.wallMs)
       this.edits.expire(now.wallMs, this.#settings["share.expired.dead.letter"]);
     this.#resolveEarlyAccepts(now);
     this.#index.promote(now.wallMs);
     this.#index.trim();
+    this.#store.packed.trim();
   }
 
   /**
@@ -304,7 +317,22 @@ export class JobQueue {
    * read the record and call again.
    */
   next(now: Instant, selection: Selection = anyJob): Job | undefined {
-    return this.canLock ? this.#index.next(now.wallMs, selection) : undefined;
+    // A due job that is still packed may precede the ready jobs of its key.
+    if (this.#index.keys.order !== undefined && this.packing.nextDueMs <= now.wallMs) return undefined;
+    return this.canLock && !this.#isDropping ? this.#index.next(now.wallMs, selection) : undefined;
+  }
+
+  /** The offsets of up to `limit` ready jobs that will probably be delivered soon. */
+  upcoming(limit: number): number[] {
+    return this.#index.upcoming(limit);
+  }
+
+  /** The offsets of the jobs in [start, end) that are not delayed beyond the Unix time `untilMs`, ascending. */
+  dueIn(start: number, end: number, untilMs: number): number[] {
+    const offsets: number[] = [];
+    for (const { offset, state, dueMs } of jobsIn(this.#store, start, end))
+      if (state !== "delayed" || dueMs <= untilMs) offsets.push(offset);
+    return offsets;
   }
 
   /** How many consecutive jobs, from the one that `next` has just returned, can be locked in one step. At least 1. */
@@ -387,36 +415,27 @@ export class JobQueue {
   }
 
   has(offset: number): boolean {
-    return this.#index.table.has(offset);
-  }
-
-  /** Removes the jobs in [start, end), whose records are gone. @returns their number. */
-  finishRange(start: number, end: number): number {
-    const { table } = this.#index;
-    const before = table.size;
-    for (const job of table.from(start)) {
-      if (job.offset >= end) break;
-      this.#endings.finish(job, "removed");
-    }
-    return before - table.size;
+    return this.#index.table.has(offset) || this.#store.packed.has(offset);
   }
 
   /**
-   * Drops the jobs below the log start, whose records were deleted.
+   * Drops a bounded number of the jobs below the log start, whose records were deleted. Call again until
+   * `head.floor` has reached the log start.
    * @returns the number of jobs lost, counting each unread offset as one.
    */
   dropBelow(logStart: number, leaderEpoch: number): number {
     const { floor, readOffset, readEpoch } = this.#store.head;
     if (logStart <= floor) return 0;
-    const unread = Math.max(0, logStart - readOffset);
+    const { dropped, next } = this.edits.drop(0, logStart);
+    const unread = Math.max(0, next - readOffset);
+    this.#isDropping = next < logStart;
     this.#store.head = {
-      floor: logStart,
+      floor: next,
       readOffset: readOffset + unread,
       readEpoch: unread > 0 ? leaderEpoch : readEpoch,
     };
-    const lost = unread + this.finishRange(0, logStart);
     this.#index.trim();
-    return lost;
+    return dropped + unread;
   }
 
   /**
@@ -427,9 +446,10 @@ export class JobQueue {
     return statusOf(this.#store, this.times, end, now);
   }
 
-  peek(from: number, limit: number): JobSummary[] {
+  /** @param needsDelayed if false, the result may lack delayed jobs, which saves going through them. */
+  peek(from: number, limit: number, needsDelayed = true): JobSummary[] {
     const jobs: JobSummary[] = [];
-    for (const job of this.#index.table.from(from)) {
+    for (const job of needsDelayed ? jobsIn(this.#store, from) : this.#index.table.from(from)) {
       if (jobs.length >= limit) break;
       jobs.push(summaryOf(job));
     }
@@ -453,6 +473,10 @@ export class JobQueue {
 
   #resolveEarlyAccepts(now: Instant): void {
     if (this.#index.earlyAccepts.hasChanges) this.#endings.count("accepted", this.#acks.resolveEarlyAccepts(now));
+  }
+
+  get #nextDueMs(): number {
+    return Math.min(this.#index.nextDueMs, this.packing.nextDueMs);
   }
 
   get #index(): JobIndex {

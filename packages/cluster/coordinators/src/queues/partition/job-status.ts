@@ -3,6 +3,7 @@
 import type { JobSummary, QueuePartitionStatus } from "@varve/api";
 import type { Offset } from "@varve/model";
 import type { Instant } from "./instant.ts";
+import { jobsIn } from "./job-packing.ts";
 import type { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
 import type { Timekeeper } from "./timekeeper.ts";
@@ -10,15 +11,40 @@ import type { Timekeeper } from "./timekeeper.ts";
 /** The part of a queue partition's status that follows from its jobs alone. The broker adds the rest. */
 export type JobsStatus = Omit<QueuePartitionStatus, "heldBack" | "problems" | "lastError">;
 
+export interface JobCounts {
+  /** All unfinished jobs that the queue has read. */
+  readonly jobs: number;
+  /** The jobs that are not packed. */
+  readonly indexed: number;
+  /** The delayed and blocked jobs that are not packed. */
+  readonly waiting: number;
+  readonly locked: number;
+  readonly dead: number;
+  /** An upper bound on the stored blocks that the jobs take. */
+  readonly blocks: number;
+}
+
+export function countsOf({ index, packed }: JobStore): JobCounts {
+  const { table } = index;
+  return {
+    jobs: table.size + packed.size,
+    indexed: table.size,
+    waiting: index.delayedCount + index.blockedCount,
+    locked: index.locks.size,
+    dead: index.dead.size,
+    blocks: table.blockCount + packed.blockCount,
+  };
+}
+
 export function statusOf(store: JobStore, times: Timekeeper, end: number, now: Instant): JobsStatus {
   const { idleSinceMs, backoffAtMs, reservedEnd, reservedOwner, lapsed, ...counters } = store.bookkeeping;
   const { table, locks, delayedCount, blockedCount } = store.index;
-  const [first] = table.from(0);
+  const [first] = jobsIn(store, 0);
   return {
     startOffset: (first?.offset ?? store.head.readOffset) as Offset,
-    depth: table.size + Math.max(0, end - store.head.readOffset),
+    depth: table.size + store.packed.size + Math.max(0, end - store.head.readOffset),
     locked: locks.size,
-    delayed: delayedCount,
+    delayed: delayedCount + store.packed.size,
     ...(blockedCount > 0 && { blocked: blockedCount }),
     oldestAgeMs: table.size === delayedCount ? 0 : Math.max(0, now.wallMs - table.oldestDueMs()),
     ...counters,

@@ -2,7 +2,8 @@
 
 import type { QueueStateBlock } from "@varve/api";
 import { reservationLeaseMs } from "../limits.ts";
-import { decodeJobs, encodeJobs, type JobDetails, type StoredJob } from "./block-codec.ts";
+import { keepable } from "./block-bytes.ts";
+import { decodeBlock, encodeJobs, type JobDetails, type StoredJob, withPacked } from "./block-codec.ts";
 import { type Bookkeeping, decodeHead, emptyBookkeeping, encodeHead, type Head, headIndex } from "./head-codec.ts";
 import type { Instant } from "./instant.ts";
 import { JobHistory } from "./job-history.ts";
@@ -10,6 +11,8 @@ import { JobIndex } from "./job-index.ts";
 import { blockOf, type Job } from "./job-table.ts";
 import { KeyWindow } from "./key-window.ts";
 import { type Lock, newLock, orphanedLock, reservedLock, unknownOwner } from "./locks.ts";
+import { isPackable, type PackedBlock, type PackedJob } from "./packed-block.ts";
+import { PackedJobs } from "./packed-jobs.ts";
 
 const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
 /** Scratch objects for the jobs of the block being encoded. They are reused to avoid an allocation per job. */
@@ -29,6 +32,8 @@ export class JobStore {
   readonly keyWindow: KeyWindow = new KeyWindow();
   /** The unfinished jobs. After changing a job's stored fields, call `touch`, or the change is never written. */
   index: JobIndex = new JobIndex(this.keyWindow);
+  /** The delayed jobs that are not in `index`. */
+  packed: PackedJobs = new PackedJobs();
   /** The current Unix time, as of the queue's latest clock update. Jobs that finish get it as their end time. */
   nowMs = 0;
   head: Head = unstarted;
@@ -42,6 +47,7 @@ export class JobStore {
   storesHolders = false;
   storesWaits = false;
   storesRuns = false;
+  packsJobs = false;
   /**
    * The hashes of the member ids whose locks have been tied to a connection instead of a deadline, under
    * this leader or an earlier one. A new leader checks which of these members are gone, and gives their
@@ -130,12 +136,18 @@ export class JobStore {
       this.keyWindow.restore(block);
       return 0;
     }
-    let voided = 0;
-    for (const stored of decodeJobs(block)) {
+    const { packed, jobs } = decodeBlock(block);
+    const packable: PackedJob[] = [];
+    let voided = packed === undefined ? 0 : this.#restorePacked(block, packed);
+    for (const stored of jobs) {
       const { job, cause, target, revocation, rules } = stored;
-      if (job.offset < this.head.floor || job.offset >= this.head.readOffset) {
+      if (this.#isVoid(job.offset)) {
         this.touch(job.offset);
         if (revocation === undefined) voided += 1;
+        continue;
+      }
+      if (this.packsJobs && isPackable(job, rules)) {
+        packable.push({ job, rules, isUnregistered: false });
         continue;
       }
       if (rules !== undefined) this.index.rules.add(job.offset, rules);
@@ -148,6 +160,7 @@ export class JobStore {
       if (stored.isAccepted) this.index.acceptEarly(job, stored.owner);
       else if (job.state === "locked") this.index.locks.add(job.offset, restoredLock(stored, lockMs, now));
     }
+    this.packed.add(packable);
     return voided;
   }
 
@@ -172,6 +185,8 @@ export class JobStore {
   reset(offset: number, readEpoch: number): void {
     for (const block of this.index.table.blockNumbers()) this.#dirtyBlocks.add(block);
     for (const block of this.index.revoked.blockNumbers()) this.#dirtyBlocks.add(block);
+    for (const block of this.packed.blockNumbers()) this.#dirtyBlocks.add(block);
+    this.packed = new PackedJobs();
     const { views } = this.index;
     this.index = new JobIndex(this.keyWindow);
     this.finished.forgetDurations();
@@ -201,7 +216,7 @@ export class JobStore {
     if (this.#resetHead !== undefined) blocks.push(encodeHead(this.#resetHead, this.bookkeeping, this.headVersion));
     this.keyWindow.log.takeChanges(blocks);
     for (const block of this.#parentBlocks.size === 0 ? this.#dirtyBlocks : this.#parentsFirst())
-      blocks.push(this.#encode(block));
+      blocks.push(withPacked(this.packed.bytesOf(block), this.#encode(block)));
     this.finished.log.takeChanges(blocks);
     if (this.head !== (this.#resetHead ?? this.#storedHead) || this.bookkeeping !== this.#storedBookkeeping)
       blocks.push(encodeHead(this.head, this.bookkeeping, this.headVersion));
@@ -225,6 +240,22 @@ export class JobStore {
     );
     this.#parentBlocks.clear();
     return new Set([...parents.map(([block]) => block), ...this.#dirtyBlocks]);
+  }
+
+  #isVoid(offset: number): boolean {
+    return offset < this.head.floor || offset >= this.head.readOffset;
+  }
+
+  /** Loads the packed jobs of a stored block, and returns how many of them were ignored. */
+  #restorePacked({ index, bytes }: QueueStateBlock, packed: PackedBlock): number {
+    const { offsets, byteLength } = packed;
+    const voidRows: number[] = [];
+    for (let row = 0; row < offsets.length; row += 1) if (this.#isVoid(offsets[row]!)) voidRows.push(row);
+    if (voidRows.length > 0) this.touch(offsets[0]!);
+    const isWhole = voidRows.length === 0 && byteLength === bytes.length;
+    if (voidRows.length < offsets.length)
+      this.packed.set(index - 1, isWhole ? keepable(bytes) : packed.without(voidRows));
+    return voidRows.length;
   }
 
   #encode(block: number): QueueStateBlock {

@@ -4,6 +4,7 @@
 
 import type { JobState } from "@varve/api";
 import { appended, invariant } from "@varve/model";
+import { BlockMap } from "./block-map.ts";
 
 /** A copy of an unfinished job's row in the `JobTable`. Changes take effect only with `JobTable.put`. */
 export interface Job {
@@ -88,11 +89,7 @@ export function blockOf(offset: number): number {
 }
 
 export class JobTable {
-  /**
-   * The blocks of jobs by block number. They iterate in ascending order, because jobs are added in offset
-   * order.
-   */
-  readonly #blocks = new Map<number, Block>();
+  readonly #blocks = new BlockMap<Block>();
   #lastUsed: Block | undefined;
   /**
    * Identifies the range of offsets (`blockOf`) for which the table last allocated an array; -1 before
@@ -113,6 +110,11 @@ export class JobTable {
     return this.#blocks.keys();
   }
 
+  /** The first block from `block` on that has jobs; Infinity if there is none. */
+  nextBlock(block: number): number {
+    return this.#blocks.ceiling(block);
+  }
+
   has(offset: number): boolean {
     return this.#find(offset) >= 0;
   }
@@ -122,7 +124,7 @@ export class JobTable {
     return at < 0 ? undefined : read(blockOf(offset), this.#block(blockOf(offset))!.entries, at);
   }
 
-  /** Updates an existing job, or adds a new job, whose offset must be above all others. */
+  /** Updates an existing job, or adds a job that the table has never held. */
   put({
     offset,
     state,
@@ -142,7 +144,7 @@ export class JobTable {
     const block = this.#block(number);
     const traits = (keyHash >>> 0) + (4 * priority + (keepsKeyPlace ? 2 : 0) + (isTracked ? 1 : 0)) * traitsFactor;
     if (block === undefined) {
-      // The previous block gets no more jobs.
+      // The previous block will probably get no more jobs.
       const previous = this.#blocks.get(this.#newestBlock);
       if (previous !== undefined) shrinkBelow(previous, 3 / 4);
       this.#newestBlock = number;
@@ -153,20 +155,16 @@ export class JobTable {
         size: 1,
         hasUrgent: priority > 0,
       });
-    } else if (position > positionOf(block.entries[block.end - stride]!)) {
-      const at = extend(block, 1);
+    } else {
+      const found = position > positionOf(block.entries[block.end - stride]!) ? -1 : find(block, offset);
+      const at = found < 0 ? insert(block, position) : found;
       block.entries[at] = packed;
       block.entries[at + 1] = dueMs;
       block.entries[at + 2] = traits;
+      if (found >= 0) return;
       block.entries[at + 3] = expiresMs;
       block.size += 1;
       block.hasUrgent ||= priority > 0;
-    } else {
-      const at = find(block, offset);
-      block.entries[at] = packed;
-      block.entries[at + 1] = dueMs;
-      block.entries[at + 2] = traits;
-      return;
     }
     this.#size += 1;
   }
@@ -287,10 +285,16 @@ export class JobTable {
    * meanwhile.
    */
   *from(start: number): Iterable<Job> {
-    for (const block of this.#blocks.keys()) {
-      if (block < blockOf(start)) continue;
+    for (const block of this.#blocks.keys(blockOf(start)))
       for (const job of this.inBlock(block)) if (job.offset >= start) yield job;
-    }
+  }
+
+  /**
+   * Yields copies of the jobs that have been delivered or have `keepsKeyPlace`, ascending. It skips the
+   * other jobs without decoding them. The caller may update jobs meanwhile, but not add or delete any.
+   */
+  *started(): Iterable<Job> {
+    for (const block of this.#blocks.values()) yield* startedIn(block);
   }
 
   /** The first ready jobs with a priority above 0. */
@@ -331,6 +335,15 @@ export class JobTable {
     if (this.#lastUsed?.number !== number) this.#lastUsed = this.#blocks.get(number);
     return this.#lastUsed;
   }
+}
+
+function startedIn({ number, entries, end }: Block): Job[] {
+  const jobs: Job[] = [];
+  for (let at = 0; at < end; at += stride) {
+    const isStarted = entries[at]! >> countShift > 0 || (Math.floor(entries[at + 2]! / traitsFactor) & 2) !== 0;
+    if (isStarted && stateCode(entries[at]!) !== finished) jobs.push(read(number, entries, at));
+  }
+  return jobs;
 }
 
 function positionOf(packed: number): number {
@@ -397,6 +410,18 @@ function extend(block: Block, count: number): number {
     for (let at = 0; at < end; at += 1) block.entries[at] = entries[at]!;
   }
   return end;
+}
+
+/**
+ * Makes space for one job in a block's array, behind the jobs at lower positions.
+ * @returns the array index at which the job goes.
+ */
+function insert(block: Block, position: number): number {
+  let at = extend(block, 1);
+  const { entries } = block;
+  for (; at > 0 && positionOf(entries[at - stride]!) > position; at -= stride)
+    for (let field = 0; field < stride; field += 1) entries[at + field] = entries[at - stride + field]!;
+  return at;
 }
 
 /**

@@ -18,6 +18,11 @@ export class OffsetHeap {
     return this.#ranks[0] ?? Number.POSITIVE_INFINITY;
   }
 
+  /** Up to `limit` offsets from the top levels of the heap. They rank low, but need not be the lowest. */
+  nearFirst(limit: number): number[] {
+    return this.#offsets.slice(0, limit);
+  }
+
   push(offset: number, rank: number): void {
     const offsets = this.#offsets;
     const ranks = this.#ranks;

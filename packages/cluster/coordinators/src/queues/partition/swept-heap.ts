@@ -60,6 +60,11 @@ export class SweptHeap {
     return Math.max(0, Math.min(this.#runLength, Math.ceil(this.#front.firstRank - this.#runStart)));
   }
 
+  /** Up to `limit` offsets that rank low, apart from the consecutive ones that are kept as a range. */
+  nearFirst(limit: number): number[] {
+    return this.#front.nearFirst(limit);
+  }
+
   push(offset: number, rank: number): void {
     if (this.#runLength === 0) this.#runStart = offset;
     const isNext = rank === offset && offset === this.#runStart + this.#runLength;

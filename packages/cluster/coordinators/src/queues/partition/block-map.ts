@@ -1,0 +1,75 @@
+// A map by block number that finds the next block in order, although blocks are added in any order.
+
+/** The most keys in one sorted chunk, which bounds what an insertion or a deletion moves. */
+const chunkKeysMax = 512;
+
+export class BlockMap<Value> {
+  readonly #values = new Map<number, Value>();
+  /** All keys, ascending. Invariant: a chunk is empty only if it is the only one. */
+  readonly #chunks: number[][] = [[]];
+
+  get size(): number {
+    return this.#values.size;
+  }
+
+  get(key: number): Value | undefined {
+    return this.#values.get(key);
+  }
+
+  set(key: number, value: Value): void {
+    const { size } = this.#values;
+    if (this.#values.set(key, value).size === size) return;
+    const at = this.#chunkIndexOf(key);
+    const chunk = this.#chunks[at]!;
+    const position = lowerBound(chunk, key);
+    if (position === chunk.length) chunk.push(key);
+    else chunk.splice(position, 0, key);
+    if (chunk.length > chunkKeysMax) this.#chunks.splice(at + 1, 0, chunk.splice(chunkKeysMax / 2));
+  }
+
+  delete(key: number): void {
+    if (!this.#values.delete(key)) return;
+    const at = this.#chunkIndexOf(key);
+    const chunk = this.#chunks[at]!;
+    if (chunk[0] === key) chunk.shift();
+    else chunk.splice(lowerBound(chunk, key), 1);
+    if (chunk.length === 0 && this.#chunks.length > 1) this.#chunks.splice(at, 1);
+  }
+
+  /** The lowest key from `key` on; Infinity if there is none. */
+  ceiling(key: number): number {
+    const chunk = this.#chunks[this.#chunkIndexOf(key)]!;
+    return chunk[lowerBound(chunk, key)] ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Yields the keys from `start` on, ascending. The caller may add and delete entries meanwhile. */
+  *keys(start = 0): Iterable<number> {
+    for (let key = this.ceiling(start); key < Number.POSITIVE_INFINITY; key = this.ceiling(key + 1)) yield key;
+  }
+
+  /** Yields the values by ascending key. The caller must not add or delete entries meanwhile. */
+  *values(): Iterable<Value> {
+    for (const chunk of this.#chunks) for (const key of chunk) yield this.#values.get(key)!;
+  }
+
+  /** The index of the first chunk that ends at or above `key`, or else of the last chunk. */
+  #chunkIndexOf(key: number): number {
+    let low = 0;
+    for (let high = this.#chunks.length - 1; low < high; ) {
+      const middle = (low + high) >> 1;
+      if (this.#chunks[middle]!.at(-1)! < key) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}
+
+function lowerBound(sorted: readonly number[], key: number): number {
+  let low = 0;
+  for (let high = sorted.length; low < high; ) {
+    const middle = (low + high) >> 1;
+    if (sorted[middle]! < key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

@@ -1,0 +1,106 @@
+// Moves delayed jobs between their packed form and the job index.
+
+import { registeredDelayedJobsMax, stepJobs, trackedJobsMax } from "../limits.ts";
+import type { JobQueueObserver } from "./job-endings.ts";
+import type { JobRules } from "./job-rules.ts";
+import type { JobStore } from "./job-store.ts";
+import { blockOf, type Job } from "./job-table.ts";
+import type { NewJob } from "./new-job.ts";
+import type { PackedJob } from "./packed-block.ts";
+
+/**
+ * Packs new delayed jobs, and unpacks them when they are due or about to be changed. Invariant: an
+ * unfinished job is either packed or in the index, and only a job in the index is changed or finished.
+ */
+export class JobPacking {
+  /** While the index has this many jobs that are not delayed, due jobs stay packed, and count as delayed. */
+  dueJobsMax: number = trackedJobsMax;
+  readonly #store: JobStore;
+  readonly #observer: JobQueueObserver;
+  #added: PackedJob[] = [];
+
+  constructor(store: JobStore, observer: JobQueueObserver) {
+    this.#store = store;
+    this.#observer = observer;
+  }
+
+  /** The Unix time from which `unpackDue` may have work; Infinity if it has none, or must wait for capacity. */
+  get nextDueMs(): number {
+    const { packed, index } = this.#store;
+    return index.table.size - index.delayedCount < this.dueJobsMax ? packed.nextDueMs : Number.POSITIVE_INFINITY;
+  }
+
+  /**
+   * Takes a new job that passes `isPackable`. Call `flush` after the last job of a read.
+   * @returns whether the caller must register the job at the coordinator now.
+   */
+  add(job: Job, rules: JobRules | undefined, added: NewJob): boolean {
+    const isUnregistered =
+      added.anonymous?.keepsResult === true &&
+      added.rules?.flow === undefined &&
+      added.rules?.origin === undefined &&
+      this.#store.packed.size >= registeredDelayedJobsMax;
+    this.#added.push({ job, rules, isUnregistered });
+    this.#store.touch(job.offset);
+    return !isUnregistered;
+  }
+
+  flush(): void {
+    if (this.#added.length === 0) return;
+    this.#store.packed.add(this.#added);
+    this.#added = [];
+  }
+
+  /** Makes a bounded number of packed jobs that are due ready. */
+  unpackDue(nowMs: number): void {
+    if (this.nextDueMs > nowMs) return;
+    for (const packed of this.#store.packed.takeDue(nowMs, Math.min(stepJobs, this.dueJobsMax))) {
+      packed.job.state = "ready";
+      this.#index(packed);
+    }
+  }
+
+  /** Moves the job at `offset` to the index, if it is packed. */
+  unpack(offset: number): void {
+    const { packed } = this.#store;
+    if (packed.has(offset)) this.#index(packed.takeRange(offset, offset + 1)[0]!);
+  }
+
+  /**
+   * Moves the packed jobs in [start, end) to the index, where the caller must finish them at once. An
+   * unregistered job stays so, since the outcomes of millions of dropped jobs would fill the coordinator.
+   */
+  unpackToDrop(start: number, end: number): void {
+    const { packed, index } = this.#store;
+    for (const { job, isUnregistered } of packed.takeRange(start, end))
+      index.add(isUnregistered ? { ...job, isTracked: false } : job);
+  }
+
+  #index({ job, rules, isUnregistered }: PackedJob): void {
+    const { index } = this.#store;
+    if (rules !== undefined) index.rules.add(job.offset, rules);
+    index.add(job);
+    if (!isUnregistered) return;
+    this.#observer.admitted(job.offset, { admission: "added", keepsResult: true, rootOffset: undefined });
+    this.#store.touch(job.offset);
+  }
+}
+
+/** Yields copies of all jobs at the offsets [start, end), packed or not, ascending. */
+export function* jobsIn({ index: { table }, packed }: JobStore, start: number, end = Infinity): Iterable<Job> {
+  const nextBlock = (block: number) => Math.min(table.nextBlock(block), packed.nextBlock(block));
+  for (let block = nextBlock(blockOf(start)); block < blockOf(end - 1) + 1; block = nextBlock(block + 1)) {
+    const jobs = table.inBlock(block);
+    const indexed = jobs.length;
+    for (const { job } of packed.inBlock(block)) jobs.push(job);
+    if (indexed > 0 && jobs.length > indexed) jobs.sort((one, other) => one.offset - other.offset);
+    for (const job of jobs) if (job.offset >= start && job.offset < end) yield job;
+  }
+}
+
+/** The offset, at most `end`, at which one step of a pass over these ascending jobs stops. */
+export function stepEnd(jobs: Iterable<Job>, end: number): number {
+  let seen = 0;
+  for (const { offset } of jobs) if (offset >= end || seen++ === stepJobs) return Math.min(offset, end);
+  return end;
+}

@@ -1,0 +1,184 @@
+// The packed form of one block's delayed jobs, which is the same in memory and in the stored state. A row
+// holds each field as its distance from the block's lowest value, in as few bytes as the block needs.
+// Layout: docs/formats/queue-state.md.
+
+import type { JobRules, RetryRules } from "./job-rules.ts";
+import { blockOffsets, type Job } from "./job-table.ts";
+
+export interface PackedJob {
+  readonly job: Job;
+  readonly rules: RetryRules | undefined;
+  /** Whether the job keeps its result, but has no entry in the coordinator's ledger until it is unpacked. */
+  readonly isUnregistered: boolean;
+}
+
+/** The format version of a stored block that starts with packed jobs. Needs `featureLevels.packedJobs`. */
+export const packedVersion = 5;
+
+const bitmapAt = 1;
+const fieldsAt = bitmapAt + blockOffsets / 8;
+const hasBase = 128;
+const widthMax = 7;
+/** Added to a retry option, whose lowest value is -1, so that 0 can stand for an absent one. */
+const optionBias = 2;
+const tracking = { none: 0, registered: 1, unregistered: 2 };
+
+/** The fields of a row, in their stored order. Each is a safe integer. */
+const fields: readonly ((packed: PackedJob) => number)[] = [
+  ({ job }) => job.dueMs,
+  ({ job }) => job.keyHash,
+  ({ job }) => job.priority,
+  ({ job }) => job.expiresMs && job.expiresMs - job.dueMs,
+  ({ job, isUnregistered }) => (isUnregistered ? tracking.unregistered : Number(job.isTracked)),
+  ({ rules }) => (rules?.attempts ?? -optionBias) + optionBias,
+  ({ rules }) => (rules?.backoffMs ?? -optionBias) + optionBias,
+  ({ rules }) => (rules?.backoffMsMax ?? -optionBias) + optionBias,
+];
+
+/** Whether nothing happens to a job before its due time, and no other job depends on it until then. */
+export function isPackable(job: Job, rules: JobRules | undefined): boolean {
+  if (job.state !== "delayed" || job.deliveryCount + job.excused > 0 || job.keepsKeyPlace) return false;
+  if (job.dueMs < 0 || !Number.isSafeInteger(job.dueMs) || !Number.isSafeInteger(job.expiresMs)) return false;
+  if (job.expiresMs > 0 && job.expiresMs <= job.dueMs) return false;
+  return (rules?.deduplicationKey ?? rules?.origin ?? rules?.parent ?? rules?.children) === undefined;
+}
+
+/**
+ * Encodes the jobs of one block into a buffer of their own.
+ * @param jobs at least one, in offset order. Each must pass `isPackable`.
+ */
+export function packJobs(jobs: readonly PackedJob[]): Uint8Array {
+  let rowsAt = fieldsAt;
+  let rowBytes = 0;
+  const columns = fields.map((field) => {
+    const values = jobs.map(field);
+    const base = Math.min(...values);
+    let width = 0;
+    for (let range = Math.max(...values) - base; range >= 1; range /= 256) width += 1;
+    rowsAt += base === 0 ? 1 : 9;
+    rowBytes += width;
+    return { values, base, width, start: rowBytes - width };
+  });
+  const bytes = new Uint8Array(rowsAt + jobs.length * rowBytes);
+  const view = new DataView(bytes.buffer);
+  bytes[0] = packedVersion;
+  for (const { job } of jobs) flip(bytes, job.offset);
+  let at = fieldsAt;
+  for (const { values, base, width, start } of columns) {
+    bytes[at] = base === 0 ? width : width | hasBase;
+    if (base !== 0) view.setFloat64(at + 1, base);
+    at += base === 0 ? 1 : 9;
+    for (let row = 0; width > 0 && row < values.length; row += 1) {
+      for (let byte = width - 1, rest = values[row]! - base; byte >= 0; byte -= 1, rest = Math.floor(rest / 256))
+        bytes[rowsAt + row * rowBytes + start + byte] = rest & 255;
+    }
+  }
+  return bytes;
+}
+
+/** Whether the stored block that covers `offset` has a packed job there. */
+export function hasPackedJob(bytes: Uint8Array, offset: number): boolean {
+  const position = offset % blockOffsets;
+  return bytes[0] === packedVersion && (bytes[bitmapAt + (position >> 3)]! & (1 << (position & 7))) !== 0;
+}
+
+function flip(bytes: Uint8Array, offset: number): void {
+  const position = offset % blockOffsets;
+  bytes[bitmapAt + (position >> 3)]! ^= 1 << (position & 7);
+}
+
+/** Reads the packed jobs at the start of a stored block. It never changes the bytes, so they can be shared. */
+export class PackedBlock {
+  /** The offset of the job in each row, ascending. */
+  readonly offsets: number[] = [];
+  /** Where the packed jobs end. The block's other jobs follow, if it has any. */
+  readonly byteLength: number;
+  readonly #bytes: Uint8Array;
+  readonly #columns: { readonly base: number; readonly width: number; readonly start: number }[] = [];
+  #rowsAt = fieldsAt;
+  #rowBytes = 0;
+
+  /** @throws {RangeError} if the bytes are malformed. */
+  constructor(block: number, bytes: Uint8Array) {
+    this.#bytes = bytes;
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    while (this.#columns.length < fields.length) {
+      const flags = view.getUint8(this.#rowsAt);
+      const width = flags & ~hasBase;
+      const base = flags & hasBase ? view.getFloat64(this.#rowsAt + 1) : 0;
+      if (width > widthMax || !Number.isSafeInteger(base)) throw new RangeError("a packed field is out of range");
+      this.#columns.push({ base, width, start: this.#rowBytes });
+      this.#rowsAt += flags & hasBase ? 9 : 1;
+      this.#rowBytes += width;
+    }
+    for (let position = 0; position < blockOffsets; position += 1)
+      if (hasPackedJob(bytes, position)) this.offsets.push(block * blockOffsets + position);
+    this.byteLength = this.#rowsAt + this.offsets.length * this.#rowBytes;
+    if (this.offsets.length === 0 || this.byteLength > bytes.length) throw new RangeError("it lacks packed jobs");
+  }
+
+  get firstDueMs(): number {
+    let firstMs = Number.POSITIVE_INFINITY;
+    for (let row = 0; row < this.offsets.length; row += 1) firstMs = Math.min(firstMs, this.dueMs(row));
+    return firstMs;
+  }
+
+  dueMs(row: number): number {
+    return this.#field(row, 0);
+  }
+
+  job(row: number): PackedJob {
+    const dueMs = this.dueMs(row);
+    const lifetimeMs = this.#field(row, 3);
+    const tracked = this.#field(row, 4);
+    const attempts = this.#option(row, 5);
+    const backoffMs = this.#option(row, 6);
+    const backoffMsMax = this.#option(row, 7);
+    return {
+      job: {
+        offset: this.offsets[row]!,
+        state: "delayed",
+        deliveryCount: 0,
+        excused: 0,
+        dueMs,
+        keyHash: this.#field(row, 1),
+        priority: this.#field(row, 2),
+        expiresMs: lifetimeMs && dueMs + lifetimeMs,
+        isTracked: tracked !== tracking.none,
+        keepsKeyPlace: false,
+      },
+      rules: (attempts ?? backoffMs ?? backoffMsMax) === undefined ? undefined : { attempts, backoffMs, backoffMsMax },
+      isUnregistered: tracked === tracking.unregistered,
+    };
+  }
+
+  jobs(): PackedJob[] {
+    return this.offsets.map((_, row) => this.job(row));
+  }
+
+  /** Copies the packed jobs into a buffer of their own, except those in `rows`, which must ascend. */
+  without(rows: readonly number[]): Uint8Array {
+    const bytes = new Uint8Array(this.byteLength - rows.length * this.#rowBytes);
+    let from = 0;
+    for (const [skipped, row] of [...rows, this.offsets.length].entries()) {
+      const end = this.#rowsAt + row * this.#rowBytes;
+      if (end > from) bytes.set(this.#bytes.subarray(from, end), from - skipped * this.#rowBytes);
+      from = end + this.#rowBytes;
+    }
+    for (const row of rows) flip(bytes, this.offsets[row]!);
+    return bytes;
+  }
+
+  #option(row: number, field: number): number | undefined {
+    const value = this.#field(row, field);
+    return value === 0 ? undefined : value - optionBias;
+  }
+
+  #field(row: number, field: number): number {
+    const { base, width, start } = this.#columns[field]!;
+    const at = this.#rowsAt + row * this.#rowBytes + start;
+    let value = 0;
+    for (let byte = 0; byte < width; byte += 1) value = value * 256 + this.#bytes[at + byte]!;
+    return base + value;
+  }
+}

@@ -1,0 +1,131 @@
+// The delayed jobs of a partition that only wait for their first due time. Each takes a few bytes, and only
+// their blocks are indexed.
+
+import { BlockMap } from "./block-map.ts";
+import { blockOf, blockOffsets } from "./job-table.ts";
+import { hasPackedJob, PackedBlock, type PackedJob, packJobs } from "./packed-block.ts";
+import { SweptHeap } from "./swept-heap.ts";
+
+interface Block {
+  /** Never changed in place, because a coordinator on the same node keeps the same bytes. */
+  readonly bytes: Uint8Array;
+  readonly size: number;
+  readonly firstDueMs: number;
+}
+
+/** The measured memory of a block's objects and index entries. */
+const blockOverheadBytes = 350;
+const stepBlocks = 4_096;
+
+export class PackedJobs {
+  size = 0;
+  /** The approximate memory of the packed jobs. */
+  bytes = 0;
+  readonly #blocks = new BlockMap<Block>();
+  /** The blocks that are not in `#due`, by their first due times. */
+  readonly #waiting = new SweptHeap((block, dueMs) => this.#blocks.get(block)?.firstDueMs === dueMs);
+  /** The blocks in which a job has been found due. */
+  readonly #due = new BlockMap<true>();
+
+  get blockCount(): number {
+    return this.#blocks.size;
+  }
+
+  /** The Unix time from which `takeDue` may have work; Infinity without jobs. */
+  get nextDueMs(): number {
+    if (this.size === 0) return Number.POSITIVE_INFINITY;
+    return this.#due.size > 0 ? 0 : this.#waiting.firstRank;
+  }
+
+  blockNumbers(): Iterable<number> {
+    return this.#blocks.keys();
+  }
+
+  /** The first block from `block` on that has packed jobs; Infinity if there is none. */
+  nextBlock(block: number): number {
+    return this.#blocks.ceiling(block);
+  }
+
+  bytesOf(block: number): Uint8Array | undefined {
+    return this.size === 0 ? undefined : this.#blocks.get(block)?.bytes;
+  }
+
+  has(offset: number): boolean {
+    const bytes = this.bytesOf(blockOf(offset));
+    return bytes !== undefined && hasPackedJob(bytes, offset);
+  }
+
+  inBlock(block: number): PackedJob[] {
+    const bytes = this.bytesOf(block);
+    return bytes === undefined ? [] : new PackedBlock(block, bytes).jobs();
+  }
+
+  /** Adds jobs, which must be in offset order and pass `isPackable`. */
+  add(jobs: readonly PackedJob[]): void {
+    for (let start = 0, end = 0; start < jobs.length; start = end) {
+      const block = blockOf(jobs[start]!.job.offset);
+      while (end < jobs.length && blockOf(jobs[end]!.job.offset) === block) end += 1;
+      const all = this.inBlock(block).concat(jobs.slice(start, end));
+      this.set(block, packJobs(all.sort((one, other) => one.job.offset - other.job.offset)));
+    }
+  }
+
+  /** Replaces a block's packed jobs, or deletes them if `bytes` is undefined. The bytes are kept, not copied. */
+  set(block: number, bytes: Uint8Array | undefined): void {
+    const before = this.#blocks.get(block);
+    const wasWaiting = this.#due.get(block) === undefined;
+    this.#due.delete(block);
+    this.size -= before?.size ?? 0;
+    this.bytes -= before === undefined ? 0 : blockOverheadBytes + before.bytes.length;
+    if (bytes === undefined) this.#blocks.delete(block);
+    else {
+      const { offsets, firstDueMs } = new PackedBlock(block, bytes);
+      this.#blocks.set(block, { bytes, size: offsets.length, firstDueMs });
+      this.size += offsets.length;
+      this.bytes += blockOverheadBytes + bytes.length;
+      if (!wasWaiting || firstDueMs !== before?.firstDueMs) this.#waiting.push(block, firstDueMs);
+    }
+  }
+
+  /** Removes and returns the jobs at the offsets [start, end). */
+  takeRange(start: number, end: number): PackedJob[] {
+    const jobs: PackedJob[] = [];
+    for (const block of this.#blocks.keys(blockOf(start))) {
+      if (block * blockOffsets >= end) break;
+      this.#take(block, ({ offsets }, row) => start <= offsets[row]! && offsets[row]! < end, jobs);
+    }
+    return jobs;
+  }
+
+  /**
+   * Removes and returns up to about `limit` jobs that are due. The lowest offsets come first, so that jobs
+   * keep their order even if the caller cannot take all. An empty result does not prove that none is due.
+   */
+  takeDue(nowMs: number, limit: number): PackedJob[] {
+    const jobs: PackedJob[] = [];
+    for (let step = 0; this.#waiting.firstRank <= nowMs; step += 1) {
+      if (step === stepBlocks) return jobs;
+      const block = this.#waiting.pop()!;
+      if ((this.#blocks.get(block)?.firstDueMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#due.set(block, true);
+    }
+    // Rewriting a block costs about as much as indexing eight jobs.
+    for (let step = 0; this.#due.size > 0 && jobs.length + 8 * step < limit; step += 1)
+      this.#take(this.#due.ceiling(0), (packed, row) => packed.dueMs(row) <= nowMs, jobs);
+    return jobs;
+  }
+
+  /** Frees a bounded number of obsolete index entries. */
+  trim(): void {
+    this.#waiting.trim(this.#blocks.size);
+  }
+
+  #take(block: number, isTaken: (packed: PackedBlock, row: number) => boolean, into: PackedJob[]): void {
+    const { bytes, size } = this.#blocks.get(block)!;
+    const packed = new PackedBlock(block, bytes);
+    const rows: number[] = [];
+    for (let row = 0; row < size; row += 1) if (isTaken(packed, row)) rows.push(row);
+    for (const row of rows) into.push(packed.job(row));
+    if (rows.length === size) this.set(block, undefined);
+    else this.set(block, rows.length === 0 ? bytes : packed.without(rows));
+  }
+}
