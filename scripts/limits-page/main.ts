@@ -146,9 +146,9 @@ ${header}
 | Transaction | ${count(transaction.transactionPartitionCountMax)} partitions; ${count(group.pendingOffsetsMax)} pending offsets per group | POLICY_VIOLATION |
 | Open transactions per partition | ${count(openTransactionsMax)} | POLICY_VIOLATION |
 | Open transactions without an \`id\`, per client | ${pooledTransactionsMax} | Further calls wait |
-| Queues per shard | ${count(share.queuesPerShardMax)}, with ${count(share.queuePartitionsPerShardMax)} partitions and ${size(share.queueShardBytesMax)} of state | POLICY_VIOLATION; large queues stop reading ahead |
-| Delayed, blocked, locked and dead jobs per queue and partition | ${count(share.trackedJobsMax)} | Later records wait |
-| Jobs that wait for their key, once at least ${share.hotKeysMax} keys have a backlog | ${count(share.blockedJobsMax)} per partition | Later records wait |
+| Queues per shard | ${count(share.queuesPerShardMax)}, with ${count(share.queuePartitionsPerShardMax)} partitions and ${size(share.queueLimits.queueShardBytesMax)} of state | POLICY_VIOLATION; large queues [reject delayed jobs](work.md#full-queues) |
+| Blocked jobs and unpacked delayed jobs, per queue and partition | ${count(share.queueLimits.trackedJobsMax)} | The queue [rejects delayed jobs](work.md#full-queues) |
+| Jobs that wait for their key, once at least ${share.hotKeysMax} keys have a backlog | ${count(share.queueLimits.blockedJobsMax)} per partition | Later records are read more slowly |
 | Job | ${size(jobs.jobBytesMax)} decompressed, ${count(jobs.jobHeadersMax)} headers | Dead-lettered without delivery |
 | Job ids per shard | ${size(ledgerLimits.entryBytesMax)}, at about 50 bytes each | Queues wait at their next record with an id |
 | Results and progress per shard | ${size(ledgerLimits.noteBytesMax)} | The oldest are deleted early |

@@ -220,7 +220,8 @@ export function createBroker(
     get mirrors() {
       return mirrors.api;
     },
-    backlogRejection: (partition) => queues.backlogs.rejectionOf(partition),
+    backlogRejection: (partition, batch) =>
+      queues.backlogs.rejectionOf(partition) ?? (batch && queues.capacity.rejectionOf(partition, batch)),
     restores: restoreApi({ nodeId, metadata, archive, clock, logger, closed: lifetime.signal }),
     health: new HealthSources(nodeId, clock),
     memory: memory.budget,

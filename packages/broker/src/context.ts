@@ -70,8 +70,8 @@ export interface BrokerContext {
   /** Undefined on a single node. */
   readonly repairs: Pick<Repairs, "failureOf" | "isExpected" | "isLost"> | undefined;
   readonly tiering: Tiering;
-  /** Why the partition rejects writes for the sake of a queue's backlog, if it does. */
-  backlogRejection(partition: Partition): Failure | undefined;
+  /** Why the partition rejects all writes, or this batch, for the sake of a queue's backlog, if it does. */
+  backlogRejection(partition: Partition, batch?: Uint8Array): Failure | undefined;
   readonly restores: RestoreApi;
   readonly commitHolds: Pick<BackupApi, "holdCommits" | "releaseCommits">;
   readonly mirrors: MirrorApi;

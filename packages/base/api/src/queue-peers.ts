@@ -42,6 +42,12 @@ export interface QueueStateQuery {
   readonly resume: { readonly stateEpoch: number; readonly afterIndex: number } | undefined;
 }
 
+export interface WrittenQueueState {
+  readonly config: QueueConfig;
+  /** How full the coordinator is for this queue. From 1 on, the leader rejects delayed jobs. 0 from an older node. */
+  readonly fill: number;
+}
+
 export interface QueueStatePage {
   readonly stateEpoch: number;
   readonly config: QueueConfig;
@@ -130,7 +136,10 @@ export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
    * Stores partitions' queue state at the coordinator. Returns one outcome per write, once it is committed:
    * the group's settings, or FENCED_STATE_EPOCH.
    */
-  writeQueueState(writes: readonly QueueStateWrite[], signal: AbortSignal): Promise<readonly Outcome<QueueConfig>[]>;
+  writeQueueState(
+    writes: readonly QueueStateWrite[],
+    signal: AbortSignal,
+  ): Promise<readonly Outcome<WrittenQueueState>[]>;
   /**
    * Sends many members' heartbeats at once. The broker skips groups that it does not coordinate. Needs
    * `featureLevels.queueOwners`.

@@ -175,6 +175,8 @@ export interface QueueProblem {
     | "lock-limit"
     | "rate-limit"
     | "key-window"
+    | "nearly-full"
+    | "full"
     | "job-ids"
     | "unreadable"
     | "paused"
@@ -264,8 +266,13 @@ export interface QueueSummary {
   readonly memberCount: number;
 }
 
+export interface QueuePageEntry extends QueueSummary {
+  /** Empty if the queue has none. Undefined from an older node, or if the caller may not describe the queue. */
+  readonly deadLetterTopic?: string | undefined;
+}
+
 export interface QueuePage {
-  readonly queues: readonly QueueSummary[];
+  readonly queues: readonly QueuePageEntry[];
   readonly more: boolean;
 }
 

@@ -157,6 +157,8 @@ export const featureLevels = {
   demotions: 8,
   /** Blocks of queue state with packed delayed jobs. */
   packedJobs: 8,
+  /** The results, progress and logs of jobs are stored under keys that are used again. */
+  noteSlots: 8,
 } as const;
 
 /** The run-time settings that a node does not know below a level. */

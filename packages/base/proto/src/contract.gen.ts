@@ -6036,11 +6036,19 @@ export interface WrittenMarker {
 export interface WrittenQueueStateInput {
   error?: ErrorInput | null | undefined;
   config?: Readonly<Record<string, string>> | undefined;
+  /**
+   * How full the coordinator is for this queue. From 1 on, the leader rejects delayed jobs.
+   */
+  fill?: (number | string) | undefined;
 }
 
 export interface WrittenQueueState {
   error: Error | null;
   config: Readonly<Record<string, string>>;
+  /**
+   * How full the coordinator is for this queue. From 1 on, the leader rejects delayed jobs.
+   */
+  fill: number;
 }
 
 /**
@@ -10754,11 +10762,21 @@ export interface QueueProblem {
 export interface QueueSummaryInput {
   groupId?: string | undefined;
   memberCount?: number | undefined;
+  /**
+   * Empty if the queue has none. Absent from an older node, or if the caller may not describe the queue.
+   */
+  deadLetterTopic?: string | undefined;
+  _deadLetterTopic?: "deadLetterTopic" | undefined;
 }
 
 export interface QueueSummary {
   groupId: string;
   memberCount: number;
+  /**
+   * Empty if the queue has none. Absent from an older node, or if the caller may not describe the queue.
+   */
+  deadLetterTopic?: string | undefined;
+  _deadLetterTopic?: "deadLetterTopic" | undefined;
 }
 
 export interface ReceivedJobsInput {

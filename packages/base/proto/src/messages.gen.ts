@@ -33941,6 +33941,7 @@ this[ks[i]] = p[ks[i]];
 }
 WrittenQueueState.prototype.error = null;
 WrittenQueueState.prototype.config = $util.emptyObject;
+WrittenQueueState.prototype.fill = 0;
 WrittenQueueState.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -33955,6 +33956,8 @@ for (var ks = Object.keys(m.config), i = 0; i < ks.length; ++i) {
 w.uint32(18).fork().uint32(10).string(ks[i]).uint32(18).string(m.config[ks[i]]).ldelim();
 }
 }
+if (m.fill != null && Object.hasOwnProperty.call(m, "fill"))
+w.uint32(25).double(m.fill);
 return w;
 };
 WrittenQueueState.decode = function decode(r, l, e, n) {
@@ -33999,6 +34002,10 @@ $util.makeProp(m.config, k);
 m.config[k] = value;
 break;
 }
+case 3: {
+m.fill = r.double();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -34019,6 +34026,7 @@ d.config = {};
 }
 if (o.defaults) {
 d.error = null;
+d.fill = 0;
 }
 if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
 d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
@@ -34031,6 +34039,9 @@ if (ks2[j] === "__proto__")
 $util.makeProp(d.config, ks2[j]);
 d.config[ks2[j]] = m.config[ks2[j]];
 }
+}
+if (m.fill != null && Object.hasOwnProperty.call(m, "fill")) {
+d.fill = o.json && !isFinite(m.fill) ? String(m.fill) : m.fill;
 }
 return d;
 };
@@ -40648,6 +40659,13 @@ this[ks[i]] = p[ks[i]];
 }
 QueueSummary.prototype.groupId = "";
 QueueSummary.prototype.memberCount = 0;
+QueueSummary.prototype.deadLetterTopic = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(QueueSummary.prototype, "_deadLetterTopic", {
+get: $util.oneOfGetter($oneOfFields = ["deadLetterTopic"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 QueueSummary.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -40659,6 +40677,8 @@ if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
 w.uint32(10).string(m.groupId);
 if (m.memberCount != null && Object.hasOwnProperty.call(m, "memberCount"))
 w.uint32(16).int32(m.memberCount);
+if (m.deadLetterTopic != null && Object.hasOwnProperty.call(m, "deadLetterTopic"))
+w.uint32(26).string(m.deadLetterTopic);
 return w;
 };
 QueueSummary.decode = function decode(r, l, e, n) {
@@ -40680,6 +40700,10 @@ break;
 }
 case 2: {
 m.memberCount = r.int32();
+break;
+}
+case 3: {
+m.deadLetterTopic = r.string();
 break;
 }
 default:
@@ -40706,6 +40730,11 @@ d.groupId = m.groupId;
 }
 if (m.memberCount != null && Object.hasOwnProperty.call(m, "memberCount")) {
 d.memberCount = m.memberCount;
+}
+if (m.deadLetterTopic != null && Object.hasOwnProperty.call(m, "deadLetterTopic")) {
+d.deadLetterTopic = m.deadLetterTopic;
+if (o.oneofs)
+d._deadLetterTopic = "deadLetterTopic";
 }
 return d;
 };

@@ -157,6 +157,41 @@ export const stateLimits = {
     effect: "a new group evicts an unused one, or is rejected",
     remedy: "delete unused groups with `varve group rm`, or lower offsets.retention.minutes",
   },
+  queues: {
+    counts: "queues",
+    effect: "a new queue is rejected",
+    remedy: "delete unused queues with `varve queue prune`",
+  },
+  "queue-partitions": {
+    counts: "queue partitions",
+    effect: "no queue can start on another partition",
+    remedy: "delete unused queues with `varve queue prune`",
+  },
+  "queue-state": {
+    counts: "bytes of unfinished jobs",
+    effect: "its large queues reject delayed jobs",
+    remedy: "let workers finish the jobs, or drop them with `varve queue purge`",
+  },
+  "waiting-jobs": {
+    counts: "blocked or delayed jobs",
+    effect: "the queue rejects delayed jobs",
+    remedy: "let workers finish the jobs, or drop them with `varve queue purge`",
+  },
+  "job-ids": {
+    counts: "bytes of job ids and outcomes",
+    effect: "outcomes are deleted early, and queues wait at their next job with an id",
+    remedy: "let workers finish the jobs that have ids, or lower share.deduplication.window.ms",
+  },
+  "job-results": {
+    counts: "bytes of job results, progress and logs",
+    effect: "the oldest are deleted early",
+    remedy: "return smaller results, or lower share.result.retention.ms",
+  },
+  "key-window": {
+    counts: "deliveries in one window of the rate limit per key",
+    effect: "its jobs wait",
+    remedy: "shorten share.key.rate.limit.interval.ms, and lower share.key.rate.limit.jobs to match",
+  },
 } as const satisfies Record<string, StateLimit>;
 
 export type StateLimitName = keyof typeof stateLimits;

@@ -51,6 +51,8 @@ export interface MemoryGate {
   rejectionOfNew(what: string, use?: MemoryUse): Failure | undefined;
   /** Why an existing entity may not grow, if so. This starts only well after new ones are rejected. */
   rejectionOfGrowth(what: string): Failure | undefined;
+  /** Whether the matching call above would fail. It does not count as a rejection, so it may be polled. */
+  wouldReject(kind: "new" | "growth"): boolean;
 }
 
 export interface StateMemory {

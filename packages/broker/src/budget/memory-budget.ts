@@ -58,6 +58,7 @@ export class MemoryBudget implements StateMemory {
     return {
       rejectionOfNew: (what, use) => this.#rejection(owner, "new", what, use),
       rejectionOfGrowth: (what) => this.#rejection(owner, "growth", what, undefined),
+      wouldReject: (kind) => this.current.forecasts.some((forecast) => forbids(forecast, owner, kind, undefined)),
     };
   }
 

@@ -2,10 +2,11 @@
 // coordinator, the waiting consumers and the clock.
 
 import type { QueueConfig, QueuePartitionStatus } from "@varve/api";
-import { type Instant, JobQueue, type Selection, trackedJobsMax } from "@varve/coordinators";
+import { type Instant, JobQueue, queueFills, type Selection } from "@varve/coordinators";
 import { ClusterError, failureOf, featureLevels, type Offset, parseQueueConfig } from "@varve/model";
 import { type Timer, turn } from "@varve/runtime";
 import { JobTracker } from "../jobs/job-tracker.ts";
+import { QueueCapacity } from "./capacity/queue-capacity.ts";
 import { DeadLetters } from "./dead-letters/dead-letters.ts";
 import { FilterViews } from "./delivery/filter-views.ts";
 import { LatestRequests } from "./delivery/latest-requests.ts";
@@ -31,11 +32,8 @@ export interface LoadedQueueOptions {
    */
   readonly stateEpoch: number;
   readonly config: QueueConfig;
-  /**
-   * Returns the size limit of the queue's stored state, in blocks. A block holds the unfinished jobs
-   * among 256 consecutive offsets. At the limit, the queue reads no new records.
-   */
-  blocksMax(): number;
+  /** Whether the coordinator has recently rejected the group's state for lack of space. */
+  isThrottled(): boolean;
   /** Removes the queue from the broker's memory, and fails its pending requests. */
   unload(reason: unknown): void;
 }
@@ -52,6 +50,8 @@ const unstoredRecordsMax = 16_384;
  * short job is acknowledged within this time, so one write stores both its lock and its ack.
  */
 const reservedStoreMs = 25;
+/** The least time between two reads for workers, while many jobs wait for their keys. */
+const blockedScanIntervalMs = 50;
 
 /**
  * The in-memory state of one group's queue in one partition, on the partition's leader.
@@ -66,6 +66,7 @@ export class LoadedQueue {
   readonly place: QueuePlace;
   readonly jobs: JobQueue;
   readonly source: QueueSource;
+  readonly capacity: QueueCapacity;
   /** Tracks a read of job records from the object store that requests have stopped waiting for. */
   readonly slowRead: SlowRead;
   /**
@@ -111,6 +112,8 @@ export class LoadedQueue {
   #configImage: object | undefined;
   #timer: { readonly handle: Timer; readonly atMs: number } | undefined;
   #lastUseMs = 0;
+  /** The monotonic time before which a queue with many blocked jobs reads no more for its workers. */
+  #nextScanMs = 0;
 
   constructor(context: QueueContext, place: QueuePlace, options: LoadedQueueOptions) {
     this.place = place;
@@ -129,6 +132,8 @@ export class LoadedQueue {
       succeededBy: (offset, nextOffset) => this.tracker.succeededBy(offset, nextOffset),
     });
     enableStoredForms(this.jobs, context.broker.metadata.image.featureLevel);
+    const gate = context.broker.memory.gate("queues");
+    this.capacity = new QueueCapacity(place, this.jobs, context.broker.clock, gate, options.isThrottled);
     this.tracker = new JobTracker(context, place, { ...options, commit: () => this.commit() });
     this.slowRead = new SlowRead(context.broker.clock, () => this.wakeNext());
     this.slowBacklogScan = new SlowRead(context.broker.clock, () => this.wakeNext());
@@ -137,7 +142,12 @@ export class LoadedQueue {
     this.filters = new FilterViews(this.jobs, this.#cache);
     this.#writer = new StateWriter(context, this, this.#reservation, {
       ...options,
-      configure: (config) => this.#configure(config),
+      written: ({ config, fill }) => {
+        const wasFull = this.capacity.coordinatorFill >= queueFills.rejectsDelayed;
+        this.capacity.coordinatorFill = fill;
+        this.#configure(config);
+        if (wasFull || fill >= queueFills.rejectsDelayed) this.changed();
+      },
     });
     this.handover = new ReservationHandover(context, this, this.#reservation, this.#writer);
     this.#deadLetters = new DeadLetters(context, place, this.jobs, this.source, () => this.commit());
@@ -146,13 +156,17 @@ export class LoadedQueue {
     // A record is a duplicate only if its original is unfinished when it is read, so it must be read on
     // arrival.
     this.#duplicates = new BackgroundReader(this, clock, () => this.jobs.hasDeduplication && this.canReadAhead);
-    // Unread records that the filter excludes would count as jobs, and hold retention back.
-    const filterReader = new BackgroundReader(
+    // Unread records that the filter excludes would count as jobs, and hold retention back. Unread
+    // delayed jobs would not count against the limits, so that more would be accepted than can be read.
+    const needsReading = () =>
+      this.jobs.settings["share.filter"] !== "" || this.jobs.counts.jobs > this.jobs.counts.locked;
+    const backlogReader = new BackgroundReader(
       this,
       clock,
-      () => this.jobs.settings["share.filter"] !== "" && this.canScan && !this.jobs.hasCandidates(instant(clock)),
+      () => needsReading() && this.canScan && !this.jobs.hasCandidates(instant(clock)),
     );
-    this.#statuses = new StatusReader(context, this, this.#deadLetters, filterReader);
+    this.#statuses = new StatusReader(context, this, this.#deadLetters, backlogReader);
+    place.signal.addEventListener("abort", () => context.capacity.update(this.capacity));
   }
 
   /** Starts timers and listeners, once the state is restored. */
@@ -231,6 +245,7 @@ export class LoadedQueue {
    */
   changed(): void {
     if (this.place.signal.aborted) return;
+    this.#context.capacity.update(this.capacity);
     this.#deadLetters.start();
     this.#expiries.schedule();
     this.#duplicates.start();
@@ -271,7 +286,7 @@ export class LoadedQueue {
   /** Milliseconds until the queue next changes without a request, as when a lock expires; Infinity if never. */
   idleMs(now: Instant): number {
     const throttledMs = this.throttle.waitMs(now);
-    const blockedMs = this.tracker.blockedUntilMs - now.monotonicMs;
+    const blockedMs = Math.max(this.tracker.blockedUntilMs, this.#nextScanMs) - now.monotonicMs;
     return Math.min(
       this.jobs.idleMs(now),
       throttledMs > 0 ? throttledMs : Infinity,
@@ -284,7 +299,9 @@ export class LoadedQueue {
    * worker.
    */
   get canScan(): boolean {
-    return this.canReadAhead && !this.jobs.isFull;
+    return (
+      this.canReadAhead && (!this.jobs.hasManyBlocked || this.#nextScanMs <= this.#context.broker.clock.monotonicMs())
+    );
   }
 
   /**
@@ -293,9 +310,7 @@ export class LoadedQueue {
    * the same record key.
    */
   get canReadAhead(): boolean {
-    if (!this.source.hasUnread) return false;
-    const { indexed, blocks } = this.jobs.counts;
-    return indexed < trackedJobsMax && blocks < this.#options.blocksMax() && !this.tracker.isBlocked;
+    return this.source.hasUnread && this.capacity.canRead && !this.tracker.isBlocked;
   }
 
   /**
@@ -303,6 +318,10 @@ export class LoadedQueue {
    * accumulated, it also stores the queue's state, so that no single write has to encode too many.
    */
   scan(options?: { readonly isAhead: boolean }): Reading {
+    if (this.jobs.hasManyBlocked) {
+      this.#nextScanMs = this.#context.broker.clock.monotonicMs() + blockedScanIntervalMs;
+      this.#schedule();
+    }
     return this.source.scan(options)?.then(() => this.#storeMany()) ?? this.#storeMany();
   }
 
@@ -362,6 +381,7 @@ export class LoadedQueue {
   }
 
   #storeMany(): Reading {
+    this.#context.capacity.update(this.capacity);
     return this.#writer.unsentRecords >= unstoredRecordsMax ? this.commit() : undefined;
   }
 

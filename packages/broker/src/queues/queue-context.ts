@@ -4,6 +4,7 @@ import type { Instant } from "@varve/coordinators";
 import type { Leadership, Partition } from "@varve/partition";
 import type { Clock, Logger } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
+import type { LeaderCapacity } from "./capacity/leader-capacity.ts";
 import type { QueueMetrics } from "./monitoring/queue-metrics.ts";
 import type { QueueRouter } from "./queue-router.ts";
 import type { RecordCacheBudget } from "./reading/record-cache.ts";
@@ -18,6 +19,7 @@ export interface QueueContext {
   readonly router: QueueRouter;
   readonly retention: RetentionGates;
   readonly writes: StateWrites;
+  readonly capacity: LeaderCapacity;
   readonly cacheBudget: RecordCacheBudget;
   readonly taggedReads: TaggedReads;
   /** Whether the broker has begun to shut down. From then on, every lock is stored before its job is delivered. */

@@ -2,7 +2,6 @@
 // unloads it when the leadership ends or a write fails.
 
 import { type CatalogApi, joinTopic, type QueueStart, type QueueStatePage, type QueueStateQuery } from "@varve/api";
-import { guaranteedBlocks } from "@varve/coordinators";
 import { stateTopicOf } from "@varve/metadata";
 import {
   ClusterError,
@@ -71,11 +70,10 @@ export class QueueRegistry {
   readonly #entries = new Map<string, Entry>();
   readonly #byGroup = new Map<string, Set<Entry>>();
   /**
-   * The queue coordinators that have run out of space, by their partition of the queue state topic.
-   * Each value is the monotonic time until which that coordinator's queues read only a few jobs from
-   * their logs, so that they have little state to store.
+   * The groups whose state their coordinator has rejected for lack of space. Each value is the monotonic
+   * time until which the group reads only a few jobs from its logs, so that it has little state to store.
    */
-  readonly #throttledUntilMs = new Map<number, number>();
+  readonly #throttledUntilMs = new Map<string, number>();
   /** The timer for the periodic check of all loaded queues. It stays set while that check runs. */
   #ticks: Timer | undefined;
 
@@ -85,6 +83,7 @@ export class QueueRegistry {
     this.#catalog = catalog;
     context.signal.addEventListener("abort", () => {
       this.#ticks?.cancel();
+      this.#throttledUntilMs.clear();
       for (const { unload } of this.#entries.values()) unload(context.signal.reason);
     });
   }
@@ -209,12 +208,15 @@ export class QueueRegistry {
 
   /** Schedules the periodic check of the loaded queues. They share one timer, so that an idle queue needs none. */
   #scheduleTicks(): void {
-    if (this.#entries.size > 0)
+    if (this.#entries.size + this.#throttledUntilMs.size > 0)
       this.#ticks ??= this.#context.broker.clock.setTimer(queueTickMs, () => void this.#tick());
   }
 
   async #tick(): Promise<void> {
-    const slicer = new TimeSlicer(this.#context.broker.clock);
+    const { clock } = this.#context.broker;
+    for (const [groupId, untilMs] of this.#throttledUntilMs)
+      if (untilMs <= clock.monotonicMs()) this.#throttledUntilMs.delete(groupId);
+    const slicer = new TimeSlicer(clock);
     for (const queue of this.all()) {
       if (slicer.shouldYield) await slicer.yieldNow();
       if (this.holds.has(queue)) queue.markUsed();
@@ -226,22 +228,14 @@ export class QueueRegistry {
 
   /** The error for the requests that are pending when a queue is unloaded. */
   #unloadError({ groupId, logger }: QueuePlace, failure: Failure, wasLoaded: boolean): ClusterError {
-    const { broker, router } = this.#context;
     if (failure.code === "FENCED_STATE_EPOCH") return new StaleQueueError("COORDINATOR_NOT_AVAILABLE", failure.message);
     if (failure.code === "FENCED_LEADER_EPOCH") return new ClusterError("NOT_LEADER_OR_FOLLOWER", failure.message);
     if (failure.code === "INVALID_RECORD") logger.error("cannot load a queue's state", { reason: failure.message });
     if (failure.code !== "POLICY_VIOLATION") return errorOf(failure);
-    const shard = router.shardOf(groupId);
-    const nowMs = broker.clock.monotonicMs();
-    if (!this.#isThrottled(shard)) logger.warn("the queue coordinator is full", { reason: failure.message });
-    this.#throttledUntilMs.set(shard, nowMs + throttleMs);
-    return wasLoaded ? unavailable(failure) : errorOf(failure);
-  }
-
-  #isThrottled(shard: number): boolean {
-    return (
-      this.#throttledUntilMs.has(shard) && this.#context.broker.clock.monotonicMs() < this.#throttledUntilMs.get(shard)!
-    );
+    if (!wasLoaded) return errorOf(failure);
+    if (!this.#throttledUntilMs.has(groupId)) logger.warn("the queue coordinator is full", { reason: failure.message });
+    this.#throttledUntilMs.set(groupId, this.#context.broker.clock.monotonicMs() + throttleMs);
+    return unavailable(failure);
   }
 
   async #load(
@@ -262,8 +256,8 @@ export class QueueRegistry {
       router.toShard(shard, signal, (peer, within) => peer.loadQueueState({ ...query, ifOwner, resume }, within));
     const first = await read(undefined);
     const { stateEpoch, config } = first;
-    const blocksMax = () => (this.#isThrottled(shard) ? guaranteedBlocks / 2 : Number.POSITIVE_INFINITY);
-    const queue = new LoadedQueue(this.#context, place, { stateEpoch, config, blocksMax, unload });
+    const isThrottled = () => this.#throttledUntilMs.has(groupId);
+    const queue = new LoadedQueue(this.#context, place, { stateEpoch, config, isThrottled, unload });
     const slicer = new TimeSlicer(broker.clock);
     let truncation: string | undefined;
     let voided = 0;

@@ -15,6 +15,8 @@ import { monitorLedgers } from "../jobs/job-api.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { queueApi } from "./api/queue-api.ts";
 import { queuePeerApi } from "./api/queue-peer-api.ts";
+import { reportCoordinators } from "./capacity/coordinator-capacity.ts";
+import { LeaderCapacity } from "./capacity/leader-capacity.ts";
 import { queueMetrics } from "./monitoring/queue-metrics.ts";
 import { QueueMonitor } from "./monitoring/queue-monitor.ts";
 import type { QueueContext } from "./queue-context.ts";
@@ -31,6 +33,7 @@ const drainMsMax = 1_000;
 export interface Queues {
   readonly api: LocalQueueApi;
   readonly backlogs: BacklogGuard;
+  readonly capacity: LeaderCapacity;
   readonly peerApi: QueuePeerApi;
   /**
    * Returns the check that keeps retention from deleting a partition's unfinished jobs, if the partition
@@ -72,9 +75,11 @@ export function createQueues(
         clock,
         compression,
         image: () => broker.metadata.image,
+        memory: broker.memory.gate("queues"),
         logBounds: (ids) => boundsAtLeaders(broker, ids, signal),
       }),
   });
+  reportCoordinators(host);
   const router = new QueueRouter(broker, () => peerApi);
   const writes = new StateWrites(clock, router, (shard) => host.loadedShard(shard));
   const context: QueueContext = {
@@ -84,6 +89,7 @@ export function createQueues(
     router,
     retention: new RetentionGates(broker, router, catalog, signal),
     writes,
+    capacity: new LeaderCapacity(broker),
     cacheBudget: new RecordCacheBudget(),
     taggedReads: new TaggedReads(broker, signal),
     isDraining: false,
@@ -100,6 +106,7 @@ export function createQueues(
   broker.health.add(() => context.retention.backlogs.findings());
   return {
     backlogs: context.retention.backlogs,
+    capacity: context.capacity,
     api: queueApi(context, host, registry),
     peerApi,
     expiryGateOf,

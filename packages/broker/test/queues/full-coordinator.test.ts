@@ -1,16 +1,19 @@
 // A queue whose coordinator has reached its bound on stored state.
 
-import { expect, test, vi } from "vitest";
+import { QueueShard, queueLimits } from "@varve/coordinators";
+import { afterEach, expect, test, vi } from "vitest";
 import { withQueues } from "./queue-rig.ts";
 
-vi.mock("../../../cluster/coordinators/src/queues/limits.ts", async (original) => ({
-  ...(await original()),
-  queueShardBytesMax: 2_000,
-  guaranteedBlocks: 4,
-}));
+afterEach(() => vi.restoreAllMocks());
 
-test("a full coordinator stops the reading ahead, and the queue recovers as it drains", () =>
+test("a full coordinator that reports no fill, as older releases do, stops the reading ahead, and the queue recovers as it drains", () =>
   withQueues(async (rig) => {
+    vi.spyOn(queueLimits, "queueShardBytesMax", "get").mockReturnValue(2_000);
+    vi.spyOn(queueLimits, "guaranteedBlocks", "get").mockReturnValue(4);
+    const { writeState } = QueueShard.prototype;
+    vi.spyOn(QueueShard.prototype, "writeState").mockImplementation(async function (write) {
+      return { ...(await writeState.call(this, write)), fill: 0 };
+    });
     const delayed = Array(1_500).fill({ headers: { "varve.deliver.at": rig.clock.wallMs() + 10_000 } });
     await rig.send(delayed);
     await rig.acquire();

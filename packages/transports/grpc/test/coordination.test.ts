@@ -175,7 +175,7 @@ const clientRows: readonly Row[] = [
   ["queues", "startQueue", ["g", id, "latest", "q1"], undefined],
   ["queues", "awaitRevocation", [{ groupId: "g", memberId: "m", maxWaitMs: 5_000 }], true],
   ["queues", "prepareJobTopic", ["mail", 2 ** 34], { featureLevel: 5, retentionMs: 0, delayMsMax: 9 }],
-  ["queues", "listQueues", ["a"], { queues: [{ groupId: "g", memberCount: 2 }], more: true }],
+  ["queues", "listQueues", ["a"], { queues: [{ groupId: "g", memberCount: 2, deadLetterTopic: "" }], more: true }],
   ...forwardedRows,
 ];
 
@@ -204,8 +204,13 @@ const peerRows: readonly Row[] = [
     [{ groupId: "g", id, leaderEpoch: 6, create: true, resume: { stateEpoch: 2 ** 40, afterIndex: 3 } }],
     { stateEpoch: 2 ** 40, config, isAddedPartition: true, blocks, more: true },
   ],
-  ["queues", "writeQueueState", [[{ groupId: "g", id, stateEpoch: 2 ** 40, blocks }]], [ok(config)]],
-  ["queues", "writeQueueState", [[{ groupId: "g", id, stateEpoch: 1, blocks, changes: [change] }]], [ok(config)]],
+  ["queues", "writeQueueState", [[{ groupId: "g", id, stateEpoch: 2 ** 40, blocks }]], [ok({ config, fill: 0.5 })]],
+  [
+    "queues",
+    "writeQueueState",
+    [[{ groupId: "g", id, stateEpoch: 1, blocks, changes: [change] }]],
+    [ok({ config, fill: 0 })],
+  ],
   [
     "queues",
     "claimJobs",

@@ -252,7 +252,7 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
         after = page.queues.at(-1)?.groupId ?? after;
         more = page.more && page.queues.length > 0;
       }
-      return local;
+      return local.map(({ groupId, memberCount }) => ({ groupId, memberCount }));
     },
   };
 }

@@ -38,6 +38,8 @@ const concurrentGroups = 32;
  * coordinator.
  */
 const healthKinds: readonly QueueProblem["kind"][] = [
+  "full",
+  "nearly-full",
   "dead-letters",
   "job-ids",
   "retention-near",
@@ -50,6 +52,8 @@ const healthKinds: readonly QueueProblem["kind"][] = [
   "no-handler",
 ];
 const workerKinds: readonly QueueProblem["kind"][] = [
+  "full",
+  "nearly-full",
   "dead-letters",
   "job-ids",
   "open-transaction",

@@ -19,6 +19,7 @@ export interface QueueCondition {
   readonly deadLetterFailure: string | undefined;
   /** Why the records of jobs could not be read. */
   readonly readFailure: string | undefined;
+  readonly capacityProblem: QueueProblem | undefined;
   /** The name of a job for which no waiting worker has a handler. */
   readonly unhandledName?: string | undefined;
   /** How long the same open transaction has been seen to hold back records. */
@@ -54,6 +55,7 @@ export function* queueProblems(context: QueueContext, condition: QueueCondition)
   const { place, jobs, status, heldBackMs, now } = condition;
   const { groupId, partition } = place;
   const where = `${partition.topicName}-${partition.id.partition}`;
+  if (condition.capacityProblem !== undefined) yield condition.capacityProblem;
   yield* deadLetterProblem(context, condition);
   if (condition.readFailure !== undefined)
     yield {

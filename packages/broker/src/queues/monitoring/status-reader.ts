@@ -5,6 +5,7 @@ import type { Instant, JobQueue, Selection } from "@varve/coordinators";
 import { comparedTextOf, failureOf, workerHeaders } from "@varve/model";
 import { turn } from "@varve/runtime";
 import type { JobTracker } from "../../jobs/job-tracker.ts";
+import type { QueueCapacity } from "../capacity/queue-capacity.ts";
 import type { DeadLetters } from "../dead-letters/dead-letters.ts";
 import type { Throttle } from "../delivery/throttle.ts";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
@@ -17,6 +18,7 @@ export interface DescribedQueue {
   readonly place: QueuePlace;
   readonly jobs: JobQueue;
   readonly source: QueueSource;
+  readonly capacity: QueueCapacity;
   readonly tracker: JobTracker;
   readonly throttle: Throttle;
   readonly canScan: boolean;
@@ -43,18 +45,18 @@ export class StatusReader {
   readonly #context: QueueContext;
   readonly #queue: DescribedQueue;
   readonly #deadLetters: DeadLetters;
-  readonly #filterReader: BackgroundReader;
+  readonly #backlogReader: BackgroundReader;
   /**
    * The offset at which an open transaction holds the queue back, and the monotonic time when that was
    * first seen.
    */
   #heldAt: { readonly offset: number; readonly sinceMs: number } | undefined;
 
-  constructor(context: QueueContext, queue: DescribedQueue, deadLetters: DeadLetters, filterReader: BackgroundReader) {
+  constructor(context: QueueContext, queue: DescribedQueue, deadLetters: DeadLetters, backlogReader: BackgroundReader) {
     this.#context = context;
     this.#queue = queue;
     this.#deadLetters = deadLetters;
-    this.#filterReader = filterReader;
+    this.#backlogReader = backlogReader;
   }
 
   /**
@@ -72,7 +74,7 @@ export class StatusReader {
     const unhandledName = this.#queue.waiters.size > 0 ? await this.#unhandledName(this.#queue.advance()) : undefined;
     const now = this.#queue.advance();
     // The monitor asks for the status of every queue that has unread records.
-    this.#filterReader.start();
+    this.#backlogReader.start();
     const { place, jobs, source, tracker, throttle, suspectMs, lastServedMs } = this.#queue;
     const { highWatermark, lastStableOffset } = place.leadership;
     const heldBack = Math.max(0, highWatermark - Math.max(lastStableOffset, jobs.head.readOffset));
@@ -88,6 +90,7 @@ export class StatusReader {
       status,
       deadLetterFailure: this.#deadLetters.failure,
       readFailure: source.readFailure,
+      capacityProblem: this.#queue.capacity.problem,
       unhandledName,
       heldBackMs,
       throttledMs: throttle.waitMs(now),

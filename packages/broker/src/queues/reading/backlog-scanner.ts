@@ -1,7 +1,7 @@
 // Looks through a queue's unread backlog for records with a priority or an expiry. The queue reads ahead,
 // and so tracks more jobs, only as far as it finds some.
 
-import { ruleHeaders, trackedJobsMax, traitsOf } from "@varve/coordinators";
+import { queueLimits, ruleHeaders, traitsOf } from "@varve/coordinators";
 import { ClusterError, failureOf, featureLevels, type JobTag, type Offset, type Steps } from "@varve/model";
 import { batchSize, lastOffsetOf, type RecordHeader, RecordReader } from "@varve/record";
 import { releaseAll, runInSteps } from "@varve/runtime";
@@ -53,7 +53,7 @@ export class BacklogScanner {
   get hasUnread(): boolean {
     const readOffset = this.#readOffset();
     const { lastStableOffset, lookAheadEnd } = this.#place.leadership;
-    const end = Math.min(lastStableOffset, lookAheadEnd, readOffset + trackedJobsMax);
+    const end = Math.min(lastStableOffset, lookAheadEnd, readOffset + queueLimits.trackedJobsMax);
     const isEnabled = this.#context.broker.metadata.image.featureLevel >= featureLevels.jobs;
     return isEnabled && Math.max(this.#position, readOffset) < end;
   }

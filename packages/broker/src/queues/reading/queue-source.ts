@@ -24,6 +24,7 @@ import { hasRedriveMark, withoutForeignCopies } from "./foreign-copies.ts";
 import { NewJobRules, wholeFlowsCount } from "./new-job-rules.ts";
 import type { RecordCache } from "./record-cache.ts";
 import type { RecordRun } from "./record-run.ts";
+import { ScatteredReads } from "./scattered-reads.ts";
 import { isCommon, type TaggedRecords } from "./tagged-reads.ts";
 
 /** The size of a read of new jobs while the record cache has space. Fewer reads cost less per job. */
@@ -46,7 +47,7 @@ export type Reading = Promise<void> | undefined;
 
 /**
  * Reads one partition's log for one queue. It is idle, or has one read in progress that all callers
- * share.
+ * share. Only the reads of scattered jobs overlap.
  *
  * A reset, a purge or retention can move the read position during a read. The read's records are then
  * discarded, since adding them would create jobs twice or revive dropped ones.
@@ -60,6 +61,7 @@ export class QueueSource {
   readonly #tracker: JobTracker;
   readonly #reservation: Reservation;
   readonly #rules: NewJobRules;
+  readonly #scattered: ScatteredReads;
   #reading: Reading;
   #failedRead: { readonly from: number; readonly message: string } | undefined;
   /**
@@ -86,6 +88,7 @@ export class QueueSource {
     this.#cache = cache;
     this.#tracker = tracker;
     this.#rules = new NewJobRules(place);
+    this.#scattered = new ScatteredReads(jobs, cache, (offset) => this.#fetchBatch(offset));
     this.backlogScanner = new BacklogScanner(
       context,
       place,
@@ -167,7 +170,13 @@ export class QueueSource {
    * @throws {ClusterError} if the log cannot be read.
    */
   fetch(offset: number): Reading {
-    return this.#reading ?? this.#start(this.#fetch(offset));
+    if (this.#reading !== undefined) return this.#reading;
+    const { logStart } = this.#place.partition.log;
+    // Groups that filter by a header share their reads, and a read from the object store costs the same at any size.
+    const isOwnRead = this.#filter.tag === undefined && offset >= logStart;
+    return isOwnRead && this.#scattered.isScattered(offset, this.#context.broker.clock.wallMs())
+      ? this.#scattered.fetch(offset, logStart)
+      : this.#start(this.#fetch(offset));
   }
 
   /** Previews the jobs in one read of unread records from the offset `from`, without adding them to the queue. */
@@ -273,8 +282,20 @@ export class QueueSource {
     const found = yield* this.#read(offset, tag);
     // The job may date from an earlier filter.
     const isComplete = tag === undefined || found.runs[0]?.offset === offset;
-    const { runs, nextOffset, bytes, chunks, corruption } = isComplete ? found : yield* this.#read(offset, undefined);
-    this.#cache.add(runs, bytes, chunks, (cached) => this.#jobs.has(cached));
+    const read = isComplete ? found : yield* this.#read(offset, undefined);
+    this.#cache.add(read.runs, read.bytes, read.chunks, (cached) => this.#jobs.has(cached));
+    this.#dropMissing(offset, read);
+  }
+
+  *#fetchBatch(offset: number): Task<void> {
+    // A read returns at least one whole batch.
+    const read = yield* this.#read(offset, undefined, 1);
+    this.#scattered.keep(offset, read, this.#context.broker.clock.wallMs());
+    this.#dropMissing(offset, read);
+  }
+
+  /** Ends the jobs from `offset` on that a read from there has shown to have no records. */
+  #dropMissing(offset: number, { runs, nextOffset, corruption }: TaggedRecords): void {
     if (nextOffset <= offset || runs[0]?.offset === offset) return;
     const gone = this.#jobs.edits.drop(offset, runs[0]?.offset ?? nextOffset).dropped;
     const cause = corruption === undefined ? "compacted" : "corrupt";

@@ -1,6 +1,6 @@
 // Writes the changes of one loaded queue partition to its coordinator.
 
-import type { QueueConfig } from "@varve/api";
+import type { WrittenQueueState } from "@varve/api";
 import type { JobQueue } from "@varve/coordinators";
 import { featureLevels } from "@varve/model";
 import { takeJobChanges } from "../../jobs/job-changes.ts";
@@ -20,8 +20,8 @@ interface WrittenQueue {
 
 export interface StateWriterOptions {
   readonly stateEpoch: number;
-  /** Applies the group's current settings, which the coordinator returns for every state write. */
-  configure(config: QueueConfig): void;
+  /** Applies the group's current settings and fill, which the coordinator returns for every state write. */
+  written(response: WrittenQueueState): void;
   unload(reason: unknown): void;
 }
 
@@ -108,7 +108,7 @@ export class StateWriter {
         const reported = jobChanges.length > 0 && { changes: takeJobChanges(jobChanges) };
         const blocks = jobChanges.length > 0 ? [] : takeWrite(changes);
         const write = { groupId, id: partition.id, stateEpoch: this.stateEpoch, blocks, ...reported };
-        this.#options.configure(await this.#context.writes.write(write, signal));
+        this.#options.written(await this.#context.writes.write(write, signal));
       } while (changes.length + jobChanges.length > 0);
     } catch (error) {
       this.#options.unload(error);

@@ -1,6 +1,6 @@
 // Stores queue state. The writes of one event loop turn share a call to each other coordinator.
 
-import type { Outcome, QueueConfig, QueueStateBlock, QueueStateWrite } from "@varve/api";
+import type { Outcome, QueueStateBlock, QueueStateWrite, WrittenQueueState } from "@varve/api";
 import { blockCost, type QueueShard } from "@varve/coordinators";
 import { ClusterError, failureOf, type NodeId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
@@ -18,7 +18,7 @@ const callWritesMax = 1_000;
 
 interface OpenCall {
   readonly writes: QueueStateWrite[];
-  readonly outcomes: PromiseWithResolvers<readonly Outcome<QueueConfig>[]>;
+  readonly outcomes: PromiseWithResolvers<readonly Outcome<WrittenQueueState>[]>;
   bytes: number;
 }
 
@@ -56,10 +56,9 @@ export class StateWrites {
   /**
    * Stores changes to a queue's state at its coordinator. A write that gets no response is never
    * repeated, because the first copy could still arrive and overwrite later writes.
-   * @returns the group's current settings.
    * @throws {ClusterError} in which case the write may or may not be stored.
    */
-  write(write: QueueStateWrite, signal: AbortSignal): Promise<QueueConfig> {
+  write(write: QueueStateWrite, signal: AbortSignal): Promise<WrittenQueueState> {
     // The shard has a timeout and a group commit of its own.
     const local = this.#localShard(this.#router.shardOf(write.groupId))?.writeState(write);
     if (local === undefined) return this.#send(write, signal);
@@ -70,7 +69,7 @@ export class StateWrites {
     });
   }
 
-  #send(write: QueueStateWrite, signal: AbortSignal): Promise<QueueConfig> {
+  #send(write: QueueStateWrite, signal: AbortSignal): Promise<WrittenQueueState> {
     return this.#router.retrying(isCoordinatorMoving, signal, async () => {
       const call = this.#callTo(this.#router.coordinatorOf(this.#router.shardOf(write.groupId)));
       const at = call.writes.push(write) - 1;

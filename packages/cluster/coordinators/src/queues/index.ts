@@ -1,5 +1,6 @@
 // Share groups: the state of a queue partition, and the coordinator that stores it.
 
+export { memoryFillOf, type QueueUsage } from "./coordinator/capacity.ts";
 export { QueueShard, type QueueShardOptions, type StoredQueue } from "./coordinator/queue-shard.ts";
 export { blockCost } from "./coordinator/state.ts";
 export { jobIdHasher, type LedgerView, unknownJob } from "./ledger/descriptions.ts";

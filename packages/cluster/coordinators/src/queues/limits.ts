@@ -1,18 +1,43 @@
 // Bounds on the state that queues keep. A shard is one partition of the queue topic.
 
+/** The bounds on unfinished jobs. They are properties, so that tests can scale them down. */
+export const queueLimits = {
+  /** The bytes of queue state at which a coordinator shard is full for its large queues. */
+  queueShardBytesMax: 201_326_592,
+  /** A queue is large for its shard if it uses more than one of this many equal shares of a limit. */
+  fairShares: 32,
+  /**
+   * How many blocks of state a queue partition may store even when its coordinator is full, so that the
+   * queue keeps moving. A block holds the unfinished jobs among 256 consecutive offsets.
+   */
+  guaranteedBlocks: 64,
+  /**
+   * How many packed jobs a partition may have before further ones get their ledger entries only when they
+   * are due. An entry takes several times the memory of a packed job.
+   */
+  registeredDelayedJobsMax: 100_000,
+  /** The number of blocked and delayed jobs, apart from packed ones, at which a queue partition is full. */
+  trackedJobsMax: 2_000_000,
+  /**
+   * A queue that is ordered by key reads its log slowly when this many jobs wait for earlier jobs, and
+   * they belong to at least `hotKeysMax` different record keys. That many keys can keep many workers
+   * busy, so reading at full speed would mostly cost memory.
+   */
+  blockedJobsMax: 100_000,
+} as const;
+
 export const queuesPerShardMax = 10_000;
 /** The most queue partitions that one coordinator shard stores state for, summed over its groups. */
 export const queuePartitionsPerShardMax = 50_000;
+/** The multiple of a shard's limit at which it is full for small and new queues too. */
+export const smallQueuesReserve = 1.5;
+/** A queue with up to this much memory still takes delayed jobs when its node rejects new queues. */
+export const smallQueueBytesMax = 2_097_152;
 /**
- * The most bytes of queue state in one coordinator shard. Above it, only queue partitions with little
- * state (up to `guaranteedBlocks` blocks) may store more.
+ * What happens to a queue at each ratio of its state to a limit. Its leader acts on the first three. The
+ * coordinator enforces the last, against a leader that has not learned the ratio or is of an older release.
  */
-export const queueShardBytesMax = 67_108_864;
-/**
- * How many blocks of state a queue partition may store even when its coordinator is full, so that the
- * queue keeps moving. A block holds the unfinished jobs among 256 consecutive offsets.
- */
-export const guaranteedBlocks = 64;
+export const queueFills = { warns: 0.8, rejectsDelayed: 1, stopsReading: 1.25, rejectsState: 1.4 } as const;
 export const queuesPerPageMax = 1_000;
 /** The most memory, approximately, that one coordinator shard uses to list the members of its groups. */
 export const queueMemberBytesMax = 8_388_608;
@@ -30,20 +55,8 @@ export const reservationLeaseMs = 2_000;
 
 /** The most jobs that one call moves between indexes or drops, so that no call blocks the event loop for long. */
 export const stepJobs = 4_096;
-/**
- * How many packed jobs a partition may have before further ones get their ledger entries only when they
- * are due. An entry takes several times the memory of a packed job.
- */
-export const registeredDelayedJobsMax = 100_000;
 
-/** The most unfinished jobs that a leader keeps per group and partition. At the limit it reads no more records. */
-export const trackedJobsMax = 2_000_000;
-/**
- * A queue that is ordered by key stops reading its log when this many jobs wait for earlier jobs, and
- * they belong to at least `hotKeysMax` different record keys. That many keys can keep many workers
- * busy, so reading on would only cost memory.
- */
-export const blockedJobsMax = 100_000;
+/** See `queueLimits.blockedJobsMax`. */
 export const hotKeysMax = 16;
 /** The most characters of error messages that a partition keeps for jobs that wait for their dead letters. */
 export const deadCauseCharactersMax = 1_000_000;

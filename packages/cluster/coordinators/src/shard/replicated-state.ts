@@ -107,10 +107,11 @@ export class ReplicatedState<State, Record> {
    * @throws {ClusterError} NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE or MESSAGE_TOO_LARGE; the
    * state is then unchanged.
    */
-  accept(records: readonly Record[], canSplit = false): void {
+  accept(decided: readonly Record[], canSplit = false): void {
     this.signal.throwIfAborted();
-    if (records.length === 0) return;
+    if (decided.length === 0) return;
     this.requireWritable();
+    const records = this.#machine.translate?.(this.state, decided) ?? decided;
     const stored = records.map(this.#machine.encode);
     const largest = canSplit ? stored.reduce((most, record) => Math.max(most, sizeOf([record])), 0) : sizeOf(stored);
     if (batchHeaderBytes + largest > batchBytesMax) {

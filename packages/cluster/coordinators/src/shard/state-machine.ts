@@ -12,6 +12,8 @@ export interface StateMachine<State, Record> {
   initial(): State;
   /** Applies a record in place. Must reach the same state after compaction drops superseded records. */
   replay(state: State, record: Record): void;
+  /** Turns the records of a decision into those that are applied and stored, if they differ. */
+  translate?(state: State, records: readonly Record[]): readonly Record[];
   readonly encode: (record: Record) => StoredRecord;
   /** @throws {ClusterError} if the record is malformed or of an unknown type. */
   decode(stored: StoredRecord): Record;

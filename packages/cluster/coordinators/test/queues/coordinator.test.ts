@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { alterConfig, loadState, topicTombstones, writeState } from "../../src/queues/coordinator/decisions.ts";
 import { Members } from "../../src/queues/coordinator/members.ts";
 import { queueMachine } from "../../src/queues/coordinator/state.ts";
-import { guaranteedBlocks, queueSessionTimeoutMs, queueShardBytesMax } from "../../src/queues/index.ts";
+import { queueLimits, queueSessionTimeoutMs } from "../../src/queues/index.ts";
 
 const id = { topicId: uuidToText(new Uint8Array(16).fill(7)), partition: 0 };
 const block = (index, length = 1) => ({ index, bytes: new Uint8Array(length).fill(1) });
@@ -81,8 +81,9 @@ test("a large state loads in pages", () => {
 test("a full shard rejects new partitions and the growth of large ones, but lets queues drain", () => {
   const shard = new Shard();
   const { stateEpoch } = shard.load();
-  shard.write(stateEpoch, ...Array.from({ length: guaranteedBlocks + 1 }, (_, index) => block(index)));
-  shard.state.bytes += queueShardBytesMax;
+  shard.write(stateEpoch, ...Array.from({ length: queueLimits.guaranteedBlocks + 1 }, (_, index) => block(index)));
+  shard.state.bytes += 2 * queueLimits.queueShardBytesMax;
+  shard.state.groups.get("g").bytes += 2 * queueLimits.queueShardBytesMax;
   expect(() => shard.load({ groupId: "h" })).toThrow(failure("POLICY_VIOLATION"));
   expect(() => shard.write(stateEpoch, block(100))).toThrow(failure("POLICY_VIOLATION"));
   shard.write(stateEpoch, block(1, 0), block(2, 50));

@@ -2,7 +2,7 @@
 
 import { deadLetterHopsMax } from "@varve/model";
 import { describe, expect, test } from "vitest";
-import { blockedJobsMax, deadLetterHeaders, hotKeysMax, toJob } from "../../src/queues/index.ts";
+import { deadLetterHeaders, hotKeysMax, queueLimits, toJob } from "../../src/queues/index.ts";
 import { StoredQueue } from "./stored-queue.ts";
 
 const accept = { kind: "accept" };
@@ -71,11 +71,11 @@ test.each([
   [hotKeysMax, true],
 ])("with a large backlog in %i keys, whether reading ahead stops is %s", (keyCount, isFull) => {
   const queue = new StoredQueue({ "share.order": "key" });
-  for (let at = 0; at < blockedJobsMax + keyCount; at += 1) queue.append({ keyHash: 1 + (at % keyCount) });
+  for (let at = 0; at < queueLimits.blockedJobsMax + keyCount; at += 1) queue.append({ keyHash: 1 + (at % keyCount) });
   queue.acquire("a", 100);
-  expect(queue.jobs.isFull).toBe(isFull);
+  expect(queue.jobs.hasManyBlocked).toBe(isFull);
   queue.acknowledge("a", 0, accept);
-  expect(queue.jobs.isFull).toBe(false);
+  expect(queue.jobs.hasManyBlocked).toBe(false);
 });
 
 test("finished jobs leave only the head behind", () => {

@@ -1,6 +1,7 @@
 // The ledger of job ids on a shard in virtual time: repeated claims, reloads, expiry and its limits.
 
-import { parseQueueConfig, uuidToText } from "@varve/model";
+import { featureLevels, parseQueueConfig, uuidToText } from "@varve/model";
+import { readRecords } from "@varve/record";
 import { sleep } from "@varve/runtime";
 import { nodeCompression as compression } from "@varve/runtime/node";
 import { diskOnly } from "@varve/sim";
@@ -40,7 +41,10 @@ class Rig {
       ids
         .filter((id) => this.partitions.get(id.partition).leader !== undefined)
         .map((id) => ({ id, logStart: 0, highWatermark: this.ends[id.partition] }));
-    const image = { topics: new Map([[topicId, { name: "t", partitions: this.partitions }]]) };
+    const image = {
+      featureLevel: featureLevels.noteSlots,
+      topics: new Map([[topicId, { name: "t", partitions: this.partitions }]]),
+    };
     const options = { clock: this.clock, compression, image: () => image, logBounds };
     this.shard = await QueueShard.load({ readAll: () => this.batches, append }, options);
   }
@@ -271,3 +275,35 @@ test("the index finds what a map does, as it grows and shrinks", () => {
     expect(index.find(hashAt(at)).sort((one, other) => one - other)).toEqual(expected);
   }
 });
+
+test("expired results leave no more keys in the log than were alive at once", () =>
+  withLedger(0, async (rig) => {
+    const set = new Map([["share.result.retention.ms", "1000"]]);
+    await rig.shard.alterConfig({ groupId: "g", set, unset: [], validateOnly: false });
+    const entry = { admission: "added", keepsResult: true };
+    const result = { format: "bytes", bytes: Uint8Array.of(1) };
+    const change = { entry, result, ending: "accepted", deliveryCount: 1, cause: "", progress: new Uint8Array(0) };
+    for (let start = 0; start < 2_000; start += 100) {
+      rig.leaders[0].jobs.append([], start + 100, 0);
+      await rig.write(
+        0,
+        Array.from({ length: 100 }, (_, at) => ({ ...change, offset: start + at })),
+      );
+      expect(rig.shard.usage.noteBytes).toBeGreaterThan(0);
+      await rig.pass(10_000);
+    }
+    const records = rig.batches.flatMap((batch) => [...readRecords(batch, 0, compression)]);
+    expect(new Set(records.map(({ key }) => String(key))).size).toBeLessThan(160);
+    await rig.failOver();
+    expect(rig.shard.usage.noteBytes).toBe(0);
+  }));
+
+test("a large queue is deleted whole, in steps", () =>
+  withLedger(0, async (rig) => {
+    const blocks = Array.from({ length: 5_000 }, (_, at) => ({ index: at + 1, bytes: Uint8Array.of(0, 0, 0) }));
+    await rig.shard.writeState({ ...rig.leaders[0].request, blocks });
+    const deleted = rig.shard.delete("g", undefined);
+    expect(rig.shard.usage.stateBytes).toBeGreaterThan(0);
+    await deleted;
+    expect(rig.shard.memory).toEqual({ heapBytes: 0, bufferBytes: 0 });
+  }));

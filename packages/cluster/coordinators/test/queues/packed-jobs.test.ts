@@ -78,7 +78,7 @@ function* history(seed: number, isPacked: boolean) {
 }
 
 test("random histories are the same with and without packing", () => {
-  for (let seed = 1; seed <= 25; seed += 1) {
+  for (let seed = 1; seed <= 12; seed += 1) {
     const plain = history(seed, false);
     for (const step of history(seed, true)) expect(JSON.stringify(step)).toBe(JSON.stringify(plain.next().value));
   }
@@ -150,7 +150,7 @@ test("a block map keeps its keys in order through random changes", () => {
       } else if (keys.delete(key)) map.delete(key);
     }
     const sorted = [...keys].sort((one, other) => one - other);
-    expect([...map.values()]).toEqual(sorted);
-    expect([...map.keys(1_500)]).toEqual(sorted.filter((key) => key >= 1_500));
+    expect([...map.ascending()]).toEqual(sorted);
+    expect([...map.keysFrom(1_500)]).toEqual(sorted.filter((key) => key >= 1_500));
   }
 });

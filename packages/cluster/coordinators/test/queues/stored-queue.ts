@@ -2,11 +2,12 @@
 
 import { parseQueueConfig } from "@varve/model";
 import { JobQueue, ReadyView } from "../../src/queues/index.ts";
+import { BlockMap } from "../../src/queues/partition/block-map.ts";
 
 const silent = { count() {}, finished() {}, admitted() {}, succeededBy() {} };
 
 export class StoredQueue {
-  readonly blocks = new Map<number, Uint8Array>();
+  readonly blocks = new BlockMap<Uint8Array>();
   nowMs = 1_000_000;
   /** How far the wall clock is off. */
   wallErrorMs = 0;

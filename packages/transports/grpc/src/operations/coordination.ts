@@ -84,8 +84,8 @@ export const queuePeerOperations: Operations<QueuePeerApi> = {
       request: { decode: ({ writes }) => [writes.map(withOwnBlocks)], encode: (writes) => ({ writes }) },
       bounds: { writes: entriesMax },
       result: {
-        decode: ({ results }) => mapOutcomes(results, ({ config }) => config),
-        encode: (outcomes) => ({ results: mapOutcomes(outcomes, (config) => ({ config })) }),
+        decode: ({ results }) => mapOutcomes(results, ({ config, fill }) => ({ config, fill })),
+        encode: (outcomes) => ({ results: outcomes }),
       },
       large: "request",
       send: inBatches,

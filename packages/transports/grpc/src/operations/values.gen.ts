@@ -5789,21 +5789,25 @@ return {
 export type QueueSummary = {
   readonly groupId: string;
   readonly memberCount: number;
+  readonly deadLetterTopic: string | undefined;
 };
 export type QueueSummaryInput = {
   readonly groupId?: string | undefined;
   readonly memberCount?: number | undefined;
+  readonly deadLetterTopic?: string | undefined;
 };
 export function toQueueSummary(message: contract.QueueSummary, _bounds: Bounds): QueueSummary {
 return {
   groupId: message.groupId,
   memberCount: message.memberCount,
+  deadLetterTopic: message.deadLetterTopic != null ? message.deadLetterTopic : undefined,
 };
 }
 export function fromQueueSummary(value: QueueSummaryInput): contract.QueueSummaryInput {
 return {
   groupId: value.groupId,
   memberCount: value.memberCount,
+  deadLetterTopic: value.deadLetterTopic,
 };
 }
 
@@ -11553,18 +11557,22 @@ return {
 
 export type WrittenQueueState = api.Outcome<{
   readonly config: ReadonlyMap<string, string>;
+  readonly fill: number;
 }>;
 export type WrittenQueueStateInput = api.Outcome<{
   readonly config?: ReadonlyMap<string, string> | undefined;
+  readonly fill?: number | undefined;
 }>;
 export function toWrittenQueueState(message: contract.WrittenQueueState, _bounds: Bounds): WrittenQueueState {
 return toOutcome(message, () => ({
   config: toConfig(message.config),
+  fill: message.fill,
 }));
 }
 export function fromWrittenQueueState(value: WrittenQueueStateInput): contract.WrittenQueueStateInput {
 return fromOutcome(value, (value) => ({
   config: value.config === undefined ? undefined : Object.fromEntries(value.config),
+  fill: value.fill,
 }));
 }
 

@@ -15,6 +15,10 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
   const requireGroup = (operation: AclOperation, name: string) => caller.require(operation, { type: "group", name });
   const isListed = ({ groupId: name }: QueueSummary) =>
     caller.allows("describe", clusterResource) || caller.allows("describe", { type: "group", name });
+  const withVisibleSettings = (queue: QueueSummary) =>
+    caller.allows("describe", { type: "group", name: queue.groupId })
+      ? queue
+      : { ...queue, deadLetterTopic: undefined };
   const placeOf = (groupId: string, { topicId, partition }: PartitionId) =>
     `${groupId}: ${topics.nameOf(topicId) ?? topicId}-${partition}`;
 
@@ -115,7 +119,10 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
         ({ groupId }) => groupId,
         isListed,
         after,
-        (from) => queues.listQueues(from, signal),
+        async (from) => {
+          const page = await queues.listQueues(from, signal);
+          return { ...page, queues: page.queues.map(withVisibleSettings) };
+        },
       ),
     listLocalQueues: async (signal) => (await queues.listLocalQueues(signal)).filter(isListed),
     async describeQueue(groupId, signal) {

@@ -21,12 +21,21 @@ import {
   type TopicId,
 } from "@varve/model";
 import type { Decision } from "../../shard/index.ts";
-import { guaranteedBlocks, queuePartitionsPerShardMax, queueShardBytesMax, queuesPerShardMax } from "../limits.ts";
+import {
+  queueFills,
+  queueLimits,
+  queuePartitionsPerShardMax,
+  queuesPerShardMax,
+  smallQueuesReserve,
+} from "../limits.ts";
 import { keepable } from "../partition/block-bytes.ts";
 import { hashText } from "../partition/hash.ts";
+import { shardFillOf } from "./capacity.ts";
 import type { QueueRecord } from "./records.ts";
 import { type ShardState, type StoredGroup, type StoredPartition, takeBlocks } from "./state.ts";
 
+/** The most tombstones in one step of deleting a queue's state. */
+export const tombstonesPerStep = 4_096;
 const pageBytes = 1_048_576;
 const noConfig: QueueConfig = new Map();
 
@@ -133,16 +142,13 @@ export function loadState(
   const partition = topic?.partitions.get(id.partition);
   const isAddedPartition = id.partition >= (topic?.firstAddedPartition ?? Number.POSITIVE_INFINITY);
   const page = (stateEpoch: number, afterIndex: number): QueueStatePage => {
-    const indexes = [...(partition?.blocks.keys() ?? [])]
-      .filter((index) => index > afterIndex)
-      .sort((one, other) => one - other);
-    const blocks = takeBlocks(blocksAt(partition!, indexes), pageBytes);
+    const blocks = partition === undefined ? [] : takeBlocks(blocksFrom(partition, afterIndex + 1), pageBytes);
     return {
       stateEpoch,
       config: configOf(state, groupId),
       isAddedPartition,
       blocks,
-      more: blocks.length < indexes.length,
+      more: blocks.length > 0 && partition!.blocks.ceiling(blocks.at(-1)!.index + 1) < Infinity,
     };
   };
   if (resume !== undefined) {
@@ -163,7 +169,8 @@ export function loadState(
   }
   if (
     partition === undefined &&
-    (state.partitionCount >= queuePartitionsPerShardMax || state.bytes > queueShardBytesMax)
+    (state.partitionCount >= queuePartitionsPerShardMax ||
+      state.bytes > queueLimits.queueShardBytesMax * smallQueuesReserve)
   ) {
     throw shardFull(groupId);
   }
@@ -184,8 +191,8 @@ export function loadState(
   return { records, response: page(stateEpoch, -1) };
 }
 
-function* blocksAt(partition: StoredPartition, indexes: readonly number[]): Iterable<QueueStateBlock> {
-  for (const index of indexes) yield { index, bytes: partition.blocks.get(index)! };
+function* blocksFrom({ blocks }: StoredPartition, start: number): Iterable<QueueStateBlock> {
+  for (const index of blocks.keysFrom(start)) yield { index, bytes: blocks.get(index)! };
 }
 
 export function writeState(
@@ -193,12 +200,12 @@ export function writeState(
   { groupId, id, stateEpoch, blocks }: QueueStateWrite,
 ): Decision<QueueRecord, QueueConfig> {
   const stored = requireEpoch(state, groupId, id, stateEpoch).blocks;
-  if (state.bytes > queueShardBytesMax) {
+  if (shardFillOf(state, groupId) >= queueFills.rejectsState) {
     const growth = blocks.reduce(
       (sum, { index, bytes }) => sum + Number(bytes.length > 0) - Number(stored.has(index)),
       0,
     );
-    if (growth > 0 && stored.size > guaranteedBlocks) throw shardFull(groupId);
+    if (growth > 0 && stored.size > queueLimits.guaranteedBlocks) throw shardFull(groupId);
   }
   const records = blocks.map(
     ({ index, bytes }): QueueRecord => ({
@@ -232,6 +239,7 @@ function shardFull(groupId: string): ClusterError {
  * The tombstones that delete a group's state in these topics, ordered so that a crash after any of them
  * leaves a valid state. A partition first loses its epoch, which fences its leader's writes. It then
  * loses the block with its read position, without which a leader ignores the remaining blocks.
+ * A result with `tombstonesPerStep` records or more may be incomplete: store it, and call again.
  */
 export function topicTombstones(groupId: string, group: StoredGroup, topicIds: Iterable<TopicId>): QueueRecord[] {
   const records: QueueRecord[] = [];
@@ -241,7 +249,8 @@ export function topicTombstones(groupId: string, group: StoredGroup, topicIds: I
     for (const [partition, { blocks }] of topic.partitions) {
       const key = { groupId, topicId, partition };
       records.push({ kind: "partition", key, value: null });
-      for (const index of [...blocks.keys()].sort((one, other) => one - other)) {
+      for (const index of blocks.keysFrom(0)) {
+        if (records.length >= tombstonesPerStep) return records;
         records.push({ kind: "block", key: { ...key, index }, value: null });
       }
     }

@@ -15,8 +15,7 @@ export function storedStartOf(partition: StoredPartition | undefined): number {
   if (partition === undefined || headBytes === undefined) return 0;
   try {
     const { floor, readOffset } = decodeHead({ index: headIndex, bytes: headBytes }).head;
-    let index = Number.POSITIVE_INFINITY;
-    for (const each of partition.blocks.keys()) if (each !== headIndex && each < index) index = each;
+    const index = partition.blocks.ceiling(headIndex + 1);
     const bytes = index < blockIndexesPerLog ? partition.blocks.get(index) : undefined;
     const first = bytes && Math.min(...offsetsIn({ index, bytes }));
     return Math.max(floor, Math.min(readOffset, first ?? readOffset));

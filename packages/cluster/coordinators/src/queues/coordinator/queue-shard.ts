@@ -13,29 +13,35 @@ import type {
   QueueStateQuery,
   QueueStateWrite,
   UnusedPermits,
+  WrittenQueueState,
 } from "@varve/api";
 import { type MetadataImage, topicByName } from "@varve/metadata";
 import {
   ClusterError,
   deletedQueueOwnerPrefix,
+  errorOf,
   failureOf,
+  featureLevels,
   type Offset,
   type PartitionId,
   parseQueueConfig,
   type TopicId,
   temporaryQueueOwner,
 } from "@varve/model";
-import type { Timer } from "@varve/runtime";
+import type { MemoryGate, MemoryUse, Timer } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../../shard/index.ts";
 import { JobLedger } from "../ledger/job-ledger.ts";
 import type { LedgerOptions } from "../ledger/ledger-keeper.ts";
+import { storedPartition } from "../ledger/stored-queue.ts";
 import { queueHeartbeatIntervalMs as heartbeatIntervalMs, queuesPerPageMax } from "../limits.ts";
+import { memoryFillOf, memoryOfShard, type QueueUsage, shardFillOf, usageOf } from "./capacity.ts";
 import {
   alterConfig,
   configOf,
   groupNotFound,
   loadState,
   requireOwner,
+  tombstonesPerStep,
   topicTombstones,
   withKeyPause,
   writeState,
@@ -53,6 +59,7 @@ export interface QueueShardOptions extends CoordinatorPorts, LedgerOptions {
    * from it, so it must be at least as recent as the metadata that earlier coordinators saw.
    */
   image(): MetadataImage;
+  readonly memory?: MemoryGate;
 }
 
 export interface StoredQueue {
@@ -95,7 +102,9 @@ export class QueueShard {
    * @throws {ClusterError} if the log cannot be read or decoded.
    */
   static async load(log: CoordinatorLog, options: QueueShardOptions): Promise<QueueShard> {
-    return new QueueShard(await ReplicatedState.load(options, log, queueMachine), options);
+    const translate = ({ slots }: ShardState, records: readonly QueueRecord[]) =>
+      slots.translate(records, options.image().featureLevel >= featureLevels.noteSlots);
+    return new QueueShard(await ReplicatedState.load(options, log, { ...queueMachine, translate }), options);
   }
 
   get signal(): AbortSignal {
@@ -104,6 +113,26 @@ export class QueueShard {
 
   get groupCount(): number {
     return this.#replicated.state.groups.size;
+  }
+
+  get memory(): MemoryUse {
+    return memoryOfShard(this.#replicated.state);
+  }
+
+  get usage(): QueueUsage {
+    const { partitionCount, bytes, ledger } = this.#replicated.state;
+    return {
+      partitions: partitionCount,
+      stateBytes: bytes,
+      entryBytes: ledger.entryBytes,
+      noteBytes: ledger.noteBytes,
+    };
+  }
+
+  /** Each group's part of `usage`. */
+  *usages(): Iterable<readonly [string, QueueUsage]> {
+    const { state } = this.#replicated;
+    for (const groupId of state.groups.keys()) yield [groupId, usageOf(state, groupId)];
   }
 
   /** This shard's groups with their topics. It includes uncommitted changes, so use it only for monitoring. */
@@ -201,7 +230,9 @@ export class QueueShard {
     const { groupId } = change;
     return this.#replicated.execute((state) => {
       const remaining = reconciled(change, configOf(state, groupId), this.#members.optionsOf(groupId));
-      return alterConfig(state, withKeyPause(state, remaining, this.#options.clock.wallMs()));
+      const decision = alterConfig(state, withKeyPause(state, remaining, this.#options.clock.wallMs()));
+      this.#requireMemory(groupId, false);
+      return decision;
     });
   }
 
@@ -225,9 +256,11 @@ export class QueueShard {
       const ids = [...new Set([...groups.keys(), ...this.#members.groupIds()])]
         .filter((groupId) => groupId > after)
         .sort();
-      const queues = ids
-        .slice(0, queuesPerPageMax)
-        .map((groupId) => ({ groupId, memberCount: this.#members.of(groupId).length }));
+      const queues = ids.slice(0, queuesPerPageMax).map((groupId) => ({
+        groupId,
+        memberCount: this.#members.of(groupId).length,
+        deadLetterTopic: this.configOf(groupId).get("errors.deadletterqueue.topic.name") ?? "",
+      }));
       return { queues, more: ids.length > queues.length };
     });
   }
@@ -240,7 +273,7 @@ export class QueueShard {
    *   NON_EMPTY_GROUP while it has members.
    */
   async delete(groupId: string, topicIds: readonly TopicId[] | undefined, ifOwner?: string): Promise<void> {
-    await this.#replicated.execute((state) => {
+    const step = (state: ShardState) => {
       requireOwner(state, groupId, ifOwner);
       const { length } = this.#members.of(groupId);
       if (length > 0)
@@ -248,11 +281,13 @@ export class QueueShard {
       const group = state.groups.get(groupId);
       if (group === undefined) throw groupNotFound(groupId);
       const records = topicTombstones(groupId, group, topicIds ?? group.topics.keys());
+      if (records.length >= tombstonesPerStep) return { records, response: false, canSplit: true };
       if (topicIds === undefined && group.grants !== undefined)
         records.push({ kind: "permits", key: { groupId }, value: null });
       if (topicIds === undefined) records.push({ kind: "group", key: { groupId }, value: null });
-      return { records, response: undefined, canSplit: true };
-    });
+      return { records, response: true, canSplit: true };
+    };
+    for (let isDone = false; !isDone; ) isDone = await this.#replicated.execute(step);
     this.ledger.wakeAll(groupId);
   }
 
@@ -261,19 +296,25 @@ export class QueueShard {
       const topic = this.#options.image().topics.get(query.id.topicId);
       if (topic === undefined) throw new ClusterError("UNKNOWN_TOPIC_ID", `no topic has the id ${query.id.topicId}`);
       if (!this.#checkedTopics.has(topic.topicId)) this.#unchecked.add(topic.topicId);
-      return loadState(state, query, topic.partitions.size, this.#options.clock.wallMs());
+      const decision = loadState(state, query, topic.partitions.size, this.#options.clock.wallMs());
+      this.#requireMemory(query.groupId, storedPartition(state, { groupId: query.groupId, ...query.id }) === undefined);
+      return decision;
     });
     if (query.resume === undefined) await this.ledger.loaded({ groupId: query.groupId, ...query.id }, page.stateEpoch);
     return page;
   }
 
-  writeState(write: QueueStateWrite): Promise<QueueConfig> {
-    return this.ledger.write(write, (ledgerRecords) =>
-      this.#replicated.execute((state) => {
-        const decision = writeState(state, write);
-        return ledgerRecords.length === 0 ? decision : { ...decision, records: ledgerRecords.concat(decision.records) };
-      }),
-    );
+  writeState(write: QueueStateWrite): Promise<WrittenQueueState> {
+    return this.ledger
+      .write(write, (ledgerRecords) =>
+        this.#replicated.execute((state) => {
+          const decision = writeState(state, write);
+          return ledgerRecords.length === 0
+            ? decision
+            : { ...decision, records: ledgerRecords.concat(decision.records) };
+        }),
+      )
+      .then((config) => ({ config, fill: this.#fillOf(write.groupId) }));
   }
 
   takePermits(groupId: string, wanted: number, unused: UnusedPermits): Promise<QueuePermits> {
@@ -293,8 +334,12 @@ export class QueueShard {
     this.#checkedTopics = topics;
     try {
       for (const topicId of this.#unchecked) {
-        for (const groupId of topics.has(topicId) ? [] : [...(readers.get(topicId) ?? [])])
-          this.#replicated.accept(topicTombstones(groupId, groups.get(groupId)!, [topicId]), true);
+        for (const groupId of topics.has(topicId) ? [] : [...(readers.get(topicId) ?? [])]) {
+          const records = topicTombstones(groupId, groups.get(groupId)!, [topicId]);
+          this.#replicated.accept(records, true);
+          if (records.length >= tombstonesPerStep)
+            return void this.#replicated.committed().then(() => this.topicsChanged(), failureOf);
+        }
         this.#unchecked.delete(topicId);
       }
     } catch (error) {
@@ -305,6 +350,22 @@ export class QueueShard {
 
   close(reason: string): void {
     this.#replicated.close(reason);
+  }
+
+  #fillOf(groupId: string): number {
+    const { state } = this.#replicated;
+    const bytes = state.groups.get(groupId)?.bytes ?? 0;
+    return Math.max(shardFillOf(state, groupId), memoryFillOf(this.#options.memory, bytes));
+  }
+
+  /** @throws {ClusterError} POLICY_VIOLATION if the node has no memory for a new group, or for its new partition. */
+  #requireMemory(groupId: string, addsPartition: boolean): void {
+    const { memory } = this.#options;
+    const name = `queue ${JSON.stringify(groupId)}`;
+    const failure = this.#replicated.state.groups.has(groupId)
+      ? addsPartition && memory?.rejectionOfGrowth(`another partition of ${name}`)
+      : memory?.rejectionOfNew(name);
+    if (failure) throw errorOf(failure);
   }
 
   #sweepLater(): void {

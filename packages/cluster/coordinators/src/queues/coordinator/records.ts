@@ -1,7 +1,7 @@
 // The records of the queue topic and their encoding. Layout: docs/formats/queue-state.md.
 
 import type { JobResult } from "@varve/api";
-import type { TopicId } from "@varve/model";
+import { ClusterError, type TopicId } from "@varve/model";
 import { type RecordCodec, type RecordOf, recordCodec, schema } from "../../shard/index.ts";
 import { checkBlock } from "../ledger/entries.ts";
 
@@ -31,6 +31,9 @@ export interface Note extends JobResult {
   readonly timeMs: number;
 }
 
+export const noteKinds = ["outcome", "progress", "log"] as const;
+export type NoteKind = (typeof noteKinds)[number];
+
 interface Layouts {
   /**
    * The record with the last state epoch issued: the fencing token that a leader gets each time it loads
@@ -48,6 +51,8 @@ interface Layouts {
   outcome: [NoteKey, Note];
   progress: [NoteKey, Note];
   log: [NoteKey, Note];
+  /** A note of any kind under a key that later notes use again; see `NoteSlots`. */
+  slot: [{ readonly slot: number }, { readonly kind: NoteKind; readonly key: NoteKey; readonly note: Note }];
 }
 
 export type QueueRecord = RecordOf<Layouts>;
@@ -56,6 +61,14 @@ const { array, blob, int32, keyString, keyStruct, long, string, struct, topicId 
 const partitionFields = { groupId: keyString, topicId, partition: int32 };
 const noteKey = keyStruct({ ...partitionFields, offset: long });
 const note = struct<Note>({ format: string as schema.Schema<Note["format"]>, timeMs: long, bytes: blob });
+const noteKind: schema.Schema<NoteKind> = {
+  write: (writer, kind) => writer.int8(noteKinds.indexOf(kind)),
+  read(reader) {
+    const kind = noteKinds[reader.int8()];
+    if (kind === undefined) throw new ClusterError("INVALID_RECORD", "a job's note is of an unknown kind");
+    return kind;
+  },
+};
 
 /**
  * Encodes the queue state topic's records. Their types start at 1000, to differ from those in Kafka's
@@ -84,4 +97,5 @@ export const queueCodec: RecordCodec<QueueRecord> = recordCodec<Layouts>("queue"
   outcome: { type: 1011, key: noteKey, value: note },
   progress: { type: 1012, key: noteKey, value: note },
   log: { type: 1013, key: noteKey, value: note },
+  slot: { type: 1014, key: keyStruct({ slot: int32 }), value: struct({ kind: noteKind, key: noteKey, note }) },
 });

@@ -5,11 +5,13 @@ import type { QueueConfig, QueueStateBlock } from "@varve/api";
 import type { TopicId } from "@varve/model";
 import type { StateMachine } from "../../shard/index.ts";
 import { LedgerState } from "../ledger/ledger-state.ts";
+import { NoteSlots } from "../ledger/note-slots.ts";
+import { BlockMap } from "../partition/block-map.ts";
 import { type PartitionEpochs, type PermitGrant, type QueueRecord, queueCodec } from "./records.ts";
 
 export interface StoredPartition {
   epochs: PartitionEpochs | undefined;
-  readonly blocks: Map<number, Uint8Array>;
+  readonly blocks: BlockMap<Uint8Array>;
 }
 
 export interface StoredTopic {
@@ -25,6 +27,8 @@ export interface StoredGroup {
   config: QueueConfig | undefined;
   grants?: readonly PermitGrant[] | undefined;
   readonly topics: Map<TopicId, StoredTopic>;
+  /** The group's part of `ShardState.bytes`. */
+  bytes: number;
 }
 
 export interface ShardState {
@@ -32,7 +36,9 @@ export interface ShardState {
   /** The ids of the groups that have state in each topic. */
   readonly readers: Map<TopicId, Set<string>>;
   readonly ledger: LedgerState;
+  readonly slots: NoteSlots;
   lastStateEpoch: number;
+  blockCount: number;
   partitionCount: number;
   /**
    * The bytes of queue state that this coordinator stores for all its groups, including overhead (see
@@ -45,7 +51,7 @@ export interface ShardState {
  * The bytes counted for each block of queue state on top of its content. The number approximates both the
  * block's overhead in memory and the key of the log record that stores it.
  */
-const blockOverheadBytes = 256;
+export const blockOverheadBytes = 256;
 
 export function blockCost(bytes: Uint8Array | undefined): number {
   return bytes === undefined ? 0 : blockOverheadBytes + bytes.length;
@@ -67,14 +73,11 @@ export function takeBlocks(blocks: Iterable<QueueStateBlock>, bytesMax: number):
 }
 
 export const queueMachine: StateMachine<ShardState, QueueRecord> = {
-  initial: () => ({
-    groups: new Map(),
-    readers: new Map(),
-    ledger: new LedgerState(),
-    lastStateEpoch: 0,
-    partitionCount: 0,
-    bytes: 0,
-  }),
+  initial() {
+    const ledger = new LedgerState();
+    const counters = { lastStateEpoch: 0, blockCount: 0, partitionCount: 0, bytes: 0 };
+    return { groups: new Map(), readers: new Map(), ledger, slots: new NoteSlots(ledger), ...counters };
+  },
   replay,
   ...queueCodec,
 };
@@ -84,9 +87,10 @@ function replay(state: ShardState, record: QueueRecord): void {
     state.lastStateEpoch = record.value?.stateEpoch ?? state.lastStateEpoch;
     return;
   }
+  if (record.kind === "slot") return state.slots.replay(record);
   if (record.kind === "entries" || record.kind === "outcome" || record.kind === "progress" || record.kind === "log")
     return state.ledger.replay(record);
-  const group: StoredGroup = state.groups.get(record.key.groupId) ?? { config: undefined, topics: new Map() };
+  const group: StoredGroup = state.groups.get(record.key.groupId) ?? { config: undefined, topics: new Map(), bytes: 0 };
   if (record.kind === "group")
     group.config = record.value ? new Map(record.value.config.map(({ key, value }) => [key, value])) : undefined;
   else if (record.kind === "permits") group.grants = record.value?.grants;
@@ -102,7 +106,7 @@ function replayInGroup(
 ): void {
   const topic = group.topics.get(record.key.topicId) ?? { firstAddedPartition: undefined, partitions: new Map() };
   if (record.kind === "topic") topic.firstAddedPartition = record.value?.firstAddedPartition;
-  else replayInTopic(state, topic, record);
+  else replayInTopic(state, group, topic, record);
   const { groupId, topicId } = record.key;
   const isRead = topic.firstAddedPartition !== undefined || topic.partitions.size > 0;
   if (isRead === group.topics.has(topicId)) return;
@@ -115,15 +119,20 @@ function replayInGroup(
 
 function replayInTopic(
   state: ShardState,
+  group: StoredGroup,
   { partitions }: StoredTopic,
   record: QueueRecord & { kind: "partition" | "block" },
 ): void {
-  const partition = partitions.get(record.key.partition) ?? { epochs: undefined, blocks: new Map() };
+  const partition = partitions.get(record.key.partition) ?? { epochs: undefined, blocks: new BlockMap<Uint8Array>() };
   if (record.kind === "partition") {
     partition.epochs = record.value ?? undefined;
   } else {
     const bytes = record.value?.bytes;
-    state.bytes += blockCost(bytes) - blockCost(partition.blocks.get(record.key.index));
+    const before = partition.blocks.get(record.key.index);
+    const growth = blockCost(bytes) - blockCost(before);
+    state.bytes += growth;
+    group.bytes += growth;
+    state.blockCount += Number(bytes !== undefined) - Number(before !== undefined);
     keepIf(bytes !== undefined, partition.blocks, record.key.index, bytes);
   }
   state.partitionCount -= partitions.size;

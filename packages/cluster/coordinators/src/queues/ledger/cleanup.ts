@@ -2,7 +2,7 @@
 // truncation or a purge has left behind. Each generator yields the records of one small step, which
 // its caller must apply before it continues.
 
-import type { PartitionKey } from "../coordinator/records.ts";
+import { type NoteKind, noteKinds, type PartitionKey } from "../coordinator/records.ts";
 import type { ShardState } from "../coordinator/state.ts";
 import { type Entry, entryBytes, ledgerBlockOf, ledgerBlockOffsets, readEntries } from "./entries.ts";
 import { isNeeded } from "./entry-links.ts";
@@ -13,8 +13,6 @@ import {
   type LedgerGroup,
   type LedgerPartition,
   type LedgerRecord,
-  type NoteKind,
-  noteKinds,
 } from "./ledger-state.ts";
 import { endingKeptMsMin, endingKeptMsWhenFull, sendTimeSlackMs } from "./limits.ts";
 import type { Period } from "./send-times.ts";

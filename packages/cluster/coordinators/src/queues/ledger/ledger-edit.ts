@@ -1,16 +1,8 @@
 // Collects changes to one partition's entries and notes, and turns them into records.
 
-import type { Note, PartitionKey } from "../coordinator/records.ts";
+import { type Note, type NoteKind, noteKinds, type PartitionKey } from "../coordinator/records.ts";
 import { type Entry, ledgerBlockOf, ledgerBlockOffsets, withChanges } from "./entries.ts";
-import {
-  entryAt,
-  type LedgerPartition,
-  type LedgerRecord,
-  type LedgerState,
-  type NoteKind,
-  noEntries,
-  noteKinds,
-} from "./ledger-state.ts";
+import { entryAt, type LedgerPartition, type LedgerRecord, type LedgerState, noEntries } from "./ledger-state.ts";
 
 export class LedgerEdit {
   readonly #key: PartitionKey;

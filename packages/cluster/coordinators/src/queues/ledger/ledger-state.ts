@@ -3,7 +3,7 @@
 
 import type { JobIdHash } from "@varve/api";
 import { invariant, partitionKey } from "@varve/model";
-import type { Note, NoteKey, PartitionKey, QueueRecord } from "../coordinator/records.ts";
+import type { Note, NoteKey, NoteKind, PartitionKey, QueueRecord } from "../coordinator/records.ts";
 import {
   type Entry,
   entryBytes,
@@ -18,8 +18,6 @@ import { isSameId } from "./id-hash.ts";
 import { IdIndex } from "./id-index.ts";
 import { runsPerIdMax } from "./limits.ts";
 
-export const noteKinds = ["outcome", "progress", "log"] as const;
-export type NoteKind = (typeof noteKinds)[number];
 export type LedgerRecord = QueueRecord & { kind: "entries" | NoteKind };
 
 export interface LedgerBlock {
@@ -73,6 +71,8 @@ export interface LedgerGroup {
   readonly partitions: Map<string, LedgerPartition>;
   entryBytes: number;
   noteBytes: number;
+  /** The number of entries whose jobs have not ended. */
+  unfinished: number;
 }
 
 export interface Located {
@@ -85,6 +85,7 @@ export interface Located {
  * block of these (`block`), and of one result, progress value or log (`note`).
  */
 const overheadBytes = { entry: 16, block: 400, note: 300 };
+export const unfinishedEntryBytes: number = entryBytes + overheadBytes.entry + overheadBytes.block / ledgerBlockOffsets;
 export const noEntries: Uint8Array = new Uint8Array(0);
 
 /**
@@ -100,6 +101,10 @@ export class LedgerState {
    * starts from this number, so every change to them must update it.
    */
   noteBytes = 0;
+  /** The part of `entryBytes` and `noteBytes` that objects take, rather than typed arrays. */
+  heapBytes = 0;
+  /** The number of entries whose jobs have not ended. */
+  unfinished = 0;
   /**
    * Finds where a job's outcome is kept, by the hash of the job's id. It omits jobs that were dropped as
    * duplicates, and jobs without an id.
@@ -128,7 +133,13 @@ export class LedgerState {
   replay(record: LedgerRecord): void {
     const { groupId, topicId, partition: number } = record.key;
     const name = partitionKey(record.key);
-    const group = this.groups.get(groupId) ?? { groupId, partitions: new Map(), entryBytes: 0, noteBytes: 0 };
+    const group = this.groups.get(groupId) ?? {
+      groupId,
+      partitions: new Map(),
+      entryBytes: 0,
+      noteBytes: 0,
+      unfinished: 0,
+    };
     const partition: LedgerPartition = group.partitions.get(name) ?? {
       key: { groupId, topicId, partition: number },
       group,
@@ -151,13 +162,14 @@ export class LedgerState {
     group.noteBytes += growth;
     this.noteBytes += growth;
     invariant(this.noteBytes >= 0, "a job note's memory was freed twice");
+    this.heapBytes += overheadBytes.note * (Number(note !== null) - Number(notes.has(offset)));
     notes.delete(offset);
     if (note !== null) notes.set(offset, note);
   }
 
   #setBlock(partition: LedgerPartition, index: number, bytes: Uint8Array): void {
     const block = partition.blocks.get(index) ?? this.#addBlock(partition, index);
-    const old = block.bytes;
+    const { bytes: old, unfinished } = block;
     const added: Entry[] = [];
     for (let from = 0, to = 0; from < old.length || to < bytes.length; ) {
       const slot = Math.min(old[from] ?? ledgerBlockOffsets, bytes[to] ?? ledgerBlockOffsets);
@@ -174,6 +186,9 @@ export class LedgerState {
     const growth = blockCost(bytes) - blockCost(old);
     partition.group.entryBytes += growth;
     this.entryBytes += growth;
+    this.heapBytes += overheadBytes.block * (Math.sign(bytes.length) - Math.sign(old.length));
+    partition.group.unfinished += block.unfinished - unfinished;
+    this.unfinished += block.unfinished - unfinished;
     if (bytes.length > 0) return;
     partition.blocks.delete(index);
     this.#blocks[block.number] = undefined;

@@ -2,14 +2,7 @@
 // job to deliver, expire or dead-letter never scans the backlog.
 
 import { deadLetterCauseLengthMax, deadLetterStackLengthMax, invariant, type QueueSettings } from "@varve/model";
-import {
-  blockedJobsMax,
-  deadCauseCharactersMax,
-  deadStackCharactersMax,
-  hotKeysMax,
-  stepJobs,
-  trackedJobsMax,
-} from "../limits.ts";
+import { deadCauseCharactersMax, deadStackCharactersMax, hotKeysMax, queueLimits, stepJobs } from "../limits.ts";
 import type { LetterTarget } from "./dead-letter.ts";
 import { EarlyAccepts } from "./early-accepts.ts";
 import { RuleIndex } from "./job-rules.ts";
@@ -121,11 +114,8 @@ export class JobIndex {
     return this.#delayedCount;
   }
 
-  get isFull(): boolean {
-    return (
-      this.table.size >= trackedJobsMax ||
-      (this.#blockedCount >= blockedJobsMax && (this.keys.order?.waitingKeys ?? 0) >= hotKeysMax)
-    );
+  get hasManyBlocked(): boolean {
+    return this.#blockedCount >= queueLimits.blockedJobsMax && (this.keys.order?.waitingKeys ?? 0) >= hotKeysMax;
   }
 
   get hasBlocked(): boolean {

@@ -1,6 +1,6 @@
 // Moves delayed jobs between their packed form and the job index.
 
-import { registeredDelayedJobsMax, stepJobs, trackedJobsMax } from "../limits.ts";
+import { queueLimits, stepJobs } from "../limits.ts";
 import type { JobQueueObserver } from "./job-endings.ts";
 import type { JobRules } from "./job-rules.ts";
 import type { JobStore } from "./job-store.ts";
@@ -14,7 +14,7 @@ import type { PackedJob } from "./packed-block.ts";
  */
 export class JobPacking {
   /** While the index has this many jobs that are not delayed, due jobs stay packed, and count as delayed. */
-  dueJobsMax: number = trackedJobsMax;
+  dueJobsMax: number = queueLimits.trackedJobsMax;
   readonly #store: JobStore;
   readonly #observer: JobQueueObserver;
   #added: PackedJob[] = [];
@@ -26,8 +26,12 @@ export class JobPacking {
 
   /** The Unix time from which `unpackDue` may have work; Infinity if it has none, or must wait for capacity. */
   get nextDueMs(): number {
-    const { packed, index } = this.#store;
-    return index.table.size - index.delayedCount < this.dueJobsMax ? packed.nextDueMs : Number.POSITIVE_INFINITY;
+    return this.#hasCapacity ? this.#store.packed.nextDueMs : Number.POSITIVE_INFINITY;
+  }
+
+  /** The Unix time from which due jobs stay packed for lack of capacity; Infinity while there is capacity. */
+  get heldFromMs(): number {
+    return this.#hasCapacity ? Number.POSITIVE_INFINITY : this.#store.packed.nextDueMs;
   }
 
   /**
@@ -39,7 +43,7 @@ export class JobPacking {
       added.anonymous?.keepsResult === true &&
       added.rules?.flow === undefined &&
       added.rules?.origin === undefined &&
-      this.#store.packed.size >= registeredDelayedJobsMax;
+      this.#store.packed.size >= queueLimits.registeredDelayedJobsMax;
     this.#added.push({ job, rules, isUnregistered });
     this.#store.touch(job.offset);
     return !isUnregistered;
@@ -74,6 +78,11 @@ export class JobPacking {
     const { packed, index } = this.#store;
     for (const { job, isUnregistered } of packed.takeRange(start, end))
       index.add(isUnregistered ? { ...job, isTracked: false } : job);
+  }
+
+  get #hasCapacity(): boolean {
+    const { table, delayedCount } = this.#store.index;
+    return table.size - delayedCount < this.dueJobsMax;
   }
 
   #index({ job, rules, isUnregistered }: PackedJob): void {

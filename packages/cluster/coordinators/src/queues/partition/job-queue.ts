@@ -3,6 +3,7 @@
 
 import type { Acknowledgement, FinishedJob, JobSummary, QueueStateBlock } from "@varve/api";
 import { type Failure, invariant, type Offset, type QueueSettings } from "@varve/model";
+import type { MemoryUse } from "@varve/runtime";
 import { Acknowledgements, type FailureStreak } from "./acknowledgements.ts";
 import { Admission } from "./admission.ts";
 import { DeadJobs } from "./dead-jobs.ts";
@@ -14,7 +15,7 @@ import { JobEdits } from "./job-edits.ts";
 import { JobEndings, type JobQueueObserver } from "./job-endings.ts";
 import type { JobIndex, Selection } from "./job-index.ts";
 import { JobPacking, jobsIn } from "./job-packing.ts";
-import { countsOf, type JobCounts, type JobsStatus, statusOf, summaryOf } from "./job-status.ts";
+import { countsOf, type JobCounts, type JobsStatus, memoryOf, statusOf, summaryOf } from "./job-status.ts";
 import { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
 import { LockOwners } from "./lock-owners.ts";
@@ -100,13 +101,17 @@ export class JobQueue {
     return countsOf(this.#store);
   }
 
+  get memory(): Required<MemoryUse> {
+    return memoryOf(this.#store);
+  }
+
   get hasChanges(): boolean {
     return this.#store.hasChanges;
   }
 
-  /** Whether the queue has so many unfinished or blocked jobs that it should read no more records for workers. */
-  get isFull(): boolean {
-    return this.#index.isFull;
+  /** Whether so many jobs wait for their keys that the queue should read further records only slowly. */
+  get hasManyBlocked(): boolean {
+    return this.#index.hasManyBlocked;
   }
 
   /** Whether any job waits for its key, its children or an earlier job with its deduplication id. */

@@ -2,6 +2,7 @@
 
 import type { JobSummary, QueuePartitionStatus } from "@varve/api";
 import type { Offset } from "@varve/model";
+import type { MemoryUse } from "@varve/runtime";
 import type { Instant } from "./instant.ts";
 import { jobsIn } from "./job-packing.ts";
 import type { JobStore } from "./job-store.ts";
@@ -22,9 +23,11 @@ export interface JobCounts {
   readonly dead: number;
   /** An upper bound on the stored blocks that the jobs take. */
   readonly blocks: number;
+  /** The deliveries in the window of the rate limit per key. */
+  readonly windowDeliveries: number;
 }
 
-export function countsOf({ index, packed }: JobStore): JobCounts {
+export function countsOf({ index, packed, keyWindow }: JobStore): JobCounts {
   const { table } = index;
   return {
     jobs: table.size + packed.size,
@@ -33,7 +36,23 @@ export function countsOf({ index, packed }: JobStore): JobCounts {
     locked: index.locks.size,
     dead: index.dead.size,
     blocks: table.blockCount + packed.blockCount,
+    windowDeliveries: keyWindow.log.size,
   };
+}
+
+/** The approximate heap of a loaded queue partition, and of each thing that it can have many of. */
+const heapBytesOf = { queue: 20_000, job: 60, block: 180, rules: 260, key: 450, packedBlock: 350, logEntry: 30 };
+
+export function memoryOf({ index, packed, keyWindow, finished }: JobStore): Required<MemoryUse> {
+  const heapBytes =
+    heapBytesOf.queue +
+    heapBytesOf.job * index.table.size +
+    heapBytesOf.block * index.table.blockCount +
+    heapBytesOf.rules * index.rules.size +
+    heapBytesOf.key * (index.keys.order?.waitingKeys ?? 0) +
+    heapBytesOf.packedBlock * packed.blockCount +
+    heapBytesOf.logEntry * (keyWindow.log.size + finished.log.size);
+  return { heapBytes, bufferBytes: packed.bytes };
 }
 
 export function statusOf(store: JobStore, times: Timekeeper, end: number, now: Instant): JobsStatus {

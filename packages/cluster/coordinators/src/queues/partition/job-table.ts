@@ -285,7 +285,7 @@ export class JobTable {
    * meanwhile.
    */
   *from(start: number): Iterable<Job> {
-    for (const block of this.#blocks.keys(blockOf(start)))
+    for (const block of this.#blocks.keysFrom(blockOf(start)))
       for (const job of this.inBlock(block)) if (job.offset >= start) yield job;
   }
 
@@ -294,13 +294,13 @@ export class JobTable {
    * other jobs without decoding them. The caller may update jobs meanwhile, but not add or delete any.
    */
   *started(): Iterable<Job> {
-    for (const block of this.#blocks.values()) yield* startedIn(block);
+    for (const block of this.#blocks.ascending()) yield* startedIn(block);
   }
 
   /** The first ready jobs with a priority above 0. */
   urgent(limit: number): Job[] {
     const jobs: Job[] = [];
-    for (const { number, entries, end, hasUrgent } of this.#blocks.values()) {
+    for (const { number, entries, end, hasUrgent } of this.#blocks.ascending()) {
       if (!hasUrgent) continue;
       for (let at = 0; at < end && jobs.length < limit; at += stride)
         if (entries[at + 2]! >= 4 * traitsFactor && stateCode(entries[at]!) === 0) jobs.push(read(number, entries, at));

@@ -13,13 +13,11 @@ interface Block {
   readonly firstDueMs: number;
 }
 
-/** The measured memory of a block's objects and index entries. */
-const blockOverheadBytes = 350;
 const stepBlocks = 4_096;
 
 export class PackedJobs {
   size = 0;
-  /** The approximate memory of the packed jobs. */
+  /** The size of all blocks' bytes. */
   bytes = 0;
   readonly #blocks = new BlockMap<Block>();
   /** The blocks that are not in `#due`, by their first due times. */
@@ -76,13 +74,13 @@ export class PackedJobs {
     const wasWaiting = this.#due.get(block) === undefined;
     this.#due.delete(block);
     this.size -= before?.size ?? 0;
-    this.bytes -= before === undefined ? 0 : blockOverheadBytes + before.bytes.length;
+    this.bytes -= before?.bytes.length ?? 0;
     if (bytes === undefined) this.#blocks.delete(block);
     else {
       const { offsets, firstDueMs } = new PackedBlock(block, bytes);
       this.#blocks.set(block, { bytes, size: offsets.length, firstDueMs });
       this.size += offsets.length;
-      this.bytes += blockOverheadBytes + bytes.length;
+      this.bytes += bytes.length;
       if (!wasWaiting || firstDueMs !== before?.firstDueMs) this.#waiting.push(block, firstDueMs);
     }
   }
@@ -90,7 +88,7 @@ export class PackedJobs {
   /** Removes and returns the jobs at the offsets [start, end). */
   takeRange(start: number, end: number): PackedJob[] {
     const jobs: PackedJob[] = [];
-    for (const block of this.#blocks.keys(blockOf(start))) {
+    for (const block of this.#blocks.keysFrom(blockOf(start))) {
       if (block * blockOffsets >= end) break;
       this.#take(block, ({ offsets }, row) => start <= offsets[row]! && offsets[row]! < end, jobs);
     }

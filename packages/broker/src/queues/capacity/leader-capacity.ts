@@ -1,0 +1,99 @@
+// Sums the memory of the queues that a broker has loaded, and rejects the writes that a full one could not take.
+
+import { keyWindowDeliveriesMax, queueFills, queueLimits, toJob } from "@varve/coordinators";
+import { compileJobFilter, type Failure, failureOf } from "@varve/model";
+import type { Partition } from "@varve/partition";
+import { RecordReader } from "@varve/record";
+import type { LimitUse, MemoryUse } from "@varve/runtime";
+import type { BrokerContext } from "../../context.ts";
+import { jobHeadersMax } from "../limits.ts";
+import { queueHolder } from "./coordinator-capacity.ts";
+import type { QueueCapacity } from "./queue-capacity.ts";
+
+const nothing = { heapBytes: 0, bufferBytes: 0 };
+
+export class LeaderCapacity {
+  readonly #broker: BrokerContext;
+  readonly #uses = new Map<QueueCapacity, Required<MemoryUse>>();
+  readonly #total = { ...nothing };
+  /** The queues that were full at their last update. A write checks only these. */
+  readonly #full = new Set<QueueCapacity>();
+
+  constructor(broker: BrokerContext) {
+    this.#broker = broker;
+    const uses = this.#uses;
+    broker.memory.add("queues", {
+      use: () => this.#total,
+      *led() {
+        for (const [{ place }, use] of uses) yield [place.partition.id, use];
+      },
+      *holders() {
+        for (const [{ place }, use] of uses) yield queueHolder(place.groupId, use.heapBytes + use.bufferBytes);
+      },
+    });
+    broker.limits.watch("waiting-jobs", () => this.#limitUses("waiting", queueLimits.trackedJobsMax));
+    broker.limits.watch("key-window", () => this.#limitUses("windowDeliveries", keyWindowDeliveriesMax));
+  }
+
+  /** Call after a queue's jobs have changed, and when it is unloaded. */
+  update(queue: QueueCapacity): void {
+    const isLoaded = !queue.place.signal.aborted;
+    const before = this.#uses.get(queue) ?? nothing;
+    const use = isLoaded ? queue.jobs.memory : nothing;
+    this.#total.heapBytes += use.heapBytes - before.heapBytes;
+    this.#total.bufferBytes += use.bufferBytes - before.bufferBytes;
+    if (isLoaded) {
+      this.#uses.set(queue, use);
+      queue.update(use.heapBytes + use.bufferBytes);
+    } else this.#uses.delete(queue);
+    if (isLoaded && queue.fill >= queueFills.rejectsDelayed) this.#full.add(queue);
+    else this.#full.delete(queue);
+  }
+
+  /** The error for a batch with a job that a full queue of the partition rejects. */
+  rejectionOf(partition: Partition, batch: Uint8Array): Failure | undefined {
+    if (this.#full.size === 0) return undefined;
+    for (const queue of this.#full) {
+      const problem = queue.place.partition === partition && this.#rejects(queue, batch) && queue.problem;
+      if (problem) return { code: "POLICY_VIOLATION", message: `${problem.what}; ${problem.next}` };
+    }
+    return undefined;
+  }
+
+  #rejects({ rejected, jobs }: QueueCapacity, batch: Uint8Array): boolean {
+    if (rejected === "none") return false;
+    const filter = jobs.settings["share.filter"];
+    const matches = filter === "" ? undefined : compileJobFilter(filter);
+    const nowMs = this.#broker.clock.wallMs();
+    const reader = new RecordReader(this.#broker.compression);
+    try {
+      for (reader.open(batch, 0, { verify: false }); reader.next(); ) {
+        if (reader.headerCount > jobHeadersMax) continue;
+        const { offset, timestamp, key, value } = reader;
+        const headers = reader.headers();
+        const { isDelayed } = toJob({ offset, count: 1, timestamp, keyHash: 0, rules: headers }, Infinity, nowMs);
+        const record = { offset, timestamp, key, value, headers };
+        if ((isDelayed || rejected === "all") && matches?.(record) !== false) return true;
+      }
+    } catch (error) {
+      // A record that cannot be read is dead-lettered, and never waits.
+      failureOf(error);
+    } finally {
+      reader.close();
+    }
+    return false;
+  }
+
+  *#limitUses(count: "waiting" | "windowDeliveries", max: number): Iterable<LimitUse> {
+    for (const { jobs, place } of this.#uses.keys()) {
+      const used = jobs.counts[count];
+      if (used === 0) continue;
+      const { topicName, id } = place.partition;
+      const resources = [
+        { type: "group", name: place.groupId },
+        { type: "topic", name: topicName },
+      ] as const;
+      yield { place: `queue ${place.groupId} in ${topicName}-${id.partition}`, used, max, resources };
+    }
+  }
+}

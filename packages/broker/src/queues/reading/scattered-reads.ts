@@ -1,0 +1,81 @@
+// Reads the records of jobs that lie far apart in the log, as delayed jobs and retries do when they are due.
+
+import type { JobQueue } from "@varve/coordinators";
+import { failureOf } from "@varve/model";
+import { releaseAll, runTask, type Task } from "@varve/runtime";
+import type { CommittedRecords } from "./committed-records.ts";
+import type { RecordCache } from "./record-cache.ts";
+import type { RecordRun } from "./record-run.ts";
+import { memoryOf } from "./tagged-reads.ts";
+
+/** The offsets after a job that show whether it is scattered, and how soon their jobs must be due to count. */
+const probe = { offsets: 64, dueWithinMs: 1_000 };
+/** The share of records that must be needed for a large read to pay, or for keeping a whole batch in memory. */
+const neededShareMin = 1 / 8;
+/** The other jobs of a batch are cached if they are due within this time. */
+const cachedAheadMs = 60_000;
+const readsMax = 8;
+
+/** Each job costs one read of its own batch, and the reads of the next jobs overlap with it. */
+export class ScatteredReads {
+  readonly #jobs: JobQueue;
+  readonly #cache: RecordCache;
+  readonly #readBatch: (offset: number) => Task<void>;
+  /** The reads in progress, by the offset of their job. */
+  readonly #reads = new Map<number, Promise<void>>();
+
+  /** @param readBatch reads the batch with a job's record, and passes it to `keep`. */
+  constructor(jobs: JobQueue, cache: RecordCache, readBatch: (offset: number) => Task<void>) {
+    this.#jobs = jobs;
+    this.#cache = cache;
+    this.#readBatch = readBatch;
+  }
+
+  isScattered(offset: number, nowMs: number): boolean {
+    const needed = this.#jobs.dueIn(offset, offset + probe.offsets, nowMs + probe.dueWithinMs);
+    return needed.length < probe.offsets * neededShareMin;
+  }
+
+  /**
+   * Reads a job's record into the cache. If that must wait for the disk, also starts on the next jobs.
+   * @param localStart the offset below which records are in the object store, and are not read ahead.
+   */
+  fetch(offset: number, localStart: number): Promise<void> | undefined {
+    if (this.#cache.get(offset) !== undefined) return undefined;
+    const reading = this.#read(offset);
+    if (reading === undefined) return undefined;
+    for (const next of this.#jobs.upcoming(2 * readsMax)) {
+      if (this.#reads.size >= readsMax) break;
+      // A nearby job is probably in a batch that is being read.
+      const isNear = [...this.#reads.keys()].some((other) => Math.abs(other - next) < probe.offsets);
+      if (isNear || next < localStart || this.#cache.get(next) !== undefined) continue;
+      // The job's own turn repeats a read that has failed, and reports the error.
+      (async () => this.#read(next))().catch(failureOf);
+    }
+    return reading;
+  }
+
+  /** Caches the record of the job at `offset`, and those that the same read has found for jobs that are due soon. */
+  keep(offset: number, { runs, nextOffset, bytes, chunks = [] }: CommittedRecords, nowMs: number): void {
+    const needed = new Set(this.#jobs.dueIn(offset, runs.at(-1)?.end ?? offset, nowMs + cachedAheadMs));
+    if (needed.size >= (nextOffset - offset) * neededShareMin)
+      return this.#cache.add(runs, bytes, chunks, (cached) => needed.has(cached));
+    const copies: RecordRun[] = [];
+    for (const run of runs)
+      for (let at = run.offset; at < run.end; at += 1) if (needed.has(at)) copies.push(run.slice(at, at + 1).copy());
+    releaseAll(chunks);
+    this.#cache.add(
+      copies,
+      copies.reduce((sum, copy) => sum + memoryOf(copy), 0),
+    );
+  }
+
+  #read(offset: number): Promise<void> | undefined {
+    if (this.#reads.has(offset)) return this.#reads.get(offset);
+    const started = runTask(this.#readBatch(offset));
+    if (!(started instanceof Promise)) return undefined;
+    const reading = started.finally(() => this.#reads.delete(offset));
+    this.#reads.set(offset, reading);
+    return reading;
+  }
+}

@@ -1,0 +1,56 @@
+// How much of a coordinator shard its queues use, and which of them must stop growing.
+
+import type { MemoryGate, MemoryUse } from "@varve/runtime";
+import { unfinishedEntryBytes } from "../ledger/ledger-state.ts";
+import { ledgerLimits } from "../ledger/limits.ts";
+import { queueFills, queueLimits, smallQueueBytesMax, smallQueuesReserve } from "../limits.ts";
+import { blockOverheadBytes, type ShardState } from "./state.ts";
+
+/** The approximate heap of a group with its settings and its topic, and of each of its partitions. */
+const heapBytesOf = { group: 2_500, partition: 600 };
+
+/** How full the shard is for one group; see `queueFills`. A group is not held back for a larger one. */
+export function shardFillOf({ bytes, groups, ledger }: ShardState, groupId: string): number {
+  const unfinishedMax = ledgerLimits.entryBytesMax / unfinishedEntryBytes / queueFills.stopsReading;
+  // The ledger enforces its own limit, and keeps a reserve for the slowest partition.
+  const ledgerFill = fairFill(ledger.unfinished, ledger.groups.get(groupId)?.unfinished ?? 0, unfinishedMax);
+  return Math.max(
+    fairFill(bytes, groups.get(groupId)?.bytes ?? 0, queueLimits.queueShardBytesMax),
+    Math.min(ledgerFill, queueFills.stopsReading),
+  );
+}
+
+/** How full a node's memory budget is for a queue that takes `bytes` of it; see `queueFills`. */
+export function memoryFillOf(gate: MemoryGate | undefined, bytes: number): number {
+  if (gate?.wouldReject("growth")) return queueFills.stopsReading;
+  const isRejected = bytes > smallQueueBytesMax && gate?.wouldReject("new");
+  return isRejected ? queueFills.rejectsDelayed : 0;
+}
+
+export function memoryOfShard({ bytes, blockCount, groups, partitionCount, ledger }: ShardState): MemoryUse {
+  const overheadBytes = blockCount * blockOverheadBytes + ledger.heapBytes;
+  return {
+    heapBytes: overheadBytes + groups.size * heapBytesOf.group + partitionCount * heapBytesOf.partition,
+    bufferBytes: bytes + ledger.entryBytes + ledger.noteBytes - overheadBytes,
+  };
+}
+
+/** What one group, or a whole shard, has of each limited kind of state. */
+export interface QueueUsage {
+  readonly partitions: number;
+  readonly stateBytes: number;
+  readonly entryBytes: number;
+  readonly noteBytes: number;
+}
+
+export function usageOf({ groups, ledger }: ShardState, groupId: string): QueueUsage {
+  const { entryBytes = 0, noteBytes = 0 } = ledger.groups.get(groupId) ?? {};
+  const group = groups.get(groupId);
+  let partitions = 0;
+  for (const topic of group?.topics.values() ?? []) partitions += topic.partitions.size;
+  return { partitions, stateBytes: group?.bytes ?? 0, entryBytes, noteBytes };
+}
+
+function fairFill(total: number, own: number, max: number): number {
+  return Math.max(Math.min(total, own * queueLimits.fairShares), total / smallQueuesReserve) / max;
+}
