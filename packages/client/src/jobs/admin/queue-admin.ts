@@ -56,6 +56,7 @@ import { type EmptyOptions, empty } from "./empty.ts";
 import { describeFlow, type FlowStatus } from "./flow.ts";
 import { describeJob, type JobDetails } from "./job-details.ts";
 import { type PauseKeyOptions, pauseMsOf, setKeyPause } from "./key-pauses.ts";
+import { listQueues } from "./list-queues.ts";
 import { checkStates, pageOptions, peekBounds, pruneBounds, redriveBounds, rejectUnknown } from "./option-checks.ts";
 import { type PrunedQueue, type PruneOptions, prune } from "./prune.ts";
 import { type PurgedPartition, type PurgeOptions, purge } from "./purge.ts";
@@ -99,17 +100,8 @@ export class QueueAdmin {
 
   /** All queues, sorted by id. */
   async list({ counts = false, signal }: ListQueuesOptions = {}): Promise<readonly ListedQueue[]> {
-    const listed: QueueSummary[] = [];
-    for (let more = true; more; ) {
-      const after = listed.at(-1)?.groupId ?? "";
-      const page = await this.#context.brokers.lookUp(
-        "listing queues",
-        ({ queues }, within) => queues.listQueues(after, within),
-        signal,
-      );
-      listed.push(...page.queues);
-      more = page.more && page.queues.length > 0;
-    }
+    const queues = await listQueues(this.#context, signal);
+    const listed = queues.map(({ groupId, memberCount }) => ({ groupId, memberCount }));
     return counts ? this.#overviews.addTo(listed, signal) : listed;
   }
 

@@ -3,6 +3,7 @@
 import { ClusterError } from "@varve/model";
 import { inParallel } from "../../base/async/in-parallel.ts";
 import { ignoreMissingGroup } from "../../log/group-admin/queries.ts";
+import { listQueues } from "../admin/list-queues.ts";
 import { isTopicGone } from "../handles/job-status.ts";
 import { deadLetterTopicKey, ownTopicKey } from "../queue-state/describe.ts";
 import type { QueueHost } from "./queue-host.ts";
@@ -14,7 +15,7 @@ import type { QueueHost } from "./queue-host.ts";
  * workers.
  */
 export async function topicsToDelete(
-  admin: QueueHost["admin"],
+  { admin, context }: QueueHost,
   name: string,
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
@@ -27,8 +28,11 @@ export async function topicsToDelete(
   if (queue?.members.length) throw new ClusterError("NON_EMPTY_GROUP", `queue ${name} has workers; stop them first`);
   const letters = `dlq.${name}`;
   if (queue?.config[deadLetterTopicKey] !== letters) return [name];
-  const others = (await admin.queues.list({ signal })).filter(({ groupId }) => groupId !== name);
-  const configs = await inParallel(others, ({ groupId }) => admin.queues.config(groupId, { signal }));
+  const others = (await listQueues(context, signal)).filter(({ groupId }) => groupId !== name);
+  if (others.some(({ deadLetterTopic }) => deadLetterTopic === letters)) return [name];
+  // An older broker does not list dead-letter topics.
+  const unknown = others.filter(({ deadLetterTopic }) => deadLetterTopic === undefined);
+  const configs = await inParallel(unknown, ({ groupId }) => admin.queues.config(groupId, { signal }));
   return configs.some((config) => config[deadLetterTopicKey] === letters) ? [name] : [name, letters];
 }
 

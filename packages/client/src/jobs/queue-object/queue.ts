@@ -328,7 +328,7 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
    */
   async delete({ signal }: CallOptions = {}): Promise<void> {
     const { admin } = this.#host;
-    const topics = await topicsToDelete(admin, this.name, signal);
+    const topics = await topicsToDelete(this.#host, this.name, signal);
     this.#declaration.forget();
     for (const { name } of await this.schedules({ signal })) await this.unschedule(name, { signal });
     for (const topic of topics) await admin.deleteTopic(topic, { signal }).catch(ifTopicGone);
