@@ -18,6 +18,24 @@ test("a producer forgets idle topics, and a record for a forgotten one is not ta
     expect(cluster.partition("orders").batches.map(({ bytes }) => producerEpochOf(bytes, 0))).toEqual([0, 1]);
   }));
 
+test("a producer with few topics forgets only those that have had no record for a day", () =>
+  withBroker(async ({ world, cluster, run, varve }) => {
+    const producer = varve.producer();
+    const send = (topic: string) => run(producer.send(topic, { value: "x" }));
+    for (const topic of ["busy", "abandoned", "new-1", "new-2"]) cluster.create(topic);
+    await send("abandoned");
+    for (const day of [1, 2]) {
+      await send("busy");
+      for (const node of world.nodes) node.pause(86_400_000);
+      await world.runFor(86_401_000);
+      await send(`new-${day}`);
+    }
+    for (const topic of ["busy", "abandoned"]) await send(topic);
+    const epochsOf = (topic: string) => cluster.partition(topic).batches.map(({ bytes }) => producerEpochOf(bytes, 0));
+    expect(epochsOf("busy")).toEqual([0, 0, 0]);
+    expect(epochsOf("abandoned")).toEqual([0, 1]);
+  }));
+
 test("a producer that is full of pinned topics declines another pin, so that its owner replaces it", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");

@@ -43,17 +43,21 @@ class TopicGrowth implements CatalogService {
 
   updated(): void {
     for (const entry of this.#table.list({ limit: growingTopicsTable.entriesMax }).entries)
-      if (this.#watched.get(entry.key) !== entry.version) void this.#watch(entry);
+      if (this.#watched.get(entry.key) !== entry.version)
+        void this.#watch(entry).finally(() => {
+          if (this.#watched.get(entry.key) === entry.version) this.#watched.delete(entry.key);
+        });
   }
 
   async #watch({ key, version }: CatalogEntry): Promise<void> {
     const table = this.#table;
     this.#watched.set(key, version);
-    for (let missingMs = 0; ; ) {
+    for (let seenMs = this.#clock.monotonicMs(); ; ) {
       await sleep(this.#clock, pollMs, table.signal).catch(() => {});
       if (table.signal.aborted || table.get(key)?.version !== version) return;
       const topic = topicByName(this.#broker.image, key);
-      missingMs = topic === undefined ? missingMs + pollMs : 0;
+      if (topic !== undefined) seenMs = this.#clock.monotonicMs();
+      const missingMs = this.#clock.monotonicMs() - seenMs;
       try {
         if (topic === undefined ? missingMs >= creationMs : await this.#grow(topic))
           await table.write([{ kind: "delete", key, ifVersion: version }]);

@@ -11,6 +11,8 @@ import { JobWatcher } from "./job-watcher.ts";
 
 /** How many job lookups a client runs at once. The limit leaves most of a connection's streams to other calls. */
 const lookupsMax = 32;
+/** How often idle watchers are dropped. A new one costs a lookup of its coordinator. */
+const watcherSweepMs = 600_000;
 
 /**
  * Fetches job statuses for all `JobHandle`s of one client, with a limit on concurrent requests. A
@@ -23,12 +25,18 @@ export class JobLookups {
   readonly #waiting = new Set<() => void>();
   readonly #pauseChecks = new Map<string, Promise<boolean>>();
   #running = 0;
+  #sweptMs = 0;
 
   constructor(context: ClientContext) {
     this.context = context;
   }
 
   watcherOf(groupId: string): JobWatcher {
+    const nowMs = this.context.ports.clock.monotonicMs();
+    if (nowMs - this.#sweptMs >= watcherSweepMs) {
+      for (const [id, { isIdle }] of this.#watchers) if (isIdle) this.#watchers.delete(id);
+      this.#sweptMs = nowMs;
+    }
     const watcher = this.#watchers.get(groupId) ?? new JobWatcher(this.context, groupId);
     this.#watchers.set(groupId, watcher);
     return watcher;

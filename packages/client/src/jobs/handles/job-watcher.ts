@@ -64,6 +64,11 @@ export class JobWatcher {
     this.#wait = context.waits.track(`the client is waiting for the result of a job of queue ${groupId}`);
   }
 
+  /** Whether it has no poll that another wait could share. */
+  get isIdle(): boolean {
+    return this.#pending.size === 0 && this.#polls.size === 0;
+  }
+
   /**
    * Resolves when the job has ended or is unknown, or has new progress. Retries through outages.
    * @param wasStarted whether the caller has seen the job in the queue.

@@ -17,7 +17,7 @@ import type { Brokers } from "../../connection/brokers/brokers.ts";
 import { BatchQueue } from "./batch-queue.ts";
 import { ticketOf } from "./batch-records.ts";
 import { FlushTracker } from "./flush-tracker.ts";
-import { IdleTopics, producerTopicsMax, rememberedTopicsMax } from "./idle-topics.ts";
+import { IdleTopics, producerTopicsMax } from "./idle-topics.ts";
 import { StickyPartition } from "./partitioner.ts";
 import type { PendingBatch } from "./pending-batch.ts";
 import { ProducerTopic } from "./producer-topic.ts";
@@ -169,7 +169,7 @@ export class Accumulator implements QueueOwner, RecordBuffer {
   pin(topicName: string, topicId: TopicId): boolean {
     const known = this.#topics.get(topicName);
     if (known !== undefined) return known.pinnedId === topicId;
-    if (this.#topics.size >= rememberedTopicsMax) return false;
+    if (this.#idleTopics.needsReplacement) return false;
     const topic = this.#newTopic(topicName);
     topic.pinnedId = topicId;
     if (topic.metadata?.topicId !== topicId) topic.metadata = topic.placedBy = undefined;

@@ -1,17 +1,19 @@
-// Forgets a producer's idle topics once it has many. Their sequence numbers are lost, so every
-// partition that is written afterwards for the first time starts in a higher producer epoch.
+// Forgets a producer's idle topics once it has many, or after days. Their sequence numbers are lost, so
+// every partition that is written afterwards for the first time starts in a higher producer epoch.
 
 import type { Clock } from "@varve/runtime";
 import { producerEpochMax, type SequenceRun } from "./idempotence.ts";
 import type { ProducerTopic } from "./producer-topic.ts";
 import type { TransactionLink } from "./transaction-link.ts";
 
-/** A producer with no more topics than this forgets none. */
+/** A producer with no more topics than this forgets only those that it has abandoned. */
 export const rememberedTopicsMax = 10_000;
 /** Bounds the memory of the topics that cannot be forgotten. */
 export const producerTopicsMax: number = 2 * rememberedTopicsMax;
 /** Each sweep visits every topic and uses up an epoch, so it waits for this many new topics. */
 const newTopicsPerSweep = 1_000;
+/** A topic is abandoned if it gets no record between two sweeps that are this far apart. */
+const sweepIntervalMs = 86_400_000;
 /** Leaves half of the epochs to each partition's own retries. */
 const forgottenEpochMax = producerEpochMax >> 1;
 
@@ -23,6 +25,8 @@ export class IdleTopics {
   readonly #transaction: TransactionLink | undefined;
   readonly #onForgotten: (name: string) => void;
   #newTopics = 0;
+  #sweptMs: number;
+  #hadAbandonedPin = false;
 
   constructor(
     clock: Clock,
@@ -31,9 +35,15 @@ export class IdleTopics {
     onForgotten: (name: string) => void,
   ) {
     this.#clock = clock;
+    this.#sweptMs = clock.monotonicMs();
     this.#topics = topics;
     this.#transaction = transaction;
     this.#onForgotten = onForgotten;
+  }
+
+  /** Whether the owner should replace this producer, since pinned topics cannot be forgotten. */
+  get needsReplacement(): boolean {
+    return this.#topics.size >= rememberedTopicsMax || this.#hadAbandonedPin || this.#hasAbandonedPin;
   }
 
   /** Call before a topic is added. @param isRejected the producer has no space for it. */
@@ -41,13 +51,19 @@ export class IdleTopics {
     this.#newTopics += 1;
     const isDue = isRejected || (this.#topics.size >= rememberedTopicsMax && this.#newTopics >= newTopicsPerSweep);
     // The caller may be a callback that runs while another topic's records are between two lists.
-    if (isDue) this.#clock.defer(() => this.#newTopics > 0 && this.sweep());
+    if (isDue || this.#isSweepOverdue) this.#clock.defer(() => this.#newTopics > 0 && this.sweep());
   }
 
   /** Call it only from a new turn of the event loop, or while the producer holds no record. */
   sweep(): void {
     this.#newTopics = 0;
+    this.#hadAbandonedPin ||= this.#hasAbandonedPin;
+    this.#sweptMs = this.#clock.monotonicMs();
+    const hasMany = this.#topics.size >= rememberedTopicsMax;
     for (const topic of this.#topics.values()) {
+      const isKept = !hasMany && !isAbandoned(topic);
+      topic.sweptRecordCount = topic.recordCount;
+      if (isKept) continue;
       const runs = topic.queues.flatMap((queue) => queue?.sequenceRun ?? []);
       if (!topic.isIdle || !runs.every((run) => this.#canRestart(run))) continue;
       if (this.#transaction === undefined)
@@ -58,8 +74,21 @@ export class IdleTopics {
     }
   }
 
+  get #hasAbandonedPin(): boolean {
+    if (!this.#isSweepOverdue) return false;
+    return [...this.#topics.values()].some((topic) => topic.pinnedId !== undefined && isAbandoned(topic));
+  }
+
+  get #isSweepOverdue(): boolean {
+    return this.#clock.monotonicMs() - this.#sweptMs >= sweepIntervalMs;
+  }
+
   /** A transactional producer cannot choose its epoch, but each transaction has a new one. */
   #canRestart(run: SequenceRun): boolean {
     return this.#transaction === undefined ? run.epoch < forgottenEpochMax : run.isOutdated(this.#transaction.identity);
   }
+}
+
+function isAbandoned({ recordCount, sweptRecordCount }: ProducerTopic): boolean {
+  return recordCount === sweptRecordCount;
 }

@@ -24,6 +24,8 @@ export class ProducerTopic {
   held: HeldRecord[] = [];
   /** Records accepted so far. */
   recordCount = 0;
+  /** `recordCount` at the last sweep for idle topics. */
+  sweptRecordCount: number | undefined;
   readonly #isAvailable: (partition: number) => boolean;
 
   /** @param isAvailable whether the partition appears writable. */

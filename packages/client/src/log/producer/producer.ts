@@ -98,7 +98,8 @@ export class Producer implements AsyncDisposable {
 
   /**
    * Makes the topic's records fail with UNKNOWN_TOPIC_ID rather than go to another topic of that name.
-   * @returns false if this producer has used the name without that id, or has too many topics. It never forgets a pinned one.
+   * @returns false if this producer has used the name without that id, or has too many topics or
+   * abandoned ones. It never forgets a pinned one.
    * @internal
    */
   pin(topic: string, topicId: TopicId): boolean {

@@ -70,6 +70,8 @@ export class PartitionLane {
       const { topic, partition, offset = -1 } = receipt;
       message.owner.stored(message, { topic, topicId: this.#host.current().topicId, partition, offset });
     }
+    // An idle lane must not keep a replaced producer, with all its topics, in memory.
+    if (this.#inFlight === 0) this.#producer = undefined;
     if (this.#inFlight > 0 || this.#backlog === undefined || this.#isResuming) return;
     this.#isResuming = true;
     this.#host.clock.defer(() => void this.#resume());
