@@ -27,6 +27,7 @@ const samples: readonly (readonly [name: string, preset: Preset, inEveryRun: num
   ["sim mirrors", "mirrors", 1, 4],
   ["sim state", "state", 1, 4],
   ["sim gray", "gray", 1, 15],
+  ["sim ageing", "ageing", 0, 3],
 ];
 
 export const firstSeeds: readonly SeedSample[] = samples

@@ -48,6 +48,7 @@ const steps: Readonly<Record<string, Step>> = {
   secure: seedsOf("secure", 50),
   brokers: seedsOf("broker", 200),
   gray: seedsOf("gray", 60),
+  ageing: seedsOf("ageing", 50),
   state: seedsOf("state", 50),
   backups: seedsOf("backups", 50),
   mirrors: seedsOf("mirrors", 50),

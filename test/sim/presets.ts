@@ -1,6 +1,7 @@
 // The presets of `npm run sim`, which say what a seed may draw. Each is also a flag of that command.
 
 import { type FileSystem, Random } from "@varve/sim";
+import { ageingSeed } from "./ageing/run.ts";
 import { drawPlainClusterConfiguration } from "./cluster-configuration.ts";
 import { drawConfiguration } from "./configuration.ts";
 import { deepSeed } from "./deep-seed.ts";
@@ -42,6 +43,15 @@ export const mixedPresets = {
   mirrors: { ...copied, "long-transaction": 0.3, return: 1, "heavy-load": 0.5, faults: 0.7 },
   state: { ...each(statefulPipelines, 0.15), table: 0.3, faults: 1, "heavy-load": 1, "changed-settings": 0.7 },
   gray: { ...each(allWorkloads, 0.04), ...each(statefulPipelines, 0.005), "gray-failure": 1, "rising-level": 0.1 },
+  // The registry keeps the id of each erased schema, so that it never names another.
+  ageing: {
+    ...each(
+      allWorkloads.filter(({ name }) => name !== "registry"),
+      0.08,
+    ),
+    ...each(statefulPipelines, 0.01),
+    "access-control": 1,
+  },
 } as const satisfies Record<string, Chances>;
 
 /** A deep preset keeps one cluster busy for minutes, also under the faults of disks and clocks. */
@@ -71,6 +81,7 @@ export function isMixed(preset: Preset): preset is MixedPreset {
 export function planSeed(seed: number, preset: Preset, features?: readonly string[]): SeedPlan {
   if (!isMixed(preset)) return deepSeed(deepPresets[preset](new Random(seed, "configuration")));
   const plan = features === undefined ? drawPlan(seed, mixedPresets[preset]) : planOf(features);
+  if (preset === "ageing") return ageingSeed(plan);
   return { ...productSeed(plan), fileSystem: fileSystemOf(seed, preset) };
 }
 

@@ -43,6 +43,7 @@ const firstPatches: readonly (readonly [number, Preset])[] = [
   [260, "product"],
   [280, "state"],
   [290, "gray"],
+  [300, "ageing"],
 ];
 /** Patches from this number on must be found by seeds alone. */
 const firstSeedsOnlyPatch = 110;

@@ -105,7 +105,7 @@ export class Product implements ApplicationHost {
     };
     const nodeCounts = plan.events.find((event) => event.nodeCounts !== undefined)?.nodeCounts;
     const site = new Site({ world, name, random, nodeCounts, configOf, report: (what) => this.report(what) });
-    if (this.allSites.length > 0) site.expectCopies();
+    if (this.allSites.length > 0) site.stopInvariants();
     this.allSites.push(site);
     this.isAddingSite = true;
     await this.awaitHealthy(site);

@@ -96,9 +96,9 @@ async function checkNoAlarm(product: Product): Promise<void> {
   if (alarm !== undefined) product.report(`a false alarm: ${alarm}`);
 }
 
-async function awaitWrites(product: Product, count: number): Promise<void> {
+export async function awaitWrites(product: Product, count: number, applications = product.applications): Promise<void> {
   await Promise.all(
-    product.applications.map((application) => {
+    applications.map((application) => {
       const countMin = application.writeCount + count;
       const hasWritten = () => application.writeCount >= countMin || `the last error is ${application.lastError}`;
       return product.until(`${application.workload.name} writes`, hasWritten);
@@ -106,7 +106,7 @@ async function awaitWrites(product: Product, count: number): Promise<void> {
   );
 }
 
-async function checkWorkload(product: Product, { workload, run }: Application, auditor: Client): Promise<void> {
+export async function checkWorkload(product: Product, { workload, run }: Application, auditor: Client): Promise<void> {
   await product.persist(`${workload.name} finishes`, async () => run.finish?.(auditor));
   const deadlineMs = product.world.nowMs + catchUpMsMax;
   for (;;) {

@@ -103,7 +103,7 @@ export class Site {
   }
 
   /** Call it before the cluster becomes the target of a restore or a mirror. */
-  expectCopies(): void {
+  stopInvariants(): void {
     this.#invariants = undefined;
   }
 

@@ -45,6 +45,8 @@ export interface WorkloadRun {
   finish?(client: Client): Promise<unknown>;
   /** @returns how the guarantee is broken. It is repeated for a while, so that `serve` can catch up. */
   check(client: Client): Promise<readonly string[]>;
+  /** Ends a subscription that would outlast `remove`. Only ageing seeds call it, so that others meet it again. */
+  unsubscribe?(client: Client): Promise<unknown>;
   /** Deletes the resources, as their owner would. It is repeated until it succeeds. */
   remove(client: Client): Promise<unknown>;
 }

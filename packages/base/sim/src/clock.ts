@@ -105,10 +105,16 @@ class SimTimer implements Timer {
     this.#deadlineLocalMs = deadlineLocalMs;
     this.#callback = callback;
     this.#event = this.#schedule();
+    incarnation.pendingTimers += 1;
   }
 
   cancel(): void {
     this.#event?.cancel();
+    this.#end();
+  }
+
+  #end(): void {
+    if (this.#event !== undefined) this.#incarnation.pendingTimers -= 1;
     this.#event = undefined;
   }
 
@@ -129,6 +135,7 @@ class SimTimer implements Timer {
       if (this.#event === undefined) return;
       const { scheduler, node } = this.#incarnation;
       scheduler.trace.event(scheduler.nowMs, "clock.timer", node);
+      this.#end();
       this.#callback();
     });
   }

@@ -19,6 +19,8 @@ export class Incarnation {
   /** 1 for the node's first incarnation. */
   readonly number: number;
   readonly scheduler: Scheduler;
+  /** Timers that have neither fired nor been cancelled. */
+  pendingTimers = 0;
   readonly #events: IncarnationEvents;
   readonly #queued: (() => void)[] = [];
   #alive = true;

@@ -20,7 +20,7 @@ interface Observed {
 export class SimMetrics implements Metrics {
   readonly #incarnation: Incarnation;
   readonly #counters = new Map<string, number>();
-  readonly #gauges = new Map<string, (series: string) => number | undefined>();
+  readonly #gauges = new Map<string, () => number | readonly GaugeSeries<string>[]>();
   readonly #histograms = new Map<string, Observed>();
 
   constructor(incarnation: Incarnation) {
@@ -41,11 +41,7 @@ export class SimMetrics implements Metrics {
     options: MetricOptions<Label>,
     read: () => number | readonly GaugeSeries<Label>[],
   ): void {
-    this.#gauges.set(options.name, (series) => {
-      const value = read();
-      if (typeof value === "number") return value;
-      return value.slice(0, gaugeSeriesMax).find(({ labels }) => seriesName(options.name, labels) === series)?.value;
-    });
+    this.#gauges.set(options.name, read);
   }
 
   histogram<Label extends string = never>(
@@ -66,12 +62,28 @@ export class SimMetrics implements Metrics {
   /** A counter's or gauge's value, or a histogram's count. 0 for an unknown series. */
   value(name: `varve_${string}`, labels?: Readonly<Record<string, string>>): number {
     const series = seriesName(name, labels);
-    return this.#counters.get(series) ?? this.#gauges.get(name)?.(series) ?? this.#histograms.get(series)?.count ?? 0;
+    return this.#counters.get(series) ?? this.#gaugeValue(name, series) ?? this.#histograms.get(series)?.count ?? 0;
+  }
+
+  /** The names of all series, with their labels. */
+  *series(): Iterable<string> {
+    yield* this.#counters.keys();
+    yield* this.#histograms.keys();
+    for (const [name, read] of this.#gauges) {
+      const value = read();
+      yield* typeof value === "number" ? [name] : value.map(({ labels }) => seriesName(name, labels));
+    }
   }
 
   /** Sum of a histogram's observations. */
   sum(name: `varve_${string}`, labels?: Readonly<Record<string, string>>): number {
     return this.#histograms.get(seriesName(name, labels))?.sum ?? 0;
+  }
+
+  #gaugeValue(name: string, series: string): number | undefined {
+    const value = this.#gauges.get(name)?.();
+    if (typeof value !== "object") return value;
+    return value.slice(0, gaugeSeriesMax).find(({ labels }) => seriesName(name, labels) === series)?.value;
   }
 }
 

@@ -82,6 +82,11 @@ export class SimNode {
     return this.#machine.alive;
   }
 
+  /** The timers of the current process that have neither fired nor been cancelled. */
+  get pendingTimers(): number {
+    return this.#machine.incarnation?.pendingTimers ?? 0;
+  }
+
   get disk(): SimDisk {
     return this.#machine.disk;
   }

@@ -4,8 +4,9 @@ import type { AclSpec, Admin } from "@varve/client";
 import { superUser } from "../../security/plan.ts";
 import type { ProductEvent } from "../event.ts";
 import { problem } from "../ledger.ts";
+import type { Product } from "../product.ts";
 
-const application = { username: "app", password: "app-password" };
+const passwordOf = (name: string) => `${name}-password`;
 const guests = ["kept", "revoked", "removed"];
 const guestAcl = (name: string): AclSpec => ({
   principal: `User:${name}`,
@@ -14,37 +15,41 @@ const guestAcl = (name: string): AclSpec => ({
   resourceName: "*",
 });
 
+async function createUser(product: Product, { security }: Admin, name: string): Promise<void> {
+  if (!product.site.image.users.has(name)) await security.createUser(name, passwordOf(name));
+}
+
+/** Creates the user as which the applications connect from now on. */
+export async function admitApplications(product: Product, username: string): Promise<void> {
+  const principal = `User:${username}`;
+  const accessKey = await product.administer("admitting the applications", async (admin) => {
+    await createUser(product, admin, username);
+    await admin.security.createAcls(
+      (["topic", "group", "transactional-id"] as const).map((resourceType) => ({
+        principal,
+        operation: "all",
+        resourceType,
+        resourceName: "*",
+      })),
+    );
+    await admin.security.createAcls([{ principal, operation: "describe", resourceType: "cluster" }]);
+    return admin.security.createAccessKey(username);
+  });
+  product.login = { username, password: passwordOf(username), accessKey };
+}
+
 export const accessControl: ProductEvent = {
   name: "access-control",
   cost: "nothing",
   config: { "access.control": "enforce", "super.users": [`User:${superUser.username}`] },
   start(product, random) {
-    const createUser = async ({ security }: Admin, name: string, password: string) => {
-      if (!product.site.image.users.has(name)) await security.createUser(name, password);
-    };
     return {
-      async prepare() {
-        const principal = `User:${application.username}`;
-        const accessKey = await product.administer("admitting the applications", async (admin) => {
-          await createUser(admin, application.username, application.password);
-          await admin.security.createAcls(
-            (["topic", "group", "transactional-id"] as const).map((resourceType) => ({
-              principal,
-              operation: "all",
-              resourceType,
-              resourceName: "*",
-            })),
-          );
-          await admin.security.createAcls([{ principal, operation: "describe", resourceType: "cluster" }]);
-          return admin.security.createAccessKey(application.username);
-        });
-        product.login = { ...application, accessKey };
-      },
+      prepare: () => admitApplications(product, "app"),
       async run() {
         const change = (what: string, call: (admin: Admin) => Promise<unknown>) =>
           product.operate(() => product.administer(what, call));
         await change("granting access", async (admin) => {
-          for (const name of guests) await createUser(admin, name, `${name}-password`);
+          for (const name of guests) await createUser(product, admin, name);
           await admin.security.createAcls(guests.map(guestAcl));
         });
         await product.sleep(random.below(10_000));

@@ -31,7 +31,7 @@ export const returning: ProductEvent = standbyEvent("return", lastSeconds, async
   const isTiered = [...old.image.topics.values()].some(({ config }) => config["remote.storage.enable"]);
   if (isTiered) await retire(product, old);
   else if (hasStrays) await runStrayGroups(product, old);
-  old.expectCopies();
+  old.stopInvariants();
   product.costs.declareDiscard(old.hosts);
   await retire(product, await handOver(product, random, false, isTiered ? undefined : old));
   if (hasStrays && !isTiered) await checkStrayGroups(product, old);

@@ -2,6 +2,8 @@
 
 import { featureLevels } from "@varve/model";
 import { sleep } from "@varve/runtime";
+import { types } from "../../../../packages/gateways/pulsar/test/connection.ts";
+import { expectFrame, PulsarClient } from "../../../../packages/gateways/pulsar/test/driver.ts";
 import { queueDrivers } from "../../../support/protocols/drivers.ts";
 import type { QueueClient, QueueDriver } from "../../../support/protocols/queue-driver.ts";
 import { Ledger } from "../ledger.ts";
@@ -26,6 +28,17 @@ export const queueGateways: readonly Workload[] = [
   ...queueDrivers.map(workloadOf),
   { ...workloadOf(sns), name: "sns", featureLevel: featureLevels.snsTopics },
 ];
+
+function unsubscribeFromPulsar(client: Client, topic: string): Promise<void> {
+  const { ports, login, address } = client;
+  return visit(client, async (tcp) => {
+    const own = login && { id: login.username, secret: login.password };
+    for (const consumer of await new PulsarClient({ ...ports, tcp }, address("pulsar"), own).consumers(topic)) {
+      consumer.send(types.unsubscribe, { 1: 1, 2: 2 });
+      await expectFrame(consumer, types.success);
+    }
+  });
+}
 
 function runOf(driver: QueueDriver, context: RunContext): WorkloadRun {
   const { name } = context;
@@ -54,6 +67,7 @@ function runOf(driver: QueueDriver, context: RunContext): WorkloadRun {
         await withQueue(client, (queue) => receive(client, queue)).catch(() => sleep(client.ports.clock, 500));
     },
     check: async () => ledger.checkDelivered(),
+    ...(driver.protocol === "pulsar" && { unsubscribe: (client) => unsubscribeFromPulsar(client, name) }),
     remove: (client) =>
       driver.protocol === "pulsar" ? removeAll(client, name) : withQueue(client, (queue) => queue.delete!(name)),
   };

@@ -25,7 +25,9 @@ export const mqttSession: Workload = {
   name: "mqtt-session",
   guarantee,
   featureLevel: featureLevels.protocolGateways,
-  config: (host) => ({ ...listenerOf(mqtt5, host), "gateway.routes": ["mqtt-session/#=mqtt-session"] }),
+  config(host) {
+    return { ...listenerOf(mqtt5, host), "gateway.routes": [`${this.name}/#=${this.name}`] };
+  },
   start(context) {
     const { name } = context;
     const ledger = new Ledger(context);

@@ -15,10 +15,9 @@ export const subjectGateways: readonly Workload[] = drivers.map((driver) => {
     guarantee:
       "a message that was confirmed or read from its topic is stored, and subscribers get new messages after every event",
     featureLevel: featureLevels.protocolGateways,
-    config: (host) => ({
-      ...listenerOf(driver, host),
-      "gateway.routes": [`${name}/#=${name}`],
-    }),
+    config(host) {
+      return { ...listenerOf(driver, host), "gateway.routes": [`${this.name}/#=${this.name}`] };
+    },
     start: (context) => runOf(driver, context),
   };
 });
