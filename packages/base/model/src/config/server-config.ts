@@ -340,7 +340,7 @@ const generalConfigTable = {
     min: 1024,
     max: 1_073_741_824,
     restart: true,
-    about: "Maximum size of the log cleaner's key map; a partition with more new keys than fit takes several passes.",
+    about: "Maximum size of the log cleaner's key map; a partition with more new keys than fit spills them to disk.",
   },
   "producer.id.expiration.ms": {
     type: "ms",

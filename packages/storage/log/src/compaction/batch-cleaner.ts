@@ -18,11 +18,18 @@ import {
   recordCountOf,
 } from "@varve/record";
 import type { CleanerCheckpoint } from "./cleaner-state.ts";
-import type { KeyMap } from "./key-map.ts";
+
+/** The records that a later one with the same key replaces. */
+export interface SupersededRecords {
+  /** Call for each batch, in offset order. @returns a promise to await before `has`, if it reads from disk. */
+  prepare?(baseOffset: number, lastOffset: number): Promise<void> | undefined;
+  /** Tests the reader's current record, which has a key. */
+  has(reader: RecordReader): boolean;
+}
 
 export interface CleaningRules {
-  readonly keys: KeyMap;
-  /** `keys` covers the dirty records below this offset. Later records are left alone. */
+  readonly superseded: SupersededRecords;
+  /** `superseded` reflects the dirty records below this offset. Later records are left alone. */
   readonly endOffset: number;
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
@@ -76,7 +83,7 @@ export class BatchCleaner {
   }
 
   *#filterRecords(batch: Uint8Array, attributes: number): Steps<Uint8Array | undefined> {
-    const { keys, endOffset, nowMs, deleteRetentionMs, expireBelow } = this.#rules;
+    const { superseded, endOffset, nowMs, deleteRetentionMs, expireBelow } = this.#rules;
     const reader = this.#reader;
     const lastOffset = lastOffsetOf(batch, 0);
     const isMarker = isControl(attributes);
@@ -89,8 +96,7 @@ export class BatchCleaner {
     const keep = () => {
       if (isMarker) return !hasExpired;
       if (reader.offset >= endOffset) return true;
-      const { key } = reader;
-      return key !== null && keys.get(key) <= reader.offset && !(hasExpired && reader.isTombstone);
+      return reader.keyLength >= 0 && !superseded.has(reader) && !(hasExpired && reader.isTombstone);
     };
     let kept = 0;
     let keptBytes = 0;

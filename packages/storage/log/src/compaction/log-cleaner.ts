@@ -52,7 +52,7 @@ export class LogCleaner {
   }
 
   /**
-   * Gives each log a pass in turn, and repeats while a log has more keys than the map holds.
+   * Gives each log a pass in turn, and repeats while a log has more keys than one pass takes.
    * @throws {DiskError} if the disk has failed for good.
    */
   async run(gate?: CompactionGate): Promise<void> {

@@ -1,39 +1,25 @@
-// One compaction pass over one log: map the dirty keys, then rewrite and swap the segments, oldest
-// first. Appends and reads continue throughout. Design: docs/decisions/0016-compaction.md.
+// One compaction pass over one log: find the superseded records, then rewrite and swap the segments that
+// change, oldest first. Appends and reads continue throughout. Design: docs/decisions/0016-compaction.md.
 
-import { CorruptionError, type Offset, queueHeaders, type Steps, type TopicId } from "@varve/model";
-import {
-  attributesOf,
-  baseOffsetOf,
-  batchSize,
-  isControl,
-  isTransactional,
-  lastOffsetOf,
-  producerEpochOf,
-  producerIdOf,
-  RecordReader,
-  redriveMarkOf,
-} from "@varve/record";
-import { deletionTimeMs, runInSteps, TimeSlicer } from "@varve/runtime";
-import { createOrEmpty, temporarySuffix, unlinkIfExists } from "../io/files.ts";
-import { epochProblem } from "../segments/epoch-audit.ts";
-import { readStored } from "../segments/read.ts";
+import type { Offset } from "@varve/model";
+import { lastOffsetOf, producerEpochOf, producerIdOf } from "@varve/record";
+import { deletionTimeMs } from "@varve/runtime";
+import { temporarySuffix, unlinkIfExists } from "../io/files.ts";
 import { newestSnapshot } from "../segments/restore-producers.ts";
-import { type BatchVisitor, scanBatches } from "../segments/scan.ts";
-import type { ActiveSegment, ClosedSegment } from "../segments/segment.ts";
-import type { LogState, SegmentView } from "../segments/state.ts";
-import { findAborted } from "../transactions/abort-index.ts";
-import { AbortedBatches } from "../transactions/aborted-batches.ts";
+import type { ClosedSegment } from "../segments/segment.ts";
+import type { LogState } from "../segments/state.ts";
 import { BatchCleaner, type CleaningRules } from "./batch-cleaner.ts";
+import { type Cleaning, cleanSegments } from "./clean-segments.ts";
 import type { KeyMap } from "./key-map.ts";
+import { KeySearch } from "./key-search.ts";
+import { PassAborted, PassReader } from "./pass-reader.ts";
 import { dueOffset, groupSegments, isCompacted, needsRoll } from "./plan.ts";
-import { SegmentWriter } from "./segment-writer.ts";
 import { deleteObsolete, swapSegments } from "./swap.ts";
 
 /** What the broker's cleaner lends to a pass. */
 export interface PassResources {
   keyMap(): KeyMap;
-  /** Disk space that a pass must leave free. */
+  /** Disk space that a segment's copy must leave free: half of the broker's reserve. */
   readonly freeBytesMin: number;
   /** This log's `CompactionGate`. */
   readonly limitOf?: ((wanted: Offset) => Offset | Promise<Offset>) | undefined;
@@ -58,9 +44,6 @@ export interface PassResult {
   readonly removedRecords: number;
 }
 
-/** The log was closed, reset or repaired, or lost the segments that the pass was working on. */
-class PassAborted extends Error {}
-
 /** See `SegmentedLog.compact`. */
 export async function compactIfDue(state: LogState, host: PassHost): Promise<PassResult | undefined> {
   try {
@@ -71,33 +54,22 @@ export async function compactIfDue(state: LogState, host: PassHost): Promise<Pas
   }
 }
 
-const markHeaders = [queueHeaders.onlyGroup, queueHeaders.onlyGroupScope];
-
-/** A redrive repeats an old value for one reader. That copy must not supersede the key's latest value. */
-function isRedriven(reader: RecordReader, topicId: TopicId | undefined): boolean {
-  if (reader.headerCount < markHeaders.length || topicId === undefined) return false;
-  const headers = reader.headers(markHeaders);
-  if (headers.length === 0) return false;
-  return redriveMarkOf({ key: reader.key, value: reader.value, headers }, topicId)?.isScoped === true;
-}
-
 class Pass {
   readonly #state: LogState;
   readonly #host: PassHost;
-  readonly #aborts: number;
-  #readBytes = 0;
+  readonly #log: PassReader;
   #writtenBytes = 0;
 
   constructor(state: LogState, host: PassHost) {
     this.#state = state;
     this.#host = host;
-    this.#aborts = state.cleaner.aborts;
+    this.#log = new PassReader(state, () => host.isOnline());
   }
 
   async run(): Promise<PassResult | undefined> {
     const state = this.#state;
     const host = this.#host;
-    const { clock, compression } = state.context.ports;
+    const { clock } = state.context.ports;
     const wallMs = clock.wallMs();
     const nowMs = deletionTimeMs(clock);
     // A new tombstone must still get its full time once deletions catch up with the wall clock.
@@ -107,21 +79,37 @@ class Pass {
     const target = await this.#plan(nowMs);
     if (target === undefined) return undefined;
     await host.exclusive(() => this.#seal(target, generation));
-    const rules: CleaningRules = {
-      ...(await this.#pinned(() => this.#mapKeys(target))),
-      carriesProducerState: await this.#pinned(() => this.#producerRule()),
-      nowMs,
-      deleteRetentionMs: state.config["delete.retention.ms"] + delayMs,
-      expireBelow: isCompacted(state.config) ? state.cleaner.cleanedByAll : 0,
-    };
-    const batches = new BatchCleaner(rules, compression);
-    for (const group of await this.#pinned(() => groupSegments(state, rules.endOffset)))
-      await this.#replace(group, batches);
-    await host.exclusive(() => {
-      this.#check();
+    const search = new KeySearch(state, this.#log, host.keyMap());
+    try {
+      const removedRecords = await this.#clean({
+        ...(await this.#pinned(() => search.run(target, 2 * host.freeBytesMin))),
+        carriesProducerState: await this.#pinned(() => this.#producerRule()),
+        nowMs,
+        deleteRetentionMs: state.config["delete.retention.ms"] + delayMs,
+        expireBelow: isCompacted(state.config) ? state.cleaner.cleanedByAll : 0,
+      });
+      const writtenBytes = this.#writtenBytes + (search.spill?.writtenBytes ?? 0);
+      return { readBytes: this.#log.readBytes, writtenBytes, removedRecords };
+    } finally {
+      const { spill } = search;
+      if (spill !== undefined) await this.#discard(() => spill.delete());
+    }
+  }
+
+  /** @returns the number of removed records. */
+  async #clean(rules: CleaningRules): Promise<number> {
+    const state = this.#state;
+    const { freeBytesMin } = this.#host;
+    const batches = new BatchCleaner(rules, state.context.ports.compression);
+    const cleaning = { state, log: this.#log, batches, superseded: rules.superseded, freeBytesMin };
+    for (const group of await this.#pinned(() => groupSegments(state, rules.endOffset))) {
+      while (group.length > 0 && !(await this.#replace(group, cleaning))) group.shift();
+    }
+    await this.#host.exclusive(() => {
+      this.#log.check();
       return state.cleaner.save({ cleanedOffset: rules.endOffset as Offset, expiry: batches.expiry, merge: undefined });
     });
-    return { readBytes: this.#readBytes, writtenBytes: this.#writtenBytes, removedRecords: batches.removedRecords };
+    return batches.removedRecords;
   }
 
   /** @returns the offset to compact up to; undefined if no pass is due. */
@@ -153,41 +141,6 @@ class Pass {
     await cleaner.save({ merge: undefined });
   }
 
-  /** Maps the dirty keys below `target`, or as many as fit. */
-  async #mapKeys(target: Offset): Promise<Pick<CleaningRules, "keys" | "endOffset">> {
-    const state = this.#state;
-    const from = Math.min(target, Math.max(state.cleaner.cleanedOffset, state.logStart));
-    const reader = new RecordReader(state.context.ports.compression);
-    const keys = this.#host.keyMap();
-    keys.reset(from, target);
-    const range = { from, below: target as number };
-    function* mapBatch(batch: Uint8Array): Steps {
-      if (!(yield* reader.tryOpen(batch))) return;
-      yield* reader.scan(() => {
-        const { key, offset } = reader;
-        const isMapped = offset < range.below && offset >= from && key !== null;
-        if (isMapped && !isRedriven(reader, state.topicId) && !keys.put(key, offset)) range.below = offset;
-        return offset >= range.below;
-      });
-    }
-    await this.#scan([...state.closed], range, (batch, isAborted) =>
-      isAborted || isControl(attributesOf(batch, 0))
-        ? undefined
-        : runInSteps(state.context.ports.clock, mapBatch(batch)),
-    );
-    return { keys, endOffset: range.below };
-  }
-
-  /** @throws {PassAborted} if a truncation or deletion may have changed the result. */
-  async #findAborted(from: number, below: number): Promise<AbortedBatches> {
-    const state = this.#state;
-    const { generation } = state;
-    if (state.isRestoringProducers) throw new PassAborted();
-    const ranges = await findAborted(state, from, below);
-    if (state.generation !== generation) throw new PassAborted();
-    return new AbortedBatches(ranges);
-  }
-
   /** Goes by a committed snapshot: the batches in the live producer table may yet be truncated. */
   async #producerRule(): Promise<CleaningRules["carriesProducerState"]> {
     const state = this.#state;
@@ -203,96 +156,32 @@ class Pass {
     };
   }
 
-  async #replace(group: readonly ClosedSegment[], batches: BatchCleaner): Promise<void> {
+  /** @returns false if the first segment stays as it is. The others then remain to be cleaned. */
+  async #replace(group: readonly ClosedSegment[], cleaning: Cleaning): Promise<boolean> {
     const state = this.#state;
     const path = group[0]!.path + temporarySuffix;
     try {
-      const copy = await this.#pinned(() => this.#copy(group, batches, path));
+      const copy = await this.#pinned(() => cleanSegments(cleaning, group, path));
+      if (copy === undefined) return false;
       await this.#host.exclusive(() => {
-        this.#check(group[0]);
+        this.#log.check(group[0]);
         return swapSegments(state, group, copy);
       });
       this.#writtenBytes += copy.bytes;
+      return true;
     } catch (error) {
-      // If this fails too, the next pass or the next start removes the file.
-      if (this.#host.isOnline())
-        await this.#host.pinned(() => unlinkIfExists(state.context.ports.disk, path)).catch(() => {});
+      await this.#discard(() => unlinkIfExists(state.context.ports.disk, path));
       throw error;
     }
   }
 
-  async #copy(group: readonly ClosedSegment[], batches: BatchCleaner, path: string): Promise<ActiveSegment> {
-    const { base } = group[0]!;
-    const file = await createOrEmpty(this.#state.context.ports.disk, path);
-    try {
-      const writer = new SegmentWriter(this.#state, base, file, this.#host.freeBytesMin);
-      await this.#scan(group, { from: base, below: group.at(-1)!.end }, (batch, isAborted) => {
-        const write = (cleaned: Uint8Array | undefined) =>
-          cleaned === undefined ? writer.remove(batch) : writer.keep(cleaned);
-        const cleaned = runInSteps(this.#state.context.ports.clock, batches.clean(batch, isAborted));
-        return cleaned instanceof Promise ? cleaned.then(write) : write(cleaned);
-      });
-      return await writer.finish();
-    } finally {
-      await file.close();
-    }
-  }
-
-  /**
-   * Visits the verified batches that overlap `range`, in steps. `visit` may lower `range.below`.
-   * Its `isAborted` is final only below the last stable offset.
-   * @throws {CorruptionError} if a batch is corrupt or missing: a gap batch would hide the loss.
-   */
-  async #scan(
-    segments: readonly SegmentView[],
-    range: { readonly from: number; readonly below: number },
-    visit: (batch: Uint8Array, isAborted: boolean) => void | Promise<void>,
-  ): Promise<void> {
-    const state = this.#state;
-    const { clock } = state.context.ports;
-    const verify: BatchVisitor = (bytes, at) => {
-      if (baseOffsetOf(bytes, at) >= range.below) return "stop-before";
-      const problem = epochProblem(state, bytes, at);
-      return problem === undefined ? "continue" : { problem };
-    };
-    for (const segment of segments) {
-      const { base, end, path, bytes } = segment;
-      if (end <= range.from || base >= range.below) continue;
-      this.#check(segment);
-      const done = await scanBatches(state.context, path, { bytes: 0, offset: base }, bytes, verify, async (run) => {
-        const slicer = new TimeSlicer(clock);
-        let aborted: AbortedBatches | undefined;
-        for (let at = 0; at < run.length && baseOffsetOf(run, at) < range.below; at += batchSize(run, at)) {
-          if (lastOffsetOf(run, at) < range.from) continue;
-          if (isTransactional(attributesOf(run, at))) aborted ??= await this.#findAborted(baseOffsetOf(run, at), end);
-          const pending = visit(run.subarray(at, at + batchSize(run, at)), aborted?.rangeOf(run, at) !== undefined);
-          if (pending !== undefined) await pending;
-          if (slicer.shouldYield) await slicer.yieldNow();
-        }
-        this.#readBytes += run.length;
-        this.#check(segment);
-      });
-      const reached = done.offset as Offset;
-      if (reached >= Math.min(end, range.below) && reached <= end) continue;
-      this.#check(segment);
-      // A regular read reports the corruption, which starts a repair from the other replicas.
-      await readStored(state, reached, 1, end);
-      throw (
-        done.readError ??
-        new CorruptionError(path, done.bytes, done.problem || `the segment ends at offset ${reached}, not at ${end}`)
-      );
-    }
+  /** Deletes temporary files. If that fails, a later pass or the next start removes them. */
+  async #discard(unlink: () => Promise<unknown>): Promise<void> {
+    if (this.#host.isOnline()) await this.#host.pinned(unlink).catch(() => {});
   }
 
   #pinned<Value>(work: () => Promise<Value>): Promise<Value> {
-    this.#check();
+    this.#log.check();
     return this.#host.pinned(work);
-  }
-
-  /** @throws {PassAborted} */
-  #check(segment?: SegmentView): void {
-    const { cleaner, logStart } = this.#state;
-    const isDeleted = segment !== undefined && segment.end <= logStart;
-    if (isDeleted || cleaner.aborts !== this.#aborts || !this.#host.isOnline()) throw new PassAborted();
   }
 }

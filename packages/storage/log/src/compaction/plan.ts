@@ -8,6 +8,9 @@ import { relativeOffsetMax } from "../segments/sparse-index.ts";
 import type { LogState } from "../segments/state.ts";
 import { maxTimestampOfClosed } from "../segments/time-bounds.ts";
 
+/** Rewriting a smaller segment costs less than keeping its files. */
+const keptSegmentBytesMin = 1_048_576;
+
 export function isCompacted(config: TopicConfig): boolean {
   return config["cleanup.policy"].includes("compact");
 }
@@ -68,7 +71,7 @@ export async function dueOffset(
   return isDue ? end : undefined;
 }
 
-/** Splits the segments that begin below `end` into runs that each become one segment. */
+/** Splits the segments that begin below `end` into runs that each fit into one segment. */
 export async function groupSegments(state: LogState, end: number): Promise<readonly ClosedSegment[][]> {
   const { config } = state;
   // Retention goes by a segment's newest record, so repeated merges must not keep old ones alive.
@@ -85,6 +88,15 @@ export async function groupSegments(state: LogState, end: number): Promise<reado
     } else groups.push({ segments: [segment], bytes: segment.bytes, period });
   }
   return groups.map(({ segments }) => segments);
+}
+
+/**
+ * Whether to merge a run even if its first segment is unchanged. Such a merge at least doubles a large
+ * segment, so both a record's rewrites and the run's segments stay logarithmic.
+ */
+export function isWorthMerging([first, ...others]: readonly ClosedSegment[]): boolean {
+  const otherBytes = others.reduce((sum, { bytes }) => sum + bytes, 0);
+  return others.length > 0 && first!.bytes <= Math.max(keptSegmentBytesMin, otherBytes);
 }
 
 /** A replica that is still copying the compacted range compacts it once, afterwards. */

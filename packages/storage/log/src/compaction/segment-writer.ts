@@ -4,13 +4,12 @@
 import { CorruptionError, type Offset } from "@varve/model";
 import { baseOffsetOf, buildGapBatch, type Gap, lastOffsetOf, leaderEpochOf, maxTimestampOf } from "@varve/record";
 import { DiskError, type DiskFile } from "@varve/runtime";
+import { syncTemporary, unsyncedTemporaryBytesMax } from "../io/files.ts";
 import { type ScanPosition, scanBatches } from "../segments/scan.ts";
 import { ActiveSegment, bytesSinceIndexEntryMax } from "../segments/segment.ts";
 import { relativeOffsetMax } from "../segments/sparse-index.ts";
 import type { LogState } from "../segments/state.ts";
 
-/** Syncing as it goes keeps one large writeback from delaying the journal's group commits. */
-const unsyncedBytesMax = 16_777_216;
 const flushBytes = 262_144;
 
 export class SegmentWriter {
@@ -122,18 +121,11 @@ export class SegmentWriter {
     }
     await this.#file.write(this.#buffer.subarray(0, this.#bufferedBytes), this.#segment.bytes - this.#bufferedBytes);
     this.#bufferedBytes = 0;
-    if (this.#segment.bytes - this.#syncedBytes >= unsyncedBytesMax) await this.#sync();
+    if (this.#segment.bytes - this.#syncedBytes >= unsyncedTemporaryBytesMax) await this.#sync();
   }
 
   async #sync(): Promise<void> {
-    try {
-      await this.#file.sync();
-    } catch (error) {
-      // Only this file is affected, and it will be discarded.
-      if (error instanceof DiskError && error.wantsRoom)
-        throw new DiskError("no-space", this.#file.path, error.message, { cause: error });
-      throw error;
-    }
+    await syncTemporary(this.#file);
     this.#syncedBytes = this.#segment.bytes;
   }
 }

@@ -6,6 +6,19 @@ import { unlessUnreadable } from "./partial-read.ts";
 
 /** Marks a replacement file that is still being written. Deleted after a crash. */
 export const temporarySuffix = ".tmp";
+/** Syncing a temporary file as it grows keeps one large writeback from delaying the journal's group commits. */
+export const unsyncedTemporaryBytesMax = 16_777_216;
+
+/** An fsync that fails for lack of space is transient here, since the caller discards the file. */
+export async function syncTemporary(file: DiskFile): Promise<void> {
+  try {
+    await file.sync();
+  } catch (error) {
+    if (error instanceof DiskError && error.wantsRoom)
+      throw new DiskError("no-space", file.path, error.message, { cause: error });
+    throw error;
+  }
+}
 
 /** @returns undefined if the file is missing or exceeds `bytesMax`. */
 export async function readSmallFile(disk: Disk, path: string, bytesMax: number): Promise<Uint8Array | undefined> {

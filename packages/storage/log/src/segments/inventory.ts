@@ -7,6 +7,8 @@ import type { SegmentContext } from "./context.ts";
 import { decodeEpochs, type EpochStart, epochCheckpointBytesMax } from "./epochs.ts";
 import {
   cleanerCheckpointName,
+  cleanerKeysName,
+  cleanerSupersededName,
   epochCheckpointName,
   parseSegmentName,
   repairCopySuffix,
@@ -14,6 +16,8 @@ import {
   truncationCopySuffix,
 } from "./names.ts";
 import type { FoundSegment } from "./segment.ts";
+
+const fixedNames = [epochCheckpointName, cleanerCheckpointName, cleanerKeysName, cleanerSupersededName];
 
 export interface Inventory {
   /** In offset order. */
@@ -39,10 +43,7 @@ export async function takeInventory(context: SegmentContext, directory: string):
     const suffix = [temporarySuffix, truncationCopySuffix, repairCopySuffix].find((one) => name.endsWith(one));
     const finalName = suffix === undefined ? name : name.slice(0, -suffix.length);
     const parsed = parseSegmentName(finalName);
-    if (
-      name !== finalName &&
-      (parsed !== undefined || finalName === epochCheckpointName || finalName === cleanerCheckpointName)
-    ) {
+    if (name !== finalName && (parsed !== undefined || fixedNames.includes(finalName))) {
       await unlinkIfExists(disk, `${directory}/${name}`);
     } else if (parsed?.suffix === "log") {
       segments.push({ base: parsed.offset, bytes: await files.size(segmentPath(directory, parsed.offset, "log")) });

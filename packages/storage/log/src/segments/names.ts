@@ -10,6 +10,9 @@ export type SegmentSuffix = "log" | "index" | "timeindex" | "txnindex" | "snapsh
 
 export const epochCheckpointName = "leader-epoch-checkpoint";
 export const cleanerCheckpointName = "cleaner-checkpoint";
+/** These two exist only as temporary files, during a compaction pass. */
+export const cleanerKeysName = "cleaner-keys";
+export const cleanerSupersededName = "cleaner-superseded";
 
 const offsetDigits = 20;
 const pattern = /^([0-9]{20})\.(log|index|timeindex|txnindex|snapshot)$/;

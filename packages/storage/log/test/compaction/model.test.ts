@@ -9,12 +9,14 @@ import type { JournaledLog } from "../../src/partition-log/journaled-log.ts";
 import { append, at, machine, partition } from "../harness.ts";
 import { batchOf, compact, compacted, type Entry, openLog, recordsIn, recordsOf, type Stored } from "./rig.ts";
 
-/** Holds five keys, so a compaction takes several passes that end inside batches. */
-const keyMapBytes = 128;
+/** Holds three keys, so a pass spills them, and some passes end inside a batch. */
+const keyMapBytes = 80;
 const options = { journalFiles: 2, tailBytesMax: 1024 };
 
 class History {
   readonly world: DiskOnly;
+  /** The most passes that one compaction took. */
+  passesMax = 0;
   readonly #config: TopicConfig;
   readonly #random: Random;
   /** Indexed by offset. */
@@ -54,6 +56,7 @@ class History {
     while ((await compact(log)) > 0);
     assert.deepEqual(await recordsOf(log), live(this.#written.slice(log.logStart)));
     const directory = partitionKey(partition(0));
+    assert.doesNotMatch((await ports.disk.list(directory)).join(), /cleaner-(keys|superseded)/);
     const files = (await ports.disk.list(directory)).filter((name) => name.includes(".log"));
     assert.equal(
       files.reduce((sum, name) => sum + this.world.disk.file(`${directory}/${name}`).size, 0),
@@ -82,7 +85,7 @@ class History {
     await sleep(clock, 10);
     await retried(log, async () => {
       try {
-        await compact(log, log.logEnd, keyMapBytes);
+        this.passesMax = Math.max(this.passesMax, await compact(log, log.logEnd, keyMapBytes));
       } finally {
         await this.#check(log);
       }
@@ -124,7 +127,10 @@ test.each([
       const history = new History(durability, operation);
       const { world } = history;
       const arm = () => world.disk.dieAt(world.disk.effects + operation, operation % 3 === 0 ? "torn" : "after", death);
-      if ((await world.run((ports) => history.play(ports, arm))).kind === "finished") break;
+      if ((await world.run((ports) => history.play(ports, arm))).kind === "finished") {
+        expect(history.passesMax).toBeGreaterThan(1);
+        break;
+      }
       if (death === "process") {
         // Recovery sees unsynced changes, and then loses power itself.
         world.disk.dieAt(world.disk.effects + 1 + (operation % 9), "after", "power");

@@ -21,9 +21,8 @@ test("a tombstone stays while a batch that cannot be rewritten holds its key", (
     ["b", large],
     ["deleted", Uint8Array.of(1)],
   ]);
-  const keys = { get: (key: Uint8Array) => (key.length > 1 ? 3 : -1) };
   const rules = {
-    keys,
+    superseded: { has: ({ offset }) => offset === 2 },
     endOffset: 4,
     nowMs: 10,
     deleteRetentionMs: 0,
