@@ -205,6 +205,19 @@ describe("a fetch", () => {
       expect(valuesOf(await waiting)).toEqual(["news"]);
     }));
 
+  test("wakes for a new record although its log has shrunk during the wait", () =>
+    run(async ({ broker, sleep }) => {
+      const api = broker.api(0);
+      await api.produce({ ...produceAll, entries: [entry(batchOf(["old".repeat(1_000)]))] }, signal);
+      const waiting = api.fetch(fetchOf(1, { maxWaitMs: 600_000 }), signal);
+      await sleep(10);
+      await api.deleteRecords([{ id: ordersPartition, before: toOffset(1) }], signal);
+      await sleep(1_000);
+      await api.produce({ ...produceAll, entries: [entry(batchOf(["news"]))] }, signal);
+      expect(broker.partition(ordersPartition)!.log.byteLength).toBeLessThan(3_000);
+      expect(valuesOf(await Promise.race([waiting, sleep(10).then(() => [])]))).toEqual(["news"]);
+    }));
+
   test("woken with a thousand others is admitted within the per-turn budget", async () => {
     const maxBytes = 6_000_000;
     const { responses, most } = await wakeAtOnce(1_000, maxBytes, "first");

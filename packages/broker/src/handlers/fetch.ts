@@ -78,10 +78,8 @@ function waitForData(
     const partitions = request.entries
       .map(({ id }) => context.partitions.get(id))
       .filter((partition) => partition !== undefined);
-    const before = partitions.map(({ log }) => log.byteLength);
-    // Clamp at zero, so that retention in one log does not hide growth in another.
-    const grownBytes = () =>
-      partitions.reduce((bytes, { log }, at) => bytes + Math.max(0, log.byteLength - before[at]!), 0);
+    const before = partitions.map(({ log: { byteLength, logStart, logEnd } }) => ({ byteLength, logStart, logEnd }));
+    const grownBytes = () => partitions.reduce((bytes, { log }, at) => bytes + growthOf(log, before[at]!), 0);
     // Earlier appends may commit during the wait. Their size is unknown, so any change triggers a
     // read.
     const hasUncommitted = partitions.some((partition) => isAheadOfReaders(partition, request.isolation));
@@ -102,6 +100,15 @@ function waitForData(
     signal.addEventListener("abort", done, { once: true });
     void remoteReady?.then(done);
   });
+}
+
+type LogExtent = Pick<Partition["log"], "byteLength" | "logStart" | "logEnd">;
+
+/** The bytes appended since `before`. If retention or compaction has removed others meanwhile, only a read can tell. */
+function growthOf(log: LogExtent, before: LogExtent): number {
+  if (log.logEnd === before.logEnd) return 0;
+  const bytes = log.byteLength - before.byteLength;
+  return bytes > 0 && log.logStart === before.logStart ? bytes : Number.POSITIVE_INFINITY;
 }
 
 function isAheadOfReaders(partition: Partition, isolation: Isolation | undefined): boolean {
