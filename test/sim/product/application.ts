@@ -100,6 +100,7 @@ export class Application implements ClientNode {
   reset(): void {
     this.run = this.#newRun();
     this.isSetUp = false;
+    this.lastError = undefined;
   }
 
   #newRun(): WorkloadRun {

@@ -66,7 +66,7 @@ export class Publisher {
       memory,
       isClosed: false,
       sequence: 0,
-      metadata: catalog,
+      metadataVersion: versionOf(catalog),
       topicOf,
       route: (protocol, subject) => routes.route(protocol, subject),
       ensure: (name) => busTopics.ensureForWrite(name),
@@ -96,9 +96,9 @@ export class Publisher {
    * @param topicId keeps its records out of any other topic of that name.
    */
   destination(topic: string, ensure: () => Promise<KnownTopic>, topicId?: TopicId): Destination {
-    const { clock, metadata, topicOf } = this.#host;
+    const { clock, metadataVersion, topicOf } = this.#host;
     const slot = () => (this.#directSlot ??= this.#newSlot(directProducerOptions));
-    return new TopicWriter({ clock, metadata, topicOf, ensure, slot, isDirect: true }, topic, topicId);
+    return new TopicWriter({ clock, metadataVersion, topicOf, ensure, slot, isDirect: true }, topic, topicId);
   }
 
   #newSlot(options: ProducerOptions): ProducerSlot {
@@ -148,4 +148,16 @@ export class Publisher {
     if (this.#stored > 0) this.#count(this.#storedBy!, "stored", this.#stored);
     this.#stored = 0;
   }
+}
+
+/** Numbers the successive objects that `read` returns. */
+function versionOf(read: () => object): () => number {
+  let last: object | undefined;
+  let version = 0;
+  return () => {
+    const current = read();
+    if (current !== last) version += 1;
+    last = current;
+    return version;
+  };
 }

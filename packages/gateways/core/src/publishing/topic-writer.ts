@@ -14,8 +14,8 @@ export interface WriterHost {
   readonly clock: Clock;
   /** See `Publisher.destination`. */
   readonly isDirect?: boolean;
-  /** Replaced whenever the metadata changes. */
-  metadata(): object;
+  /** Changes whenever the metadata does. With the image itself, each idle writer would keep an old one in memory. */
+  metadataVersion(): number;
   topicOf(name: string): KnownTopic | undefined;
   ensure(name: string): Promise<KnownTopic>;
   /** See `ClusterView.writeRejection`. Without it, records wait. */
@@ -35,7 +35,7 @@ export class TopicWriter implements LaneHost {
   readonly #lanes: PartitionLane[] = [];
   /** Set while the topic is being created. */
   #waiting: PendingMessage[] | undefined;
-  #metadata: object | undefined;
+  #metadataVersion: number | undefined;
   #known: { readonly topic: KnownTopic; readonly rules: RecordRules } | undefined;
   #exists = false;
   #checked: { readonly atMs: number | undefined; readonly rejection: Failure | undefined } | undefined;
@@ -70,10 +70,10 @@ export class TopicWriter implements LaneHost {
 
   /** @returns whether the topic exists. */
   #refresh(): boolean {
-    const metadata = this.#host.metadata();
-    if (metadata === this.#metadata) return this.#exists;
+    const version = this.#host.metadataVersion();
+    if (version === this.#metadataVersion) return this.#exists;
     const topic = this.#host.topicOf(this.name);
-    this.#metadata = metadata;
+    this.#metadataVersion = version;
     this.#exists = topic !== undefined;
     if (topic !== undefined) this.#use(topic);
     return this.#exists;
