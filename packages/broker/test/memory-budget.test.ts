@@ -44,7 +44,7 @@ function rig() {
   };
 }
 
-test("a full budget stops the largest owner's new entities, and a tenth more stops every large owner", () => {
+test("a full budget stops the largest owner's new entities, then those of all large owners, and then growth", () => {
   const { hold, closedToNew, closedToGrowth } = rig();
   hold("groups", { heapBytes: 700 });
   hold("queues", { heapBytes: 290 });
@@ -52,9 +52,32 @@ test("a full budget stops the largest owner's new entities, and a tenth more sto
   hold("catalog", { heapBytes: 10 });
   expect(closedToNew()).toEqual(["groups"]);
   expect(closedToGrowth()).toEqual([]);
-  hold("queues", { heapBytes: 100 });
+  hold("queues", { heapBytes: 50 });
   expect(closedToNew()).toEqual(["groups", "queues"]);
+  expect(closedToGrowth()).toEqual([]);
+  hold("queues", { heapBytes: 50 });
   expect(closedToGrowth()).toEqual(["groups", "queues"]);
+});
+
+test("state that a failover could not hold may still grow a little, and clients may connect", () => {
+  const { hold, receive, closedToNew, closedToGrowth } = rig();
+  const groups = { heapBytes: 700 };
+  hold("groups", groups, 1);
+  hold("gateways", { heapBytes: 100 });
+  receive(700);
+  expect(closedToNew()).toEqual(["groups", "gateways"]);
+  expect(closedToGrowth()).toEqual([]);
+  groups.heapBytes += 30;
+  expect(closedToGrowth()).toEqual(["groups"]);
+});
+
+test("only owners that matter are shed", () => {
+  const { budget } = rig();
+  const shed: string[] = [];
+  budget.add("queues", { use: () => ({ heapBytes: 900 }), shed: () => shed.push("queues") });
+  budget.add("producers", { use: () => ({ heapBytes: 10 }), shed: () => shed.push("producers") });
+  budget.shed();
+  expect(shed).toEqual(["queues"]);
 });
 
 test("buffers count against the container, and not against the heap", () => {
@@ -86,7 +109,7 @@ test("a broker stops the state that its smaller successor could not load", () =>
 test("a successor's own connections do not stop those of this broker", () => {
   const { hold, receive, closedToNew } = rig();
   hold("groups", { heapBytes: 50 }, 1);
-  receive(0, { resident: [{ owner: "gateways", heapBytes: 1_000, bufferBytes: 0 }] });
+  receive(0, { resident: [{ owner: "gateways", heapBytes: 960, bufferBytes: 0 }] });
   expect(closedToNew()).toEqual([]);
 });
 

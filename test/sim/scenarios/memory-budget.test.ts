@@ -140,9 +140,35 @@ test("subscriptions fill only their own node, and those that it has still get me
   (await stage.publisher(mqtt, root)).publish("first", "still");
   expect(await stage.until(() => greedy.payloads.includes("still"))).toBe(true);
 
-  await setBudget(stage.budgetBytes * 0.85);
+  await setBudget(stage.budgetBytes * 0.8);
   expect(await (await stage.dial(mqtt)).logIn(root)).toBe(false);
   greedy.wire.destroy();
   await stage.settle();
   expect((await stage.subscriber(mqtt, "later", root)).errors).toEqual([]);
+});
+
+test("groups are rejected while there is still space for a failover, and each node can then fail", async () => {
+  const commit = (groupId: string) => admin.groups.seek(groupId, "end", { topics: ["orders"] });
+  await stage.run(commit("billing"));
+  await setBudget(2.6 * metric(1, "varve_memory_state_bytes", { owner: "metadata" }));
+  const { names, error } = await fill(commit, 250);
+  expect(error).toMatchObject(noMemory("inherits if broker \\d fails; the largest owner is groups"));
+  expect(await findings("memory-budget")).toContainEqual(
+    expect.objectContaining({ severity: "problem", next: expect.stringContaining("varve group rm") }),
+  );
+  for (const node of [1, 2, 3]) {
+    const others = [1, 2, 3].filter((other) => other !== node);
+    stage.kill(node);
+    await world.runFor(12_000);
+    await stage.run(commit("billing"));
+    expect(others.reduce((sum, other) => sum + metric(other, "varve_groups"), 0)).toBe(names.length + 1);
+    expect(fillRatio(others)).toBeLessThan(1.1);
+    await stage.run(stage.boot(node));
+    await world.runFor(15_000);
+    expect(fillRatio()).toBeLessThan(1.1);
+  }
+  await stage.run(Promise.all(names.map((name) => admin.groups.delete(name))));
+  await world.runFor(3_000);
+  expect(await findings("memory-budget")).toEqual([]);
+  await stage.run(commit("later"));
 });

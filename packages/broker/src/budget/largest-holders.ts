@@ -1,7 +1,7 @@
 // Finds the entities that hold the most of a budget or a limit, for health.
 
 import type { AclResource } from "@varve/model";
-import { type Clock, forEachInSlices, type Holder } from "@varve/runtime";
+import { type Clock, forEachInSlices, type Holder, TopList } from "@varve/runtime";
 import { type LocalFinding, sourceMsMax } from "../health/health-sources.ts";
 
 const namedHoldersMax = 3;
@@ -25,15 +25,15 @@ export class HolderSearch {
     holders: Iterable<Holder>,
     amountText: (amount: number) => string,
   ): Promise<LocalFinding[]> {
-    let largest: Holder[] = [];
+    const top = new TopList<Holder>(namedHoldersMax, (one, other) => other.amount - one.amount);
     let count = 0;
     const visit = (holder: Holder) => {
       count += 1;
-      if (holder.amount <= (largest[namedHoldersMax - 1]?.amount ?? 0)) return;
-      largest = [...largest, holder].sort((one, other) => other.amount - one.amount).slice(0, namedHoldersMax);
+      if (holder.amount > 0) top.add(holder);
     };
     const isLate = () => this.#clock.monotonicMs() > this.#endMs;
     await forEachInSlices(this.#clock, holders, visit, isLate);
+    const largest = top.sorted();
     if (largest.length === 0) return [];
     const names = largest.map(({ name, amount }) => `${name} (${amountText(amount)})`).join(", ");
     const what = `the largest holders of ${subject.text}, among ${isLate() ? "the first " : ""}${count}: ${names}`;

@@ -13,8 +13,8 @@ import {
   memoryOwners,
   type StateMemory,
 } from "@varve/runtime";
-import { bytesOf, type Forecast, forecasts, type Succession } from "./forecast.ts";
-import { forbids, forecastText, remedyText } from "./pressure.ts";
+import { bytesOf, type Forecast, fillRatio, forecasts, type Succession } from "./forecast.ts";
+import { type Addition, closedRatio, forbids, forecastText, harmlessShare, remedyText } from "./pressure.ts";
 
 /** A gate assesses again once the state has changed by this share of the budget. */
 const reassessmentShare = 0.002;
@@ -33,6 +33,8 @@ export interface MemoryBudgetOptions {
 
 export interface Assessment {
   readonly use: Required<MemoryUse>;
+  /** See `Addition.grown`. */
+  readonly grown: MemoryUse;
   readonly report: MemoryReport;
   /** Fullest first. */
   readonly forecasts: readonly Forecast[];
@@ -45,6 +47,8 @@ export class MemoryBudget implements StateMemory {
   readonly #sources: { readonly owner: MemoryOwner; readonly source: MemorySource }[] = [];
   readonly #peers = new Map<NodeId, MemoryReport & { readonly atMs: number }>();
   #latest: Assessment | undefined;
+  /** The use from which `Assessment.grown` counts. Loading or unloading a partition resets it. */
+  #baseline = { heapBytes: 0, bufferBytes: 0 };
 
   constructor(options: MemoryBudgetOptions) {
     this.#options = options;
@@ -58,7 +62,7 @@ export class MemoryBudget implements StateMemory {
     return {
       rejectionOfNew: (what, use) => this.#rejection(owner, "new", what, use),
       rejectionOfGrowth: (what) => this.#rejection(owner, "growth", what, undefined),
-      wouldReject: (kind) => this.current.forecasts.some((forecast) => forbids(forecast, owner, kind, undefined)),
+      wouldReject: (kind) => this.#forbidding(owner, kind) !== undefined,
     };
   }
 
@@ -86,7 +90,12 @@ export class MemoryBudget implements StateMemory {
     const { heapBytes, totalBytes } = capacity?.(use) ?? unlimited;
     const report = { nodeId, heapBudgetBytes: heapBytes, totalBudgetBytes: totalBytes, ...this.#entries() };
     const all = forecasts(report, this.#peers, succession);
-    this.#latest = { use, report, forecasts: all, own: all.find((forecast) => forecast.nodeId === nodeId)! };
+    if (fillRatio(all[0]!) < closedRatio || report.led.length !== this.#latest?.report.led.length) this.#baseline = use;
+    const grown = {
+      heapBytes: use.heapBytes - this.#baseline.heapBytes,
+      bufferBytes: use.bufferBytes - this.#baseline.bufferBytes,
+    };
+    this.#latest = { use, grown, report, forecasts: all, own: all.find((forecast) => forecast.nodeId === nodeId)! };
     return this.#latest;
   }
 
@@ -114,16 +123,23 @@ export class MemoryBudget implements StateMemory {
   }
 
   shed(): void {
-    for (const { source } of this.#sources) source.shed?.();
+    const { bound, budgetBytes } = this.current.own;
+    for (const { source } of this.#sources)
+      if (bytesOf(bound, source.use()) >= harmlessShare * budgetBytes) source.shed?.();
+  }
+
+  #forbidding(owner: MemoryOwner, kind: Addition["kind"], use?: MemoryUse): Forecast | undefined {
+    const { forecasts: all, grown } = this.current;
+    return all.find((forecast) => forbids(forecast, owner, kind === "new" ? { kind, use } : { kind, grown }));
   }
 
   #rejection(
     owner: MemoryOwner,
-    kind: "new" | "growth",
+    kind: Addition["kind"],
     what: string,
     use: MemoryUse | undefined,
   ): Failure | undefined {
-    const full = this.current.forecasts.find((forecast) => forbids(forecast, owner, kind, use));
+    const full = this.#forbidding(owner, kind, use);
     if (full === undefined) return undefined;
     this.#options.onRejection(owner);
     const message = `there is no memory for ${what}: ${forecastText(full)}. To free memory, ${remedyText(full)}`;

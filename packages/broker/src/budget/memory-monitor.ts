@@ -16,7 +16,7 @@ import type { LocalFinding } from "../health/health-sources.ts";
 import { bytesOf, fillRatio, successionOf } from "./forecast.ts";
 import { HolderSearch } from "./largest-holders.ts";
 import { type Assessment, MemoryBudget } from "./memory-budget.ts";
-import { criticalRatio, forecastText, largestOwner, remedyText, sheddingRatio, sizeText } from "./pressure.ts";
+import { closedRatio, forecastText, largestOwner, remedyText, sheddingRatio, sizeText } from "./pressure.ts";
 
 const assessmentIntervalMs = 1_000;
 const exchangeTimeoutMs = 3_000;
@@ -87,7 +87,7 @@ export class MemoryMonitor {
     const ratio = fillRatio(forecast);
     if (ratio < limitWarningRatio) return [];
     const owner = largestOwner(forecast);
-    const rejected = ratio < criticalRatio ? "that owner's new state" : "new state of every large owner";
+    const rejected = ratio < closedRatio ? "that owner's new state" : "new state of every large owner";
     const what = `${forecastText(forecast)}; ${ratio < 1 ? "at 100%, " : ""}broker ${nodeId} rejects ${rejected}`;
     const remedy = remedyText(forecast);
     const subject = { text: `the memory for ${owner} on broker ${nodeId}`, remedy };

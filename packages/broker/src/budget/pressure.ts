@@ -5,10 +5,14 @@ import { bytesOf, type Forecast } from "./forecast.ts";
 
 /** Owners drop what they can load again. At 1, the largest owner gets no new entities. */
 export const sheddingRatio = 0.9;
-/** No owner grows any more, or else each could grow until it is the largest. */
-export const criticalRatio = 1.1;
-/** An owner below this share of the budget endangers nothing, and is never rejected. */
-const harmlessShare = 0.02;
+/** No owner gets new entities, or else each could grow until it is the largest. */
+export const closedRatio = 1.05;
+/** Existing entities stop growing. The space below is theirs alone, so a flood of new ones does not stop them. */
+const criticalRatio = 1.1;
+/** See `Addition.grown`. */
+const assuredGrowthShare = 0.03;
+/** An owner below this share of the budget endangers nothing, and is never rejected or shed. */
+export const harmlessShare = 0.02;
 
 const remedies: Readonly<Record<MemoryOwner, string>> = {
   groups: "delete unused groups with `varve group rm`, or lower offsets.retention.minutes",
@@ -20,15 +24,30 @@ const remedies: Readonly<Record<MemoryOwner, string>> = {
   gateways: "close unused connections and subscriptions",
 };
 
-/** Whether the forecast forbids an addition of `use` to the owner's state on the local broker. */
-export function forbids(forecast: Forecast, owner: MemoryOwner, kind: "new" | "growth", use?: MemoryUse): boolean {
-  const { bound, budgetBytes, usedBytes, owners, localOwners } = forecast;
-  const addedBytes = use === undefined ? 0 : bytesOf(bound, use);
+export type Addition =
+  | { readonly kind: "new"; readonly use?: MemoryUse | undefined }
+  | {
+      readonly kind: "growth";
+      /**
+       * By how much the local state has grown since new entities were stopped. An upgrade or an election
+       * can put a failover's forecast far above the budget at once. That alone must not stop existing work.
+       */
+      readonly grown: MemoryUse;
+    };
+
+/** Whether the forecast forbids an addition to the owner's state on the local broker. */
+export function forbids(forecast: Forecast, owner: MemoryOwner, addition: Addition): boolean {
+  const { bound, budgetBytes, usedBytes, owners, localOwners, failedId } = forecast;
+  const addedBytes = addition.kind === "new" && addition.use !== undefined ? bytesOf(bound, addition.use) : 0;
   const ratio = (usedBytes + addedBytes) / budgetBytes;
   if (ratio < 1 || localOwners?.has(owner) === false) return false;
   const ownedBytes = (owners.get(owner) ?? 0) + addedBytes;
-  if (ratio >= criticalRatio) return ownedBytes >= harmlessShare * budgetBytes;
-  return kind === "new" && ownedBytes >= Math.max(...owners.values());
+  if (ownedBytes < harmlessShare * budgetBytes) return false;
+  if (addition.kind === "new") return ratio >= closedRatio || ownedBytes >= Math.max(...owners.values());
+  if (ratio < criticalRatio) return false;
+  if (failedId === undefined) return true;
+  // The clients of a restarted node must all get back in, so a possible failover does not keep them out.
+  return owner !== "gateways" && bytesOf(bound, addition.grown) >= assuredGrowthShare * budgetBytes;
 }
 
 export function largestOwner({ owners }: Forecast): string {
