@@ -30,6 +30,7 @@ export const longScenarios: RegExp = matching([
   "test/sim/scenarios/dead-letter-crashes",
   "test/sim/scenarios/demotions",
   "test/sim/scenarios/hung-node",
+  "test/sim/scenarios/memory-budget",
   "test/sim/scenarios/queue-deploys",
   "test/sim/scenarios/safe-restarts",
   "test/sim/scenarios/stale-view",

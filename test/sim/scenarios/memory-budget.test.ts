@@ -1,6 +1,7 @@
 // Three nodes with a small memory budget are filled with each kind of state, until they reject it.
 
 import { connect } from "@varve/client";
+import { stateLimits } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { drivers } from "../../support/protocols/drivers.ts";
 import { password, Stage } from "../../support/protocols/stage.ts";
@@ -103,6 +104,11 @@ test("a limit has a fill ratio, and one finding that names its largest holder", 
     },
   ]);
   expect(await findings("largest-holders")).toMatchObject([{ what: expect.stringContaining(`${root.user} (8)`) }]);
+});
+
+test("a broker watches every limit of the table", () => {
+  const series = [...world.node("n1").ports.metrics.series()];
+  for (const limit of Object.keys(stateLimits)) expect(series).toContain(`varve_limit_fill_ratio{limit=${limit}}`);
 });
 
 test("a full catalog rejects new schedules and declarations, while existing ones work and can be deleted", async () => {

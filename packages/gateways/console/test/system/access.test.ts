@@ -134,6 +134,7 @@ test("an operator aborts a transaction, and previews, throttles and stops a bala
     );
   await screen.click("Nodes");
   await screen.sees("Tolerates 1 failure");
+  await screen.sees("Broker 1", screen.region("Memory by owner"));
   await screen.sees(/^\d+\.\d+\.\d+/, screen.region("Nodes"));
   await screen.click("Balance");
   await screen.sees(/Copies \d+ replica/);
