@@ -19,6 +19,7 @@ import { sessionOf } from "./channel-session.ts";
 import { toBuffer, toBytes } from "./codec.ts";
 import { GrpcOutgoingStream } from "./outgoing-stream.ts";
 import { namedTarget } from "./resolver.ts";
+import { StreamSlots } from "./stream-slots.ts";
 
 /**
  * Builds a grpc-js target that skips DNS for IP addresses.
@@ -58,6 +59,7 @@ export class GrpcConnection implements MessageConnection {
   /** The sessions with a pending ping. */
   readonly #pinged = new WeakSet<object>();
   readonly #open = new Set<GrpcOutgoingStream>();
+  readonly #slots = new StreamSlots(() => sessionOf(this.#client.getChannel()));
   readonly #closing = new AbortController();
   #lastTlsFailure: TlsHandshakeError | undefined;
   #whenEmpty: (() => void) | undefined;
@@ -71,7 +73,7 @@ export class GrpcConnection implements MessageConnection {
       this.#socket = socket;
       const watched = {
         socket: () => (socket.destroyed ? undefined : socket),
-        isPinged: () => this.#open.size > 0,
+        isPinged: () => this.#open.size > 0 || this.#slots.hasWaiting,
         drop: () => socket.destroy(),
       };
       watchLiveness(watched, options.silenceMsMax ?? silenceMsMaxDefault);
@@ -97,13 +99,18 @@ export class GrpcConnection implements MessageConnection {
 
   open(method: string, events: StreamEvents, authorization?: string): OutgoingStream {
     if (this.#closing.signal.aborted) return failedStream(`the connection to ${this.address} is closed`, events);
+    return this.#slots.open(events, () => this.#start(method, events, authorization));
+  }
+
+  #start(method: string, events: StreamEvents, authorization: string | undefined): OutgoingStream {
     const metadata = new Metadata();
     if (authorization !== undefined) metadata.set("authorization", authorization);
     const call = this.#client.makeBidiStreamRequest(method, toBuffer, toBytes, metadata);
     const stream = new GrpcOutgoingStream(call, events, {
       lastTlsFailure: () => this.#lastTlsFailure,
-      onClosed: (closed) => {
+      onClosed: (closed, isClosedByClient) => {
         this.#open.delete(closed);
+        this.#slots.release(isClosedByClient);
         if (this.#open.size === 0) this.#whenEmpty?.();
       },
     });
@@ -113,6 +120,7 @@ export class GrpcConnection implements MessageConnection {
   }
 
   async close(): Promise<void> {
+    this.#slots.cancelWaiting();
     const empty = this.#open.size === 0 ? undefined : new Promise<void>((resolve) => (this.#whenEmpty = resolve));
     for (const stream of this.#open) stream.cancel();
     this.#closing.abort();
@@ -154,6 +162,7 @@ export class GrpcConnection implements MessageConnection {
         return;
       }
       this.#isConnecting = false;
+      if (isSettled) this.#slots.startWaiting();
       if (isSettled || this.#closing.signal.aborted) return;
       this.#client = this.#newClient();
       client.close();

@@ -16,8 +16,11 @@ import { describeGrpcFailure } from "./failure-text.ts";
 export interface GrpcOutgoingStreamOptions {
   /** The cause of the connection's latest TLS failure, if any. */
   lastTlsFailure(): TlsFailure | undefined;
-  /** Called just before the `closed` event. */
-  onClosed(stream: GrpcOutgoingStream): void;
+  /**
+   * Called just before the `closed` event.
+   * @param isClosedByClient whether the client may have sent the last frame.
+   */
+  onClosed(stream: GrpcOutgoingStream, isClosedByClient: boolean): void;
 }
 
 export class GrpcOutgoingStream implements OutgoingStream {
@@ -26,6 +29,9 @@ export class GrpcOutgoingStream implements OutgoingStream {
   readonly #options: GrpcOutgoingStreamOptions;
   readonly #unsent = new UnsentBytes(() => this.#notifyWritable());
   #state: "open" | "half-closed" | "cancelled" | "closed" = "open";
+  /** Whether each response came after the half-close. The server runs a unary call only once that has arrived. */
+  #isUnary = false;
+  #hasResponse = false;
   /** The final status, while messages that came before it are still to be delivered. */
   #status: StreamStatus | undefined;
 
@@ -53,6 +59,7 @@ export class GrpcOutgoingStream implements OutgoingStream {
   end(): void {
     if (this.#state !== "open") return;
     this.#state = "half-closed";
+    this.#isUnary = !this.#hasResponse;
     this.#call.end();
   }
 
@@ -71,6 +78,7 @@ export class GrpcOutgoingStream implements OutgoingStream {
   }
 
   #receive(message: Uint8Array): void {
+    this.#hasResponse = true;
     if (this.#state === "open" || this.#state === "half-closed") this.#events.message(message);
   }
 
@@ -105,8 +113,9 @@ export class GrpcOutgoingStream implements OutgoingStream {
 
   #close(status: StreamStatus): void {
     if (this.#state === "closed") return;
+    const isClosedByClient = !this.#isUnary || this.#state === "cancelled" || status.status !== "OK";
     this.#state = "closed";
-    this.#options.onClosed(this);
+    this.#options.onClosed(this, isClosedByClient);
     this.#events.closed(status);
   }
 }

@@ -1,4 +1,4 @@
-// A client stream that waits for its connection's TLS handshake, then replays its calls on the real stream.
+// A client stream that waits for a TLS handshake or for a free slot, then replays its calls on the real stream.
 
 import {
   byteLengthOf,
