@@ -53,8 +53,10 @@ export const queueSessionTimeoutMs = 15_000;
  */
 export const reservationLeaseMs = 2_000;
 
-/** The most jobs that one call moves between indexes or drops, so that no call blocks the event loop for long. */
+/** The most jobs that one call moves between indexes, so that no call blocks the event loop for long. */
 export const stepJobs = 4_096;
+/** The most jobs that one call drops. Ending a job costs several times as much as moving it. */
+export const droppedJobsPerStep = 1_024;
 
 /** See `queueLimits.blockedJobsMax`. */
 export const hotKeysMax = 16;

@@ -3,7 +3,7 @@
 import { Random } from "@varve/sim";
 import { expect, test } from "vitest";
 import { storedStartOf } from "../../src/queues/coordinator/progress.ts";
-import { stepJobs } from "../../src/queues/index.ts";
+import { droppedJobsPerStep, stepJobs } from "../../src/queues/index.ts";
 import { decodeBlock } from "../../src/queues/partition/block-codec.ts";
 import { BlockMap } from "../../src/queues/partition/block-map.ts";
 import { StoredQueue, settingsOf } from "./stored-queue.ts";
@@ -118,12 +118,12 @@ test("a packed block that ends early is malformed", () => {
 
 test("deleted jobs are dropped in steps, and none of them is delivered meanwhile", () => {
   const queue = new StoredQueue({}, { isPacked: true });
-  queue.append(...range(stepJobs + 101).map((at) => ({ delayMs: at % 2 })));
-  expect(queue.jobs.dropBelow(stepJobs + 100, 0)).toBe(stepJobs);
+  queue.append(...range(droppedJobsPerStep + 101).map((at) => ({ delayMs: at % 2 })));
+  expect(queue.jobs.dropBelow(droppedJobsPerStep + 100, 0)).toBe(droppedJobsPerStep);
   expect(queue.jobs.next(queue.now)).toBeUndefined();
   expect(queue.jobs.idleMs(queue.now)).toBe(0);
-  expect(queue.jobs.dropBelow(stepJobs + 100, 0)).toBe(100);
-  expect(queue.acquire("a", 10)).toEqual([stepJobs + 100]);
+  expect(queue.jobs.dropBelow(droppedJobsPerStep + 100, 0)).toBe(100);
+  expect(queue.acquire("a", 10)).toEqual([droppedJobsPerStep + 100]);
 });
 
 test("new rules per key unblock jobs in steps, and no later job overtakes them", () => {

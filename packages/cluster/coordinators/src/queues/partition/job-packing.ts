@@ -1,6 +1,6 @@
 // Moves delayed jobs between their packed form and the job index.
 
-import { queueLimits, stepJobs } from "../limits.ts";
+import { droppedJobsPerStep, queueLimits, stepJobs } from "../limits.ts";
 import type { JobQueueObserver } from "./job-endings.ts";
 import type { JobRules } from "./job-rules.ts";
 import type { JobStore } from "./job-store.ts";
@@ -107,9 +107,9 @@ export function* jobsIn({ index: { table }, packed }: JobStore, start: number, e
   }
 }
 
-/** The offset, at most `end`, at which one step of a pass over these ascending jobs stops. */
+/** The offset, at most `end`, at which one step of dropping these ascending jobs stops. */
 export function stepEnd(jobs: Iterable<Job>, end: number): number {
   let seen = 0;
-  for (const { offset } of jobs) if (offset >= end || seen++ === stepJobs) return Math.min(offset, end);
+  for (const { offset } of jobs) if (offset >= end || seen++ === droppedJobsPerStep) return Math.min(offset, end);
   return end;
 }

@@ -267,8 +267,8 @@ export class JobQueue {
   lockWhenRead(end: number, owner: number, now: Instant): void {
     if (end <= this.head.readOffset) return;
     if (owner !== unknownOwner) this.#store.knownHolders.add(owner);
-    const ordered = this.#settings["share.order"] === "key" ? this.#index.table.from(0) : undefined;
-    this.#admission.reserved = new ReservedJobs(end, reservedLock(this.#lockMs, now, owner), ordered);
+    const busyKeys = this.#settings["share.order"] === "key" ? this.#index.table.busyKeys() : undefined;
+    this.#admission.reserved = new ReservedJobs(end, reservedLock(this.#lockMs, now, owner), busyKeys);
   }
 
   /** Forgets all jobs and continues at `offset`. */

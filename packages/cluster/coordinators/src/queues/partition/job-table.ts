@@ -308,6 +308,20 @@ export class JobTable {
     return jobs;
   }
 
+  /** The hashes of the keys that have a job which a new job without a priority would wait for. */
+  busyKeys(): Set<number> {
+    const keys = new Set<number>();
+    for (const { entries, end } of this.#blocks.values()) {
+      for (let at = 0; at < end; at += stride) {
+        const state = states[stateCode(entries[at]!)];
+        const traits = entries[at + 2]!;
+        const isAhead = entries[at]! >> countShift > 0 || (state !== "delayed" && traits >= 0);
+        if (isAhead && state !== undefined && state !== "dead") keys.add(traits | 0);
+      }
+    }
+    return keys;
+  }
+
   /** The earliest due time of the jobs that are not delayed; Infinity if there is none. */
   oldestDueMs(): number {
     const delayed = states.indexOf("delayed");

@@ -106,8 +106,8 @@ export class PackedJobs {
       const block = this.#waiting.pop()!;
       if ((this.#blocks.get(block)?.firstDueMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#due.set(block, true);
     }
-    // Rewriting a block costs about as much as indexing eight jobs.
-    for (let step = 0; this.#due.size > 0 && jobs.length + 8 * step < limit; step += 1)
+    // Rewriting a block costs about as much as indexing 64 jobs.
+    for (let step = 0; this.#due.size > 0 && jobs.length + 64 * step < limit; step += 1)
       this.#take(this.#due.ceiling(0), (packed, row) => packed.dueMs(row) <= nowMs, jobs);
     return jobs;
   }

@@ -1,6 +1,5 @@
 // Decides which unread jobs below a stored reservation an earlier leader may have delivered.
 
-import type { Job } from "./job-table.ts";
 import type { Lock } from "./locks.ts";
 import { isReservable, type NewJob } from "./new-job.ts";
 
@@ -18,15 +17,10 @@ export class ReservedJobs {
    */
   readonly #busyKeys: Set<number> | undefined;
 
-  /** @param ordered the queue's stored jobs if it is ordered by key, and otherwise undefined. */
-  constructor(end: number, lock: Lock, ordered: Iterable<Job> | undefined) {
+  constructor(end: number, lock: Lock, busyKeys: Set<number> | undefined) {
     this.#end = end;
     this.#lock = lock;
-    this.#busyKeys = ordered && new Set();
-    for (const { state, deliveryCount, priority, keyHash } of ordered ?? []) {
-      const isAhead = deliveryCount > 0 || (state !== "delayed" && priority >= 0);
-      if (state !== "dead" && isAhead) this.#busyKeys!.add(keyHash);
-    }
+    this.#busyKeys = busyKeys;
   }
 
   /**
