@@ -51,6 +51,17 @@ test("one end of a cut link is demoted, so that all leaders and coordinators rea
     expect(cluster.logged("broker demoted")).toBe(1);
   }));
 
+test("without a silence timeout, a failing link demotes its node once it has outlasted a session", () =>
+  inHangCluster({ recordBytes: 3_000, config: { "broker.silence.timeout.ms": 0 } }, async (cluster) => {
+    const { bystander } = cluster;
+    const sessionMs = bystander.config["broker.session.timeout.ms"];
+    degrade(cluster, bystander, { kind: "large-packets" });
+    const waitMs = await longestWait(cluster, 2_000);
+    expect(waitMs).toBeGreaterThan(sessionMs);
+    expect(waitMs).toBeLessThan(sessionMs + 5_000);
+    expect(await nodeFindings(cluster)).toMatchObject([{ kind: "node-link", brokerId: bystander.nodeId }]);
+  }));
+
 test("a flapping node is demoted even if it is fenced before it counts as silent", () =>
   inHangCluster(
     { config: { "broker.session.timeout.ms": 1_000, "broker.heartbeat.interval.ms": 250 } },

@@ -26,6 +26,8 @@ const routineIntervalMs = 1_000;
 const doubtfulWaitMs = 400;
 /** A link is blocked when its probes have failed for this much longer than it takes to find a peer silent. */
 const blockedExtraMs = 2_000;
+/** Paces the probes and reports of links where there is no silence timeout to do so. */
+const linksOnlyTimeoutMs = 1_000;
 
 export interface PeerMonitorOptions {
   readonly nodeId: NodeId;
@@ -34,7 +36,7 @@ export interface PeerMonitorOptions {
   readonly metrics: Metrics;
   /** Undefined in a cluster of one node. */
   readonly connect: ConnectPeer | undefined;
-  /** `broker.silence.timeout.ms`; 0 disables the monitor. */
+  /** `broker.silence.timeout.ms`. With 0 no peer is silent, and a link may fail for a whole session timeout. */
   readonly timeoutMs: number;
   readonly sessionTimeoutMs: number;
   readonly image: () => MetadataImage;
@@ -73,6 +75,7 @@ export class PeerMonitor {
   readonly #options: PeerMonitorOptions;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #pauses: PauseHistory;
+  readonly #timeoutMs: number;
   #brokers: MetadataImage["brokers"] | undefined;
   readonly #confirmTimes = new ConfirmTimes();
   /** The other unfenced brokers, starting with the next by id. */
@@ -89,6 +92,7 @@ export class PeerMonitor {
 
   constructor(options: PeerMonitorOptions) {
     this.#options = options;
+    this.#timeoutMs = options.timeoutMs || linksOnlyTimeoutMs;
     this.#pauses = new PauseHistory(options.clock, options.timeoutMs);
     options.metrics.gauge(
       { name: "varve_silent_peers", help: "Nodes that have not responded for broker.silence.timeout.ms." },
@@ -108,9 +112,9 @@ export class PeerMonitor {
   }
 
   start(): void {
-    const { clock, connect, timeoutMs } = this.#options;
-    if (connect === undefined || timeoutMs === 0) return;
-    this.#ticking = tickWhileAwake(clock, timeoutMs, (awakeMs) => this.#tick(awakeMs));
+    const { clock, connect } = this.#options;
+    if (connect === undefined) return;
+    this.#ticking = tickWhileAwake(clock, this.#timeoutMs, (awakeMs) => this.#tick(awakeMs));
   }
 
   /** Records a message from the node, which makes a probe unnecessary. */
@@ -143,7 +147,8 @@ export class PeerMonitor {
       const peer = this.#currentPeer(nodeId, brokers);
       if (peer === undefined) continue;
       const waitMs = waits.get(nodeId);
-      peer.detector.tick(awakeMs, waitMs !== undefined ? "awaited" : watched.includes(nodeId) ? "watched" : "none");
+      if (this.#options.timeoutMs > 0)
+        peer.detector.tick(awakeMs, waitMs !== undefined ? "awaited" : watched.includes(nodeId) ? "watched" : "none");
       this.#updateState(nodeId, peer);
       peer.isBlocking = peer.state === "silent" && (peer.isBlocking || waitMs !== undefined);
       if (nodeId === source?.nodeId && peer.state === "silent") source.onSilent();
@@ -159,7 +164,7 @@ export class PeerMonitor {
       peer.link.tick(awakeMs, isInDoubt ? "doubt" : nodeId === routine ? "routine" : undefined);
     }
     this.#excuseSharedOutage();
-    this.#publish([...waits.values()].some((waitMs = 0) => waitMs >= this.#options.timeoutMs));
+    this.#publish([...waits.values()].some((waitMs = 0) => waitMs >= this.#timeoutMs));
   }
 
   /** The broker whose routine link probe is due in this tick, if any. */
@@ -190,7 +195,7 @@ export class PeerMonitor {
       detector: new SilenceDetector({
         clock,
         peer: nodeId,
-        timeoutMs,
+        timeoutMs: timeoutMs || sessionTimeoutMs,
         timeoutMsMax: sessionTimeoutMs,
         pauses: this.#pauses,
         probe,
@@ -233,7 +238,8 @@ export class PeerMonitor {
    * demotes no broker until most have reported.
    */
   #publish(isWaiting: boolean): void {
-    const { clock, timeoutMs, onReport, onSilentFollowers } = this.#options;
+    const { clock, onReport, onSilentFollowers } = this.#options;
+    const timeoutMs = this.#timeoutMs;
     const followers = this.#brokersWhere(({ isBlocking }) => isBlocking);
     if (!isSameList(followers, this.#silentFollowers)) onSilentFollowers(followers);
     this.#silentFollowers = followers;
