@@ -4,5 +4,13 @@ import type { Row } from "../../row.ts";
 import { ageingCompaction } from "./compaction.ts";
 import { ageingGroups } from "./groups.ts";
 import { ageingProducers } from "./producers.ts";
+import { ageingDelayedJobs, ageingResults, ageingScatteredJobs } from "./queues.ts";
 
-export const ageingRows: readonly Row[] = [ageingGroups, ageingProducers, ageingCompaction];
+export const ageingRows: readonly Row[] = [
+  ageingGroups,
+  ageingProducers,
+  ageingCompaction,
+  ageingDelayedJobs,
+  ageingScatteredJobs,
+  ageingResults,
+];
