@@ -93,7 +93,8 @@ export const ageingResults: Row = rowOfPairs(
       await first.work();
       await first.add(count, () => ({}));
       await first.runOne();
-      await delay(isQuick ? 0 : 30_000);
+      // The endings of jobs are kept for two minutes, and then compacted.
+      await delay(isQuick ? 0 : 180_000);
       await using second = await first.restart();
       await retry(() => second.varve.admin.queues.describe("q"));
       return second.broker.cpuSeconds();
