@@ -2,7 +2,7 @@
 // TigerBeetle's liveness mode does. Then it heals the node, and checks its return.
 
 import type { Varve } from "@varve/client";
-import type { NodeId } from "@varve/model";
+import { type NodeId, nodeOfBroker } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { Random, SimPorts, World } from "@varve/sim";
 import type { ClusterObserver } from "../cluster-observer.ts";
@@ -226,10 +226,16 @@ class Episode {
     return sleep(this.#ports.clock, durationMs);
   }
 
-  /** The nodes that may be blamed: the sick one, or both ends of a cut link. */
+  /**
+   * The brokers that may be blamed: the sick one, or both ends of a cut link. The brokers of one node share
+   * its network, although each has a simulated machine, so a failing link counts against them all.
+   */
   get #suspects(): readonly NodeId[] {
     const { failure, victim } = this.#plan;
-    return [victim.nodeId, ...(failure.kind === "cut-link" ? [failure.peer.nodeId] : [])];
+    const sick = [victim.nodeId, ...(failure.kind === "cut-link" ? [failure.peer.nodeId] : [])];
+    if (!targets[failure.kind].findings.includes("node-link")) return sick;
+    const nodes = sick.map(nodeOfBroker);
+    return this.#host.observer.servers.map(({ nodeId }) => nodeId).filter((id) => nodes.includes(nodeOfBroker(id)));
   }
 
   get #isVictimBroker(): boolean {
