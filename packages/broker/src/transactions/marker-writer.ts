@@ -90,7 +90,10 @@ export class MarkerWriter {
       if (this.#append(leadership, marker) !== undefined) return;
       const guard = this.#guards.of(leadership, producerId);
       if (guard.verified?.producerEpoch === producerEpoch) guard.verified = undefined;
-      this.#onOrphan(nameOf(partition), producerId);
+      // A deposed leader also takes for orphans the transactions that have ended at its successor, but commits nothing.
+      leadership.whenCommitted(partition.log.logEnd, (failure) => {
+        if (failure === undefined) this.#onOrphan(nameOf(partition), producerId);
+      });
     });
   }
 
