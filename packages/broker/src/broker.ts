@@ -226,6 +226,7 @@ export function createBroker(
     health: new HealthSources(nodeId, clock),
     memory: memory.budget,
     limits,
+    shardLoads: memory.loads,
     topicAdmission: new MetadataMemory({ ...options, link, memory: memory.budget, metadata, partitions }),
     metrics: brokerMetrics(metrics, metadata),
   };

@@ -6,6 +6,7 @@ import type { Compression, Failure, NodeId, ServerConfig } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { Clock, Counter, Disk, LimitWatcher, Metrics, StateMemory } from "@varve/runtime";
 import type { TopicAdmission } from "./budget/metadata-memory.ts";
+import type { ShardLoads } from "./budget/shard-loads.ts";
 import type { ControllerLink } from "./controller-link/controller-link.ts";
 import type { PeerLinks } from "./coordinators/peer-links.ts";
 import type { FetchBudget } from "./fetch-budget.ts";
@@ -78,6 +79,7 @@ export interface BrokerContext {
   readonly health: HealthSources;
   readonly memory: StateMemory;
   readonly limits: LimitWatcher;
+  readonly shardLoads: Pick<ShardLoads, "begin">;
   readonly topicAdmission: TopicAdmission;
   readonly metrics: BrokerMetrics;
   readonly view: Pick<ViewMonitor, "ageMs" | "findings" | "staleness">;

@@ -2,9 +2,10 @@
 
 import type { MemoryReport } from "@varve/api";
 import type { NodeId, PartitionId, TopicId } from "@varve/model";
-import { type MemoryOwner, type MemoryUse, memoryOwners } from "@varve/runtime";
+import { type Clock, type MemoryOwner, type MemoryUse, memoryOwners } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { MemoryBudget } from "../src/budget/memory-budget.ts";
+import { ShardLoads } from "../src/budget/shard-loads.ts";
 
 const idOf = (partition: number): PartitionId => ({ topicId: "shards" as TopicId, partition });
 
@@ -127,4 +128,33 @@ test("the report of many partitions is small, and keeps their sum", () => {
   const { hold, budget } = rig();
   for (let partition = 1; partition <= 1_500; partition += 1) hold("queues", { heapBytes: 2 }, partition);
   expect(budget.assess().report.led).toMatchObject([{ owner: "queues", heapBytes: 3_000 }]);
+});
+
+test("large shards load one at a time, and wait while inherited ones fill the broker", async () => {
+  const { budget, hold } = rig();
+  const timers: (() => void)[] = [];
+  const clock = { setTimer: (_: number, fire: () => void) => timers.push(fire) } as unknown as Clock;
+  const preferredLeaderOf = ({ partition }: PartitionId) => (partition < 3 ? 2 : 1) as NodeId;
+  const loads = new ShardLoads({ nodeId: 1 as NodeId, clock, budget, preferredLeaderOf });
+  const ends = new Map<number, () => void>();
+  for (const partition of [1, 2, 3])
+    void loads.begin(idOf(partition), 100, new AbortController().signal).then((end) => ends.set(partition, end));
+  const started = async () => {
+    for (const fire of timers.splice(0)) fire();
+    await new Promise(setImmediate);
+    return [...ends.keys()];
+  };
+  expect(await started()).toEqual([1]);
+  expect(loads.findings()).toEqual([]);
+
+  const inherited = { heapBytes: 1_200 };
+  hold("groups", inherited, 1);
+  ends.get(1)!();
+  expect(await started()).toEqual([1]);
+  expect(loads.findings()).toMatchObject([{ kind: "deferred-load", what: expect.stringContaining("2 more") }]);
+
+  // However full it is with its own state, the broker loads its own shard.
+  inherited.heapBytes = 0;
+  hold("groups", { heapBytes: 1_300 }, 4);
+  expect(await started()).toEqual([1, 3]);
 });

@@ -17,6 +17,7 @@ import { bytesOf, fillRatio, successionOf } from "./forecast.ts";
 import { HolderSearch } from "./largest-holders.ts";
 import { type Assessment, MemoryBudget } from "./memory-budget.ts";
 import { closedRatio, forecastText, largestOwner, remedyText, sheddingRatio, sizeText } from "./pressure.ts";
+import { ShardLoads } from "./shard-loads.ts";
 
 const assessmentIntervalMs = 1_000;
 const exchangeTimeoutMs = 3_000;
@@ -34,6 +35,7 @@ export interface MemoryMonitorOptions extends Pick<BrokerContext, "nodeId" | "cl
 
 export class MemoryMonitor {
   readonly budget: MemoryBudget;
+  readonly loads: ShardLoads;
   readonly #options: MemoryMonitorOptions;
   /** Whether the latest reports named enough state to matter. One more report then withdraws them. */
   #hasReported = false;
@@ -52,6 +54,12 @@ export class MemoryMonitor {
     });
     this.#options = options;
     this.budget = budget;
+    this.loads = new ShardLoads({
+      ...options,
+      budget,
+      preferredLeaderOf: ({ topicId, partition }) =>
+        metadata.image.topics.get(topicId)?.partitions.get(partition)?.replicas[0],
+    });
     metrics.gauge(
       { name: "varve_memory_budget_bytes", help: "Memory that this broker's long-lived state may take." },
       () => budget.current.own.budgetBytes,
@@ -92,6 +100,7 @@ export class MemoryMonitor {
     const remedy = remedyText(forecast);
     const subject = { text: `the memory for ${owner} on broker ${nodeId}`, remedy };
     return [
+      ...this.loads.findings(),
       { kind: "memory-budget", severity: ratio < 1 ? "warning" : "problem", what, next: remedy, resources: [] },
       ...(await new HolderSearch(clock).findings(subject, this.budget.holders(owner), sizeText)),
     ];

@@ -11,6 +11,7 @@ const readBytes = 1_048_576;
 /**
  * @param signal aborts when the coordinator unloads; appends that are still queued are dropped.
  * @param start hides the batches before it.
+ * @param beforeRead delays `readAll` once the log is committed.
  */
 export function coordinatorLog(
   { clock, link, logs }: Pick<BrokerContext, "clock" | "link" | "logs">,
@@ -18,6 +19,7 @@ export function coordinatorLog(
   leadership: Leadership,
   signal: AbortSignal,
   start?: Offset,
+  beforeRead?: () => Promise<void>,
 ): CoordinatorLog {
   /** Why this log is unusable. Once set it stays, so no batch can follow a failed one. */
   let failure: Failure | undefined;
@@ -44,6 +46,10 @@ export function coordinatorLog(
       // A new leader's high watermark can trail records that its predecessor acked.
       const end = partition.log.logEnd;
       throwIfFailed(await new Promise<Failure | undefined>((resolve) => leadership.whenCommitted(end, resolve)));
+      if (beforeRead !== undefined) {
+        await beforeRead();
+        throwIfFailed();
+      }
       for (let from = start ?? partition.log.logStart; from < end; ) {
         const result = await Promise.resolve(partition.read(leadership, from, readBytes)).catch(unreadable);
         if ("code" in result) throw new ClusterError(result.code, result.message);

@@ -255,9 +255,17 @@ export class ShardHost<Shard extends HostedShard> {
     };
     const stopListening = leadership.listen({ appended() {}, watermarksMoved() {}, ended });
     this.#slots.set(partition, { kind: "loading", partition, leadership });
+    let endLoad: (() => void) | undefined;
+    const beginLoad = async () => {
+      endLoad ??= await this.#context.shardLoads.begin(partition.id, partition.log.byteLength, signal);
+    };
     try {
-      const log = coordinatorLog(this.#context, partition, leadership, signal);
-      shard = await this.#source.load(log, fields);
+      const log = coordinatorLog(this.#context, partition, leadership, signal, undefined, beginLoad);
+      try {
+        shard = await this.#source.load(log, fields);
+      } finally {
+        endLoad?.();
+      }
       signal.throwIfAborted();
       const closed = shard.signal;
       closed.throwIfAborted();
