@@ -5,7 +5,6 @@ import type { LogStore } from "@varve/log";
 import type { Compression, Failure, NodeId, ServerConfig } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { Clock, Counter, Disk, LimitWatcher, Metrics, StateMemory } from "@varve/runtime";
-import type { TopicAdmission } from "./budget/metadata-memory.ts";
 import type { ShardLoads } from "./budget/shard-loads.ts";
 import type { ControllerLink } from "./controller-link/controller-link.ts";
 import type { PeerLinks } from "./coordinators/peer-links.ts";
@@ -80,7 +79,8 @@ export interface BrokerContext {
   readonly memory: StateMemory;
   readonly limits: LimitWatcher;
   readonly shardLoads: Pick<ShardLoads, "begin">;
-  readonly topicAdmission: TopicAdmission;
+  /** The controller's calls that add partitions, behind this broker's memory budget. */
+  readonly topicAdmission: Pick<ControllerLink, "createTopics" | "createPartitions">;
   readonly metrics: BrokerMetrics;
   readonly view: Pick<ViewMonitor, "ageMs" | "findings" | "staleness">;
   readonly redirects: Pick<ClientRedirects, "isRedirecting" | "redirectReader" | "whileCoordinating">;

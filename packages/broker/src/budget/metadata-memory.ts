@@ -5,7 +5,6 @@ import { effectiveSetting, topicByName } from "@varve/metadata";
 import { type Failure, throwIfFailed } from "@varve/model";
 import { type Holder, type MemoryGate, type MemoryUse, resourceHolder, totalUse } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
-import type { ControllerLink } from "../controller-link/controller-link.ts";
 import { classOfNewTopic } from "../write-class.ts";
 
 /** An open log with its partition and its replication state. */
@@ -15,8 +14,7 @@ const heapBytesOf = { topic: 800, partition: 400, user: 1_500, acl: 400, quota: 
 
 type Context = Pick<BrokerContext, "link" | "memory" | "metadata" | "nodeId" | "partitions" | "settings">;
 
-/** The controller's calls that add partitions, behind the memory budget of the broker that receives them. */
-export type TopicAdmission = Pick<ControllerLink, "createTopics" | "createPartitions">;
+type TopicAdmission = BrokerContext["topicAdmission"];
 
 interface Addition {
   readonly name: string;
