@@ -31,7 +31,10 @@ export const queuesPerShardMax = 10_000;
 export const queuePartitionsPerShardMax = 50_000;
 /** The multiple of a shard's limit at which it is full for small and new queues too. */
 export const smallQueuesReserve = 1.5;
-/** A queue with up to this much memory still takes delayed jobs when its node rejects new queues. */
+/**
+ * A queue with up to this much memory still takes delayed jobs when its node rejects new queues, and still
+ * reads its log when the node rejects growth.
+ */
 export const smallQueueBytesMax = 2_097_152;
 /**
  * What happens to a queue at each ratio of its state to a limit. Its leader acts on the first three. The

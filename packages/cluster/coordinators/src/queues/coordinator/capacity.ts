@@ -22,9 +22,10 @@ export function shardFillOf({ bytes, groups, ledger }: ShardState, groupId: stri
 
 /** How full a node's memory budget is for a queue that takes `bytes` of it; see `queueFills`. */
 export function memoryFillOf(gate: MemoryGate | undefined, bytes: number): number {
-  if (gate?.wouldReject("growth")) return queueFills.stopsReading;
-  const isRejected = bytes > smallQueueBytesMax && gate?.wouldReject("new");
-  return isRejected ? queueFills.rejectsDelayed : 0;
+  const isLarge = bytes > smallQueueBytesMax;
+  // A small queue reads on, or a few scattered delayed jobs would hold up all of its due ones.
+  if (gate?.wouldReject("growth")) return isLarge ? queueFills.stopsReading : queueFills.rejectsDelayed;
+  return isLarge && gate?.wouldReject("new") ? queueFills.rejectsDelayed : 0;
 }
 
 export function memoryOfShard({ bytes, blockCount, groups, partitionCount, ledger }: ShardState): MemoryUse {
