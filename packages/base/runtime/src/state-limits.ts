@@ -192,7 +192,7 @@ export const stateLimits = {
     effect: "its jobs wait",
     remedy: "shorten share.key.rate.limit.interval.ms, and lower share.key.rate.limit.jobs to match",
   },
-} as const satisfies Record<string, StateLimit>;
+} as const;
 
 export type StateLimitName = keyof typeof stateLimits;
 
@@ -215,6 +215,6 @@ export interface LimitWatcher {
 
 /** The text of the error at a limit. */
 export function limitMessage(limit: StateLimitName, place: string, max: number): string {
-  const { counts, remedy } = stateLimits[limit];
+  const { counts, remedy }: StateLimit = stateLimits[limit];
   return `${place} is at its limit of ${max} ${counts}; ${remedy}`;
 }

@@ -96,7 +96,7 @@ export class JobPacking {
 }
 
 /** Yields copies of all jobs at the offsets [start, end), packed or not, ascending. */
-export function* jobsIn({ index: { table }, packed }: JobStore, start: number, end = Infinity): Iterable<Job> {
+export function* jobsIn({ index: { table }, packed }: JobStore, start: number, end: number = Infinity): Iterable<Job> {
   const nextBlock = (block: number) => Math.min(table.nextBlock(block), packed.nextBlock(block));
   for (let block = nextBlock(blockOf(start)); block < blockOf(end - 1) + 1; block = nextBlock(block + 1)) {
     const jobs = table.inBlock(block);
