@@ -5,6 +5,7 @@ import type { LogStore } from "@varve/log";
 import type { Compression, Failure, NodeId, ServerConfig } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { Clock, Counter, Disk, LimitWatcher, Metrics, StateMemory } from "@varve/runtime";
+import type { MemoryBudget } from "./budget/memory-budget.ts";
 import type { ShardLoads } from "./budget/shard-loads.ts";
 import type { ControllerLink } from "./controller-link/controller-link.ts";
 import type { PeerLinks } from "./coordinators/peer-links.ts";
@@ -76,7 +77,7 @@ export interface BrokerContext {
   readonly commitHolds: Pick<BackupApi, "holdCommits" | "releaseCommits">;
   readonly mirrors: MirrorApi;
   readonly health: HealthSources;
-  readonly memory: StateMemory;
+  readonly memory: StateMemory & Pick<MemoryBudget, "current">;
   readonly limits: LimitWatcher;
   readonly shardLoads: Pick<ShardLoads, "begin">;
   /** The controller's calls that add partitions, behind this broker's memory budget. */

@@ -107,3 +107,15 @@ test("a due job runs behind the blocked jobs of many stuck keys", async () => {
   expect(await world.runOne()).toBe("due");
   expect(await world.runOne()).toBe("due");
 });
+
+test("a queue that is full of blocked jobs goes on accepting due ones, and runs them once their keys resume", async () => {
+  await using world = await start(1, { orderBy: "key" });
+  const { add, run, queue, cluster, health } = world;
+  await run(queue.pauseKey("stuck"));
+  await add(jobs(260, () => ({ key: "stuck" })));
+  await cluster.pass(70_000);
+  const [late] = await add(jobs(1, () => ({ data: "late" })));
+  expect(await health()).toContain("queue-full");
+  await run(queue.resumeKey("stuck"));
+  expect(await run(late.result())).toBe("late");
+});

@@ -5,6 +5,7 @@ import type { QueueConfig, QueuePartitionStatus } from "@varve/api";
 import { type Instant, JobQueue, queueFills, type Selection } from "@varve/coordinators";
 import { ClusterError, failureOf, featureLevels, type Offset, parseQueueConfig } from "@varve/model";
 import { type Timer, turn } from "@varve/runtime";
+import { fillRatio } from "../budget/forecast.ts";
 import { JobTracker } from "../jobs/job-tracker.ts";
 import { QueueCapacity } from "./capacity/queue-capacity.ts";
 import { DeadLetters } from "./dead-letters/dead-letters.ts";
@@ -52,6 +53,8 @@ const unstoredRecordsMax = 16_384;
 const reservedStoreMs = 25;
 /** The least time between two reads for workers, while many jobs wait for their keys. */
 const blockedScanIntervalMs = 50;
+/** From this fill of the node's memory budget, such reads wait until no job is running. */
+const blockedScanFillMax = 0.5;
 
 /**
  * The in-memory state of one group's queue in one partition, on the partition's leader.
@@ -299,9 +302,12 @@ export class LoadedQueue {
    * worker.
    */
   get canScan(): boolean {
-    return (
-      this.canReadAhead && (!this.jobs.hasManyBlocked || this.#nextScanMs <= this.#context.broker.clock.monotonicMs())
-    );
+    if (!this.canReadAhead) return false;
+    if (!this.jobs.hasManyBlocked) return true;
+    const { clock, memory } = this.#context.broker;
+    // A backlog that is being worked off must not fill the node with jobs that could as well wait in the log.
+    if (this.jobs.counts.locked > 0 && fillRatio(memory.current.own) >= blockedScanFillMax) return false;
+    return this.#nextScanMs <= clock.monotonicMs();
   }
 
   /**

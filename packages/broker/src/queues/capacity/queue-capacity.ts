@@ -16,7 +16,7 @@ interface Place {
 /** Which new jobs a queue partition rejects. */
 export type RejectedJobs = "none" | "delayed" | "all";
 
-/** How long a queue that reads no more records must finish no job before it counts as stalled. */
+/** A queue that reads no more records is stalled if none of its jobs falls due for this long. */
 const stallMs = 60_000;
 /** The most due jobs that are unpacked at a time while the node is short of memory. */
 const dueJobsMaxWhenFull = 65_536;
@@ -35,9 +35,6 @@ export class QueueCapacity {
   readonly #gate: MemoryGate;
   readonly #isThrottled: () => boolean;
   #memoryFill = 0;
-  #accepted = -1;
-  /** The monotonic time at which `update` last saw that a job had been accepted. */
-  #acceptedAtMs = 0;
 
   /** @param isThrottled whether the coordinator has recently rejected a write for lack of space. */
   constructor(place: Place, jobs: JobQueue, clock: Clock, gate: MemoryGate, isThrottled: () => boolean) {
@@ -60,14 +57,17 @@ export class QueueCapacity {
     return this.jobs.counts.indexed < queueLimits.trackedJobsMax * queueFills.stopsReading && !this.#isExhausted;
   }
 
-  /** A queue that is working off a backlog will reach a new job. Only a stalled one rejects jobs that are due. */
+  /**
+   * A queue that waits for its workers will reach a new job, and their outage must not become the producers'.
+   * Only a queue that is full of far-off jobs rejects jobs that are due.
+   */
   get rejected(): RejectedJobs {
     if (this.fill < queueFills.rejectsDelayed) return "none";
     const { jobs } = this;
     const now = { wallMs: this.#clock.wallMs(), monotonicMs: this.#clock.monotonicMs() };
     if (this.canRead || jobs.hasCandidates(now)) return "delayed";
-    const isWorking = (jobs.counts.locked > 0 || jobs.hasBlocked) && now.monotonicMs < this.#acceptedAtMs + stallMs;
-    return isWorking ? "delayed" : "all";
+    const awaitsWorkers = jobs.counts.locked > 0 || jobs.hasBlocked || jobs.idleMs(now) < stallMs;
+    return awaitsWorkers ? "delayed" : "all";
   }
 
   get problem(): QueueProblem | undefined {
@@ -86,11 +86,9 @@ export class QueueCapacity {
     };
   }
 
-  /** Samples the queue's progress and the node's memory. @param bytes the memory that the queue takes. */
+  /** Samples the node's memory. @param bytes the memory that the queue takes. */
   update(bytes: number): void {
-    const { bookkeeping, counts, packing } = this.jobs;
-    if (bookkeeping.accepted !== this.#accepted) this.#acceptedAtMs = this.#clock.monotonicMs();
-    this.#accepted = bookkeeping.accepted;
+    const { counts, packing } = this.jobs;
     this.#memoryFill = counts.blocks < queueLimits.guaranteedBlocks / 2 ? 0 : memoryFillOf(this.#gate, bytes);
     const isFull = Math.max(this.#memoryFill, this.coordinatorFill) >= queueFills.rejectsDelayed;
     packing.dueJobsMax = isFull ? dueJobsMaxWhenFull : queueLimits.trackedJobsMax * queueFills.stopsReading;
