@@ -101,7 +101,6 @@ export interface BrokerMirrors {
 }
 
 const callMsMax = 8_000;
-const outsider = { memberId: "", instanceId: undefined, generation: -1 };
 
 export function hostMirrors(
   context: BrokerContext,
@@ -152,7 +151,7 @@ export function hostMirrors(
       const shard = await loadedShard(clock, groups, partitionForId(groupId, partitions.size), within);
       return {
         offsets: () => shard.storedOffsets(groupId),
-        commit: (offsets) => shard.commitNamedOffsets({ ...outsider, groupId }, offsets),
+        commit: (offsets) => shard.mirror.commitOffsets(groupId, offsets),
         commitUnread: (offsets) => shard.mirror.commitUnreadOffsets(groupId, offsets),
         reset: (offsets) => shard.mirror.resetOffsets(groupId, offsets),
         deleteOffsets: (named) => shard.deleteNamedOffsets(groupId, named),

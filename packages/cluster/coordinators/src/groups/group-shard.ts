@@ -91,7 +91,8 @@ export class GroupShard {
       store,
       topics: options.topics,
       context,
-      commit: (groupId, decide) => this.#commit(groupId, undefined, decide),
+      commit: (groupId, decide) => this.#commitUnbudgeted(groupId, undefined, decide),
+      classicGroup: (groupId) => this.#classic.get(groupId),
       removeAllMembers: (groupId) => this.#removeAllMembers(groupId),
     });
     this.positions = groupPositions(store.state, this.#membership, options);
@@ -301,20 +302,27 @@ export class GroupShard {
     return { nowMs: clock.wallMs(), topics, memory, featureLevel: featureLevel(), groupSizeMax, offsetsRetentionMs };
   }
 
-  async #commit(
+  #commit(
+    groupId: string,
+    transaction: CommitTransaction | undefined,
+    decide: (groups: Groups) => Decision<OffsetRecord, Outcome<void>[]>,
+  ): Promise<Outcome<void>[]> {
+    return this.#commitUnbudgeted(groupId, transaction, (groups) => {
+      const decision = decide(groups);
+      requireMemoryForCommit(this.#options.memory, groups.get(groupId), decision.records, transaction !== undefined);
+      return decision;
+    });
+  }
+
+  async #commitUnbudgeted(
     groupId: string,
     transaction: CommitTransaction | undefined,
     decide: (groups: Groups) => Decision<OffsetRecord, Outcome<void>[]>,
   ): Promise<Outcome<void>[]> {
     evictIfFull(this.#store, groupId, this.#options.topics);
-    const admit = (groups: Groups) => {
-      const decision = decide(groups);
-      requireMemoryForCommit(this.#options.memory, groups.get(groupId), decision.records, transaction !== undefined);
-      return decision;
-    };
-    if (transaction !== undefined) return this.transactions.commit(groupId, transaction, admit);
+    if (transaction !== undefined) return this.transactions.commit(groupId, transaction, decide);
     return this.#store.execute((groups) => {
-      const { records, response } = admit(groups);
+      const { records, response } = decide(groups);
       const group = groups.get(groupId);
       const commits = group === undefined ? records : records.map((record) => withOutputs(group, record));
       return { records: superseding(group, commits), response };

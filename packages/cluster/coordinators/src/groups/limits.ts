@@ -27,6 +27,8 @@ export const classicShardBytesMax = 33_554_432;
 export const classicGroupShareBytes = 65_536;
 /** A classic member's metadata, and its assignment, may grow to this size even if the memory budget is full. */
 export const classicMemberFreeBytes = 4_096;
+/** Added to `classicMemberFreeBytes` for each partition in which the group has an offset. */
+export const classicPartitionFreeBytes = 128;
 /** Protocols that one classic member offers. */
 export const classicProtocolsMax = 32;
 /** Partitions of one topic that are decoded from a classic member's assignment. */

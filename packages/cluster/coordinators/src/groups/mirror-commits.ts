@@ -1,9 +1,11 @@
 // The changes that a mirror makes to the offsets in one group shard, also while their groups have members.
+// They bypass the memory budget, since a group without offsets skips records after a forced promotion.
 
 import type { GroupRewind, NamedOffset, NamedPartition, Outcome } from "@varve/api";
 import { type Clock, forEachInSlices } from "@varve/runtime";
 import type { Decision, ReplicatedState } from "../shard/index.ts";
-import { commitUnfenced, commitUnreadOffsets } from "./decide/commit-mirrored-offsets.ts";
+import type { ClassicGroup } from "./classic/classic-group.ts";
+import { commitAsOutsider, commitUnfenced, commitUnreadOffsets } from "./decide/commit-mirrored-offsets.ts";
 import type { DecisionContext } from "./decide/context.ts";
 import {
   inputsToRewind,
@@ -22,6 +24,7 @@ export interface MirrorCommitsOptions extends Pick<DecisionContext, "topics"> {
   readonly clock: Clock;
   readonly store: ReplicatedState<Groups, GroupRecord>;
   context(): DecisionContext;
+  classicGroup(groupId: string): ClassicGroup | undefined;
   commit(
     groupId: string,
     decide: (groups: Groups) => Decision<OffsetRecord, Outcome<void>[]>,
@@ -34,6 +37,13 @@ export class MirrorCommits {
 
   constructor(shard: MirrorCommitsOptions) {
     this.#shard = shard;
+  }
+
+  /** @throws {ClusterError} UNKNOWN_MEMBER_ID if the group has members. */
+  commitOffsets(groupId: string, offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]> {
+    return this.#shard.commit(groupId, (groups) =>
+      commitAsOutsider(groups, this.#shard.classicGroup(groupId), groupId, offsets, this.#shard.context()),
+    );
   }
 
   commitUnreadOffsets(groupId: string, offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]> {

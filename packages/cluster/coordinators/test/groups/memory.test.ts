@@ -26,6 +26,7 @@ function commit(rig, groupId, count, { metadata = () => "", transaction } = {}) 
   return codeOf(rig.shard.commitOffsets({ groupId, offsets }, transaction));
 }
 
+const full = () => ({ code: "POLICY_VIOLATION", message: "full" });
 const transaction = { producerId: 1, producerEpoch: 0, verify: async () => 1 };
 const kinds = {
   "idle offsets": (rig, id) => commit(rig, id, partitionCount),
@@ -68,23 +69,23 @@ test(
 test(
   "a full budget rejects new groups and then growth, while existing groups keep working",
   withShard(async (rig) => {
-    const full = () => ({ code: "POLICY_VIOLATION", message: "full" });
     await commit(rig, "manual", 1);
     const member = await rig.join("a");
     const [classic] = await stableGroup(rig, { groupId: "classic" });
+    await stableGroup(rig, { groupId: "pair" }, { groupId: "pair" });
 
     rig.memory.rejectionOfNew = full;
     expect(await commit(rig, "new", 1)).toBe("POLICY_VIOLATION");
     expect(await commit(rig, "new", 1, { transaction })).toBe("POLICY_VIOLATION");
     expect(await codeOf(rig.join("a", {}, "new"))).toBe("POLICY_VIOLATION");
     expect(await codeOf(new ClassicClient(rig, "a", { groupId: "new" }).join())).toBe("POLICY_VIOLATION");
-    expect(await codeOf(rig.join("b"))).toBe("ok");
+    for (const memberId of "bcde") expect(await codeOf(rig.join(memberId))).toBe("ok");
 
     rig.memory.rejectionOfGrowth = full;
     expect(await commit(rig, "manual", 2)).toBe("POLICY_VIOLATION");
     expect(await commit(rig, "manual", 1, { metadata: () => "longer" })).toBe("POLICY_VIOLATION");
-    expect(await codeOf(rig.join("c"))).toBe("POLICY_VIOLATION");
-    expect(await codeOf(new ClassicClient(rig, "b", { groupId: "classic" }).join())).toBe("POLICY_VIOLATION");
+    expect(await codeOf(rig.join("f"))).toBe("POLICY_VIOLATION");
+    expect(await codeOf(new ClassicClient(rig, "c", { groupId: "pair" }).join())).toBe("POLICY_VIOLATION");
 
     await rig.failOver();
     expect(await commit(rig, "manual", 1)).toBe("ok");
@@ -92,6 +93,34 @@ test(
     expect(await rebalance(classic)).toEqual([[0, 1]]);
     expect(await classic.commit(5)).toBe("ok");
     expect(await codeOf(rig.shard.deleteGroup("manual"))).toBe("ok");
+  }),
+);
+
+test(
+  "restarted consumers rejoin in a full budget, up to two for each partition",
+  withShard(async (rig) => {
+    await commit(rig, "g", 2);
+    await commit(rig, "classic", 2);
+    Object.assign(rig.memory, { rejectionOfNew: full, rejectionOfGrowth: full });
+    const expected = ["ok", "ok", "ok", "ok", "POLICY_VIOLATION"];
+    const joinAll = (join) => Promise.all([..."abcde"].map((id) => codeOf(join(id))));
+    expect(await joinAll((id) => rig.join(id))).toEqual(expected);
+    expect(await joinAll((id) => new ClassicClient(rig, id, { groupId: "classic" }).join())).toEqual(expected);
+  }),
+);
+
+test(
+  "a full budget stores a mirror's offsets and a redrive's progress",
+  withShard(async (rig) => {
+    await stableGroup(rig, { groupId: "active" });
+    Object.assign(rig.memory, { rejectionOfNew: full, rejectionOfGrowth: full });
+    const offsets = [{ topicName: "t", partition: 0, offset: 7, metadata: "" }];
+    for (const method of ["commitOffsets", "commitUnreadOffsets", "resetOffsets"]) {
+      await rig.shard.mirror[method](method, offsets);
+      expect(await rig.shard.fetchOffsets(method)).toMatchObject([{ offset: 7 }]);
+    }
+    expect(await codeOf(rig.shard.mirror.commitOffsets("active", offsets))).toBe("UNKNOWN_MEMBER_ID");
+    expect(await commit(rig, "emails.redrive", 1)).toBe("ok");
   }),
 );
 

@@ -18,10 +18,10 @@ import type {
 } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import type { Clock, MemoryGate } from "@varve/runtime";
-import { requireMemoryToGrow } from "../decide/growth.ts";
+import { requireMemoryForMember, requireMemoryToGrow } from "../decide/growth.ts";
 import { memberLabel } from "../decide/leave.ts";
 import { epochOf } from "../decide/rebalance.ts";
-import { classicGroupBytesMax, classicMemberFreeBytes } from "../limits.ts";
+import { classicGroupBytesMax, classicMemberFreeBytes, classicPartitionFreeBytes } from "../limits.ts";
 import type { GroupRecord } from "../records/record.ts";
 import { fencedInstance, type Group, rebalanceInProgress, unknownMember } from "../state.ts";
 import { countGained } from "./consumer-protocol.ts";
@@ -49,6 +49,8 @@ export interface ClassicGroupOptions {
   readonly memory: MemoryGate;
   /** How much the shard lets a group of this size grow. */
   readonly freeBytes: (sizeBytes: number) => number;
+  /** How many partitions the group has offsets for. */
+  readonly partitionCount: (groupId: string) => number;
   readonly onRebalance: (groupId: string, rebalance: Rebalance) => void;
 }
 
@@ -275,8 +277,17 @@ export class ClassicGroup {
         `${name} has no capacity for ${growth} more bytes of member metadata`,
       );
     }
-    if (previous === undefined || (growth > 0 && sizeOf(member) > classicMemberFreeBytes))
-      requireMemoryToGrow(this.#options.memory, this.groupId, "a new or larger member");
+    const { memory, partitionCount } = this.#options;
+    if (previous === undefined) requireMemoryForMember(memory, this.groupId, this.size, partitionCount(this.groupId));
+    if (growth > 0 && sizeOf(member) > this.#assuredBytes(1))
+      requireMemoryToGrow(memory, this.groupId, "a new or larger member");
+  }
+
+  /** The size that the metadata, or the assignments, of this many members may have in a full memory budget. */
+  #assuredBytes(memberCount: number): number {
+    return (
+      memberCount * classicMemberFreeBytes + this.#options.partitionCount(this.groupId) * classicPartitionFreeBytes
+    );
   }
 
   #keepsProtocol(previous: ClassicMember, member: ClassicMember): boolean {
@@ -391,7 +402,7 @@ export class ClassicGroup {
     const bytesMax = Math.min(classicGroupBytesMax, this.#assignmentBytes + this.#options.freeBytes(this.sizeBytes));
     if (bytes > bytesMax)
       throw new ClusterError("MESSAGE_TOO_LARGE", `the assignments have ${bytes} bytes, the limit is ${bytesMax}`);
-    if (bytes > Math.max(this.#assignmentBytes, this.size * classicMemberFreeBytes))
+    if (bytes > Math.max(this.#assignmentBytes, this.#assuredBytes(this.size)))
       requireMemoryToGrow(this.#options.memory, this.groupId, "larger assignments");
     const byMember = new Map(assignments.map(({ memberId, assignment }) => [memberId, assignment]));
     let movedPartitions = 0;

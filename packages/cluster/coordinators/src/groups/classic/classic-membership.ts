@@ -48,7 +48,7 @@ export interface ClassicAdapter {
   heartbeat(group: Group, sender: MemberGeneration): void;
 }
 
-export interface ClassicMembershipOptions extends Omit<ClassicGroupOptions, "freeBytes"> {
+export interface ClassicMembershipOptions extends Omit<ClassicGroupOptions, "freeBytes" | "partitionCount"> {
   readonly clock: Clock;
   readonly store: ReplicatedState<Groups, GroupRecord>;
   readonly topics: TopicCatalog;
@@ -72,8 +72,9 @@ export class ClassicMembership {
       const withinShare = Math.min(classicGroupShareBytes - groupBytes, 2 * classicShardBytesMax - this.#sizeBytes);
       return Math.max(0, classicShardBytesMax - this.#sizeBytes, withinShare);
     };
-    this.#options = { ...options, freeBytes };
     const { state, signal } = options.store;
+    const partitionCount = (groupId: string) => state.get(groupId)?.offsets.size ?? 0;
+    this.#options = { ...options, freeBytes, partitionCount };
     for (const group of state.active) if (hasClassicMembers(group)) this.adopt(group);
     signal.addEventListener("abort", () => {
       for (const { group, timer } of this.#hosted.values()) {

@@ -7,7 +7,7 @@ import { outcomeOf } from "../outcome.ts";
 import type { GroupRecord } from "../records/record.ts";
 import type { Group } from "../state.ts";
 import type { DecisionContext } from "./context.ts";
-import { requireMemoryToGrow } from "./growth.ts";
+import { partitionCountOf, requireMemoryForMember } from "./growth.ts";
 import { newMemberRecords } from "./join.ts";
 import { memberLabel, memberTombstones, type Removal } from "./leave.ts";
 import { epochOf, rebalance } from "./rebalance.ts";
@@ -38,7 +38,7 @@ export function changeMembers(
       members.has(memberId) || (settings.instanceId !== undefined && instanceIds.has(settings.instanceId));
     if (isTaken || members.size >= context.groupSizeMax) return false;
     const resolved = outcomeOf(() => {
-      requireMemoryToGrow(context.memory, groupId, "another member");
+      requireMemoryForMember(context.memory, groupId, members.size, partitionCountOf(group));
       return [...topicIdsOf([settings], context)].filter((topicId) => !topicIds.has(topicId));
     });
     if (resolved.kind === "failed" || topicIds.size + resolved.value.length > groupTopicsMax) return false;

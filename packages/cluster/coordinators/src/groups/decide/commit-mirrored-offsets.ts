@@ -1,7 +1,8 @@
-// Stores a mirror's offsets in a group that has members.
+// Stores a mirror's offsets, also in a group that has members.
 
 import type { NamedOffset, Outcome } from "@varve/api";
 import type { Decision } from "../../shard/index.ts";
+import type { ClassicGroup } from "../classic/classic-group.ts";
 import type { OffsetRecord } from "../records/record.ts";
 import { Groups, groupOrNew } from "../state.ts";
 import { commitNamedOffsets } from "./commit-named-offsets.ts";
@@ -33,6 +34,17 @@ export function commitUnfenced(
   offsets: readonly NamedOffset[],
   context: DecisionContext,
 ): Decision<OffsetRecord, Outcome<void>[]> {
+  return commitAsOutsider(new Groups(), undefined, groupId, offsets, context);
+}
+
+/** Decides the commit of a sender that is no member. @throws {ClusterError} if the group has members. */
+export function commitAsOutsider(
+  groups: Groups,
+  classic: ClassicGroup | undefined,
+  groupId: string,
+  offsets: readonly NamedOffset[],
+  context: DecisionContext,
+): Decision<OffsetRecord, Outcome<void>[]> {
   const sender = { groupId, memberId: "", instanceId: undefined, generation: -1 };
-  return commitNamedOffsets(new Groups(), undefined, sender, offsets, context);
+  return commitNamedOffsets(groups, classic, sender, offsets, context);
 }

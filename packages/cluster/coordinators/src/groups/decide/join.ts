@@ -8,7 +8,7 @@ import type { GroupRecord } from "../records/record.ts";
 import { type Group, type Groups, groupOfMember, groupOrNew, isClassic, unknownMember } from "../state.ts";
 import type { DecisionContext } from "./context.ts";
 import { classicTombstone } from "./delete.ts";
-import { requireMemoryToGrow } from "./growth.ts";
+import { partitionCountOf, requireMemoryForMember, requireMemoryToGrow } from "./growth.ts";
 import { holderOf, memberLabel, memberTombstones } from "./leave.ts";
 import { epochOf, rebalance } from "./rebalance.ts";
 import { topicIdsOf } from "./subscribed-topics.ts";
@@ -74,7 +74,7 @@ function addMember(group: Group, memberId: string, settings: MemberSettings, con
       `group ${JSON.stringify(group.groupId)} already has ${group.members.size} members`,
     );
   }
-  requireMemoryToGrow(context.memory, group.groupId, "another member");
+  requireMemoryForMember(context.memory, group.groupId, group.members.size, partitionCountOf(group));
   const members = withMember(group, memberId, settings, context);
   return [
     ...classicTombstone(group),
