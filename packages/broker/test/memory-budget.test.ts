@@ -60,13 +60,13 @@ test("a full budget stops the largest owner's new entities, then those of all la
   expect(closedToGrowth()).toEqual(["groups", "queues"]);
 });
 
-test("state that a failover could not hold may still grow a little, and clients may connect", () => {
+test("state that a failover could not hold may still grow a little, and clients may connect and subscribe", () => {
   const { hold, receive, closedToNew, closedToGrowth } = rig();
   const groups = { heapBytes: 700 };
   hold("groups", groups, 1);
   hold("gateways", { heapBytes: 100 });
   receive(700);
-  expect(closedToNew()).toEqual(["groups", "gateways"]);
+  expect(closedToNew()).toEqual(["groups"]);
   expect(closedToGrowth()).toEqual([]);
   groups.heapBytes += 30;
   expect(closedToGrowth()).toEqual(["groups"]);

@@ -38,6 +38,8 @@ export type Addition =
 /** Whether the forecast forbids an addition to the owner's state on the local broker. */
 export function forbids(forecast: Forecast, owner: MemoryOwner, addition: Addition): boolean {
   const { bound, budgetBytes, usedBytes, owners, localOwners, failedId } = forecast;
+  // The clients of a restarted node must all get back in, so a possible failover does not keep them out.
+  if (owner === "gateways" && failedId !== undefined) return false;
   const addedBytes = addition.kind === "new" && addition.use !== undefined ? bytesOf(bound, addition.use) : 0;
   const ratio = (usedBytes + addedBytes) / budgetBytes;
   if (ratio < 1 || localOwners?.has(owner) === false) return false;
@@ -45,9 +47,7 @@ export function forbids(forecast: Forecast, owner: MemoryOwner, addition: Additi
   if (ownedBytes < harmlessShare * budgetBytes) return false;
   if (addition.kind === "new") return ratio >= closedRatio || ownedBytes >= Math.max(...owners.values());
   if (ratio < criticalRatio) return false;
-  if (failedId === undefined) return true;
-  // The clients of a restarted node must all get back in, so a possible failover does not keep them out.
-  return owner !== "gateways" && bytesOf(bound, addition.grown) >= assuredGrowthShare * budgetBytes;
+  return failedId === undefined || bytesOf(bound, addition.grown) >= assuredGrowthShare * budgetBytes;
 }
 
 export function largestOwner({ owners }: Forecast): string {

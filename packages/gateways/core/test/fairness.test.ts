@@ -15,6 +15,19 @@ function fill(pool: FairPool, holder: string): number {
   }
 }
 
+test("the only user can subscribe again, but no further, while the budget rejects new state", () => {
+  const pool = new FairPool("subscriptions", 100);
+  pool.take("a", 10);
+  const gate = {
+    rejectionOfNew: () => ({ code: "POLICY_VIOLATION", message: "full" }) as const,
+    rejectionOfGrowth: () => undefined,
+    wouldReject: (kind: string) => kind === "new",
+  };
+  pool.chargeTo({ add() {}, gate: () => gate }, 1);
+  pool.release("a", 10);
+  expect(fill(pool, "a")).toBe(10);
+});
+
 test("each greedy holder leaves a part for the next, and the total stays bounded", () => {
   const pool = new FairPool("seats", 100);
   expect([..."abcdefgh"].map((holder) => fill(pool, holder))).toEqual([100, 25, 13, 6, 3, 2, 1, 0]);

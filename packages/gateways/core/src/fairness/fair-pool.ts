@@ -47,6 +47,8 @@ export class FairPool {
   /** For each shared unit, how many times each holder uses it. */
   readonly #shared = new Map<string, Map<string, number>>();
   #gate: MemoryGate | undefined;
+  /** The highest `total` so far. */
+  #peak = 0;
 
   /** @param what a plural, as in "streamed topics". */
   constructor(what: string, max: number) {
@@ -76,10 +78,14 @@ export class FairPool {
     return this.#heldBy(holder) * 4 < this.total;
   }
 
-  /** As with the pool's own reserve, a holder of little goes on after the one that filled the budget is stopped. */
-  #requireMemory(gate: MemoryGate, holder: string): void {
+  /**
+   * As with the pool's own reserve, a holder of little goes on after the one that filled the budget is stopped.
+   * Consumers that reconnect take back what they have released, so only a new peak counts as new state.
+   */
+  #requireMemory(gate: MemoryGate, holder: string, amount: number): void {
     const what = `more ${this.#what} of ${holder}`;
-    const rejection = this.#holdsLittle(holder) ? gate.rejectionOfGrowth(what) : gate.rejectionOfNew(what);
+    const isGrowth = this.total + amount <= this.#peak || this.#holdsLittle(holder);
+    const rejection = isGrowth ? gate.rejectionOfGrowth(what) : gate.rejectionOfNew(what);
     if (rejection !== undefined)
       throw new PoolError(rejection.message, "Close unused subscriptions, or use another node.");
   }
@@ -96,8 +102,9 @@ export class FairPool {
   take(holder: string, amount: number, max: number = this.#max): void {
     if (this.total + amount > max && this.#heldBy(holder) + amount > this.#capacity - this.total)
       throw this.#errorFor(holder);
-    if (this.#gate !== undefined) this.#requireMemory(this.#gate, holder);
+    if (this.#gate !== undefined) this.#requireMemory(this.#gate, holder, amount);
     this.total += amount;
+    this.#peak = Math.max(this.#peak, this.total);
     add(this.#held, holder, amount);
   }
 
