@@ -2,6 +2,7 @@
 
 import type { MirrorStatus } from "@varve/api";
 import type { LocalFinding } from "@varve/broker";
+import { supportedFeatureLevels } from "@varve/model";
 import type { Metrics } from "@varve/runtime";
 import type { Supervisor } from "./supervising/supervisor.ts";
 
@@ -57,6 +58,16 @@ export function* mirrorFindings(supervisors: readonly Supervisor[]): Iterable<Lo
     if (stale !== undefined) {
       const what = `mirror ${status.name} may hold keys of ${stale} that its source has deleted`;
       yield { kind: "mirror-stale", severity: "problem", what, next, resources: [{ type: "topic", name: stale }] };
+    }
+    const sourceLevel = seen.cluster?.featureLevel ?? 0;
+    if (status.isStandby && sourceLevel > supportedFeatureLevels.max) {
+      yield {
+        kind: "mirror-feature-level",
+        severity: "problem",
+        what: `the source of standby ${status.name} is at feature level ${sourceLevel}, but this release reads only up to level ${supportedFeatureLevels.max}`,
+        next: "upgrade this cluster before a promotion, or it may fail to load the copied queues and catalog",
+        resources: [],
+      };
     }
     if (seen.behindMs < warnAfterMs && !seen.hasLastingProblem) continue;
     const what = status.isPaused

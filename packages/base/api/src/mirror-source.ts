@@ -51,6 +51,8 @@ export interface SourceCluster {
   readonly deletedTopicIds?: readonly TopicId[] | undefined;
   /** The offsets topic of a Varve source, which can be read as an internal topic. */
   readonly offsetsTopic?: SourceTopic | undefined;
+  /** The active feature level of a Varve source. */
+  readonly featureLevel?: number | undefined;
 }
 
 /** A call fails for the partition unless its leader is in `leaderEpoch`, and its topic has this id. */

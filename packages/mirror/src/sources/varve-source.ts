@@ -42,7 +42,6 @@ interface Snapshot {
   readonly cluster: SourceCluster;
   readonly exported: ReadonlyMap<string, ExportedTopic>;
   readonly records: readonly Uint8Array[];
-  readonly featureLevel: number;
   readonly transactionTopic: SourceTopic | undefined;
 }
 
@@ -135,8 +134,8 @@ export class VarveSource implements MirrorSource {
    * @returns false if the source is too old to support this.
    */
   async awaitCommits(signal: AbortSignal): Promise<boolean> {
-    const { featureLevel = 0, transactionTopic: topic } = this.#snapshot ?? {};
-    if (featureLevel < featureLevels.mirroredPipelines) return false;
+    const { cluster, transactionTopic: topic } = this.#snapshot ?? {};
+    if ((cluster?.featureLevel ?? 0) < featureLevels.mirroredPipelines) return false;
     if (topic === undefined) return true;
     const byLeader = Map.groupBy(topic.partitions.keys(), (partition) => topic.partitions[partition]!.leader ?? -1);
     const ask = async ([leader, partitions]: readonly [NodeId, number[]]) => {
@@ -278,8 +277,7 @@ async function takeSnapshot({ admin }: GrpcCaller, version: string, signal: Abor
   const offsetsTopic = all.find(({ name }) => name === offsetsTopicName);
   return {
     version,
-    cluster: { clusterId, topics, nextProducerId, deletedTopicIds, offsetsTopic },
-    featureLevel,
+    cluster: { clusterId, topics, nextProducerId, deletedTopicIds, offsetsTopic, featureLevel },
     exported: new Map(exported.map((topic) => [topic.name, topic])),
     records: [...clusterSettings, ...pages.flatMap((page) => page.records)],
     transactionTopic: all.find(({ name }) => name === transactionTopicName),
