@@ -227,7 +227,10 @@ export function createBroker(
     memory: memory.budget,
     limits,
     shardLoads: memory.loads,
-    topicAdmission: new MetadataMemory({ ...options, link, memory: memory.budget, metadata, partitions }),
+    topicAdmission: new MetadataMemory(
+      { ...options, link, memory: memory.budget, metadata, partitions },
+      (groupId, signal) => queues.api.describeQueueConfig(groupId, signal),
+    ),
     metrics: brokerMetrics(metrics, metadata),
   };
   reportProducerState(context);

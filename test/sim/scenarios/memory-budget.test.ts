@@ -178,3 +178,22 @@ test("groups are rejected while there is still space for a failover, and each no
   expect(await findings("memory-budget")).toEqual([]);
   await stage.run(commit("later"));
 });
+
+test("dead-letter topics count as growth, and an existing queue gets its own at any fill", async () => {
+  const create = (name: string) => stage.run(admin.createTopic({ name }));
+  const configure = (queue: string, name: string) =>
+    stage.run(admin.queues.configure(queue, { set: { "errors.deadletterqueue.topic.name": name } }));
+  await setBudget(2 ** 30);
+  await configure("emails", "dlq.emails");
+  await configure("texts", "");
+  await stage.run(admin.deleteTopic("dlq.emails"));
+  await setBudget(2 ** 30);
+  await setBudget((stage.budgetBytes * Math.min(...[1, 2, 3].map((node) => fillRatio([node])))) / 1.03);
+  await expect(create("plain")).rejects.toMatchObject(noMemory("topic plain"));
+  await configure("texts", "failed-texts");
+  await expect(create("failed-texts")).rejects.toMatchObject({ code: "TOPIC_ALREADY_EXISTS" });
+
+  await setBudget(stage.budgetBytes / 2);
+  await expect(create("dlq.unknown")).rejects.toMatchObject(noMemory("topic dlq.unknown"));
+  expect(await create("dlq.emails")).toMatchObject({ name: "dlq.emails" });
+});

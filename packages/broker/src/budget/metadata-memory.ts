@@ -2,19 +2,22 @@
 
 import type { NewTopic, Outcome, PartitionTarget } from "@varve/api";
 import { effectiveSetting, topicByName } from "@varve/metadata";
-import { type Failure, throwIfFailed } from "@varve/model";
+import { deadLetterTopicConfig, type Failure, throwIfFailed } from "@varve/model";
 import { type Holder, type MemoryGate, type MemoryUse, resourceHolder, totalUse } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
-import { classOfNewTopic } from "../write-class.ts";
 
 /** An open log with its partition and its replication state. */
 const replicaBytes = { heap: 12_000, buffers: 4_000 };
 /** In the metadata image. */
 const heapBytesOf = { topic: 800, partition: 400, user: 1_500, acl: 400, quota: 200 };
+const deadLetterPrefix = "dlq.";
 
 type Context = Pick<BrokerContext, "link" | "memory" | "metadata" | "nodeId" | "partitions" | "settings">;
 
 type TopicAdmission = BrokerContext["topicAdmission"];
+
+/** Resolves to no settings for an unknown queue. */
+type DescribeQueueConfig = (groupId: string, signal: AbortSignal) => Promise<ReadonlyMap<string, string>>;
 
 interface Addition {
   readonly name: string;
@@ -26,11 +29,13 @@ interface Addition {
 export class MetadataMemory implements TopicAdmission {
   readonly #context: Context;
   readonly #gate: MemoryGate;
+  readonly #describeQueueConfig: DescribeQueueConfig;
   /** Admitted and not yet finished. Concurrent requests must not each count on the same free memory. */
   readonly #pending = new Set<Addition>();
 
-  constructor(context: Context) {
+  constructor(context: Context, describeQueueConfig: DescribeQueueConfig) {
     this.#context = context;
+    this.#describeQueueConfig = describeQueueConfig;
     this.#gate = context.memory.gate("metadata");
     context.memory.add("metadata", { use: () => this.#use(), holders: () => this.#holders() });
   }
@@ -41,6 +46,10 @@ export class MetadataMemory implements TopicAdmission {
     signal: AbortSignal,
   ): ReturnType<TopicAdmission["createTopics"]> {
     const { link, metadata } = this.#context;
+    // An existing queue or group needs its dead-letter topic to go on. Clients create each one by itself.
+    const isGrowth = topics.length === 1 && isDeadLetterTopic(topics[0]!);
+    if (isGrowth && this.#gate.wouldReject("growth") && (await this.#isNamedByQueue(topics[0]!, signal)))
+      return link.createTopics(topics, validateOnly, signal);
     const admitted: Addition[] = [];
     const rejections = new Map<NewTopic, Failure>();
     let promised = this.#promised();
@@ -49,8 +58,6 @@ export class MetadataMemory implements TopicAdmission {
       const addition = this.#creation(topic);
       const use = totalUse([promised, addition.use], (part) => part);
       const what = `topic ${topic.name} with ${addition.partitionCount} partitions`;
-      // An existing queue needs its dead-letter topic to go on.
-      const isGrowth = classOfNewTopic(topic.name) !== "user" && addition.partitionCount === 1;
       const rejection = isGrowth ? this.#gate.rejectionOfGrowth(what) : this.#gate.rejectionOfNew(what, use);
       if (rejection !== undefined) rejections.set(topic, rejection);
       else {
@@ -88,6 +95,13 @@ export class MetadataMemory implements TopicAdmission {
       link.createPartitions(name, target, isDryRun, signal),
     );
     throwIfFailed(rejection);
+  }
+
+  /** A worker also creates `dlq.GROUP` for a new queue, so the name alone would let a flood of queues through. */
+  async #isNamedByQueue({ name }: NewTopic, signal: AbortSignal): Promise<boolean> {
+    if (!name.startsWith(deadLetterPrefix) || name === deadLetterPrefix) return false;
+    const config = await this.#describeQueueConfig(name.slice(deadLetterPrefix.length), signal);
+    return config.get("errors.deadletterqueue.topic.name") === name;
   }
 
   async #whilePending<Result>(additions: readonly Addition[], work: () => Promise<Result>): Promise<Result> {
@@ -138,6 +152,13 @@ export class MetadataMemory implements TopicAdmission {
       yield resourceHolder("topic", name, useOf(1, partitions.size, replicaCount).heapBytes);
     }
   }
+}
+
+/** Whether the topic has one partition or the default count, and a dead-letter topic's usual name or settings. */
+function isDeadLetterTopic({ name, partitionCount, assignments, config }: NewTopic): boolean {
+  if ((assignments?.length ?? partitionCount ?? 1) !== 1) return false;
+  const hasSetting = ([key, value]: [string, number]) => config.get(key) === String(value);
+  return name.startsWith(deadLetterPrefix) || Object.entries(deadLetterTopicConfig).every(hasSetting);
 }
 
 function useOf(topicCount: number, partitionCount: number, replicaCount: number): Required<MemoryUse> {
