@@ -181,16 +181,20 @@ test("groups are rejected while there is still space for a failover, and each no
 
 test("dead-letter topics count as growth, and an existing queue gets its own at any fill", async () => {
   const create = (name: string) => stage.run(admin.createTopic({ name }));
-  const configure = (queue: string, name: string) =>
-    stage.run(admin.queues.configure(queue, { set: { "errors.deadletterqueue.topic.name": name } }));
+  async function work(group: string, deadLetter: string): Promise<void> {
+    const worker = varve.work("orders", { group, deadLetter }, () => {});
+    await world.runFor(3_000);
+    worker.close();
+    await stage.run(worker);
+  }
   await setBudget(2 ** 30);
-  await configure("emails", "dlq.emails");
-  await configure("texts", "");
+  await work("emails", "dlq.emails");
+  await work("texts", "dlq.texts");
   await stage.run(admin.deleteTopic("dlq.emails"));
   await setBudget(2 ** 30);
   await setBudget((stage.budgetBytes * Math.min(...[1, 2, 3].map((node) => fillRatio([node])))) / 1.03);
   await expect(create("plain")).rejects.toMatchObject(noMemory("topic plain"));
-  await configure("texts", "failed-texts");
+  await work("texts", "failed-texts");
   await expect(create("failed-texts")).rejects.toMatchObject({ code: "TOPIC_ALREADY_EXISTS" });
 
   await setBudget(stage.budgetBytes / 2);

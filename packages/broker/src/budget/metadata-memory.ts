@@ -2,7 +2,7 @@
 
 import type { NewTopic, Outcome, PartitionTarget } from "@varve/api";
 import { effectiveSetting, topicByName } from "@varve/metadata";
-import { deadLetterTopicConfig, type Failure, throwIfFailed } from "@varve/model";
+import { type Failure, throwIfFailed } from "@varve/model";
 import { type Holder, type MemoryGate, type MemoryUse, resourceHolder, totalUse } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 
@@ -157,8 +157,8 @@ export class MetadataMemory implements TopicAdmission {
 /** Whether the topic has one partition or the default count, and a dead-letter topic's usual name or settings. */
 function isDeadLetterTopic({ name, partitionCount, assignments, config }: NewTopic): boolean {
   if ((assignments?.length ?? partitionCount ?? 1) !== 1) return false;
-  const hasSetting = ([key, value]: [string, number]) => config.get(key) === String(value);
-  return name.startsWith(deadLetterPrefix) || Object.entries(deadLetterTopicConfig).every(hasSetting);
+  // Clients send `deadLetterTopicConfig`, but a worker lowers the size to its producer's limit.
+  return name.startsWith(deadLetterPrefix) || (config.get("retention.ms") === "-1" && config.has("max.message.bytes"));
 }
 
 function useOf(topicCount: number, partitionCount: number, replicaCount: number): Required<MemoryUse> {
