@@ -32,7 +32,6 @@ import type { MemoryGate, MemoryUse, Timer } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../../shard/index.ts";
 import { JobLedger } from "../ledger/job-ledger.ts";
 import type { LedgerOptions } from "../ledger/ledger-keeper.ts";
-import { storedPartition } from "../ledger/stored-queue.ts";
 import { queueHeartbeatIntervalMs as heartbeatIntervalMs, queuesPerPageMax } from "../limits.ts";
 import { memoryFillOf, memoryOfShard, type QueueUsage, shardFillOf, usageOf } from "./capacity.ts";
 import {
@@ -231,7 +230,7 @@ export class QueueShard {
     return this.#replicated.execute((state) => {
       const remaining = reconciled(change, configOf(state, groupId), this.#members.optionsOf(groupId));
       const decision = alterConfig(state, withKeyPause(state, remaining, this.#options.clock.wallMs()));
-      this.#requireMemory(groupId, false);
+      this.#requireMemory(groupId);
       return decision;
     });
   }
@@ -297,7 +296,7 @@ export class QueueShard {
       if (topic === undefined) throw new ClusterError("UNKNOWN_TOPIC_ID", `no topic has the id ${query.id.topicId}`);
       if (!this.#checkedTopics.has(topic.topicId)) this.#unchecked.add(topic.topicId);
       const decision = loadState(state, query, topic.partitions.size, this.#options.clock.wallMs());
-      this.#requireMemory(query.groupId, storedPartition(state, { groupId: query.groupId, ...query.id }) === undefined);
+      this.#requireMemory(query.groupId);
       return decision;
     });
     if (query.resume === undefined) await this.ledger.loaded({ groupId: query.groupId, ...query.id }, page.stateEpoch);
@@ -358,13 +357,13 @@ export class QueueShard {
     return Math.max(shardFillOf(state, groupId), memoryFillOf(this.#options.memory, bytes));
   }
 
-  /** @throws {ClusterError} POLICY_VIOLATION if the node has no memory for a new group, or for its new partition. */
-  #requireMemory(groupId: string, addsPartition: boolean): void {
-    const { memory } = this.#options;
-    const name = `queue ${JSON.stringify(groupId)}`;
-    const failure = this.#replicated.state.groups.has(groupId)
-      ? addsPartition && memory?.rejectionOfGrowth(`another partition of ${name}`)
-      : memory?.rejectionOfNew(name);
+  /**
+   * An existing queue may always read another partition, since a rejection would end its workers.
+   * @throws {ClusterError} POLICY_VIOLATION if the node has no memory for a new group.
+   */
+  #requireMemory(groupId: string): void {
+    if (this.#replicated.state.groups.has(groupId)) return;
+    const failure = this.#options.memory?.rejectionOfNew(`queue ${JSON.stringify(groupId)}`);
     if (failure) throw errorOf(failure);
   }
 
