@@ -22,11 +22,13 @@ export const longTests: RegExp = matching([
   "test/integration/cli/replay",
   "test/integration/state/redrives",
   "test/integration/state/same-results",
+  "test/integration/state/windows",
   "test/sim/seed",
 ]);
 
 export const longScenarios: RegExp = matching([
   "test/sim/scenarios/balancing",
+  "test/sim/scenarios/cluster-crashes",
   "test/sim/scenarios/dead-letter-crashes",
   "test/sim/scenarios/demotions",
   "test/sim/scenarios/hung-node",

@@ -146,7 +146,7 @@ export const parts: readonly Part[] = [
     name: "long-scenarios",
     tier: "slow",
     load: "simulated",
-    budgetSeconds: 180,
+    budgetSeconds: 210,
     files: longScenarios,
     paths: ["packages/"],
   },
