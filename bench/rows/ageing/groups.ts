@@ -12,7 +12,7 @@ import { fill, openWriter } from "./fill.ts";
 
 const partitionCount = 50;
 const lagIntervalMs = 5_000;
-const signal = () => AbortSignal.timeout(60_000);
+const signal = () => new AbortController().signal;
 
 export const ageingGroups: Row = rowOfPairs(
   {

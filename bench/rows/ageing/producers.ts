@@ -35,7 +35,7 @@ export const ageingProducers: Row = rowOfPairs(
     const memoryAfterAdding = async (count: number) => {
       const write = openWriter(caller);
       await fill(count, 16, async (number) => {
-        const { producerId, producerEpoch } = await caller.admin.initProducerId(AbortSignal.timeout(60_000));
+        const { producerId, producerEpoch } = await caller.admin.initProducerId(new AbortController().signal);
         const batch = new Uint8Array(plain);
         stampProducer(batch, 0, { id: producerId, epoch: producerEpoch, baseSequence: 0 }, nodeCompression);
         const first = (number * partitionsPerProducer) % partitionCount;

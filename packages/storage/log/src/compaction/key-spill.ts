@@ -114,7 +114,11 @@ export class KeySpill implements SupersededRecords {
   }
 
   async delete(): Promise<void> {
-    await this.#keys.delete().finally(() => this.#superseded.delete());
+    try {
+      await this.#keys.delete();
+    } finally {
+      await this.#superseded.delete();
+    }
   }
 
   async #moveWindow(baseOffset: number, lastOffset: number): Promise<void> {
