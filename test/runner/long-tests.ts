@@ -11,6 +11,7 @@ export const longTests: RegExp = matching([
   "packages/gateways/mqtt/test/scenarios/disk-limits",
   "packages/gateways/sqs/test/scenarios/sns-outbox",
   "packages/mirror/test/scenarios/catching-up",
+  "packages/mirror/test/scenarios/discarded-output",
   "packages/mirror/test/scenarios/reused-job-offsets",
   "packages/mirror/test/scenarios/stale-copies",
   "packages/replay/test/resume",
