@@ -93,7 +93,7 @@ ${header}
 | Deleted topics that a broker, even a dead one, has yet to clean up | ${count(cluster.removedTopicsMax)} | POLICY_VIOLATION on creation |
 | Batch size, \`max.message.bytes\` | ${size(batchSize.default)} by default, at most ${size(batchSize.max)} | MESSAGE_TOO_LARGE |
 | Batch, decompressed | ${size(record.decompressedBytesMax)} | MESSAGE_TOO_LARGE |
-| Topics that one SDK producer writes to at a time | ${count(producerTopicsMax)}. Above ${count(rememberedTopicsMax)}, it forgets idle ones. | POLICY_VIOLATION |
+| Topics that one SDK producer writes to at a time | ${count(producerTopicsMax)}. Above ${count(rememberedTopicsMax)}, it forgets idle ones; below that, only those unused for over a day. | POLICY_VIOLATION |
 | Idempotent producers | ${count(producersMax)} per partition, ${count(brokerProducersMax)} per broker | Idle ones are [evicted](../formats/segment.md#producer-eviction) |
 
 ## Requests

@@ -99,7 +99,7 @@ export class MemoryBudget implements StateMemory {
     return this.#latest;
   }
 
-  /** Of one owner, or of all. */
+  /** The estimated memory of one owner's state, or of all state if no owner is given. */
   use(only?: MemoryOwner): Required<MemoryUse> {
     const sum = { heapBytes: 0, bufferBytes: 0 };
     for (const { owner, source } of this.#sources) {

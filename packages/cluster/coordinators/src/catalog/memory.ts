@@ -54,7 +54,7 @@ const statusBytesMax = 256;
 
 export interface TableTotals {
   readonly size: number;
-  /** Of keys and values. */
+  /** The total size of the entries' keys and values. */
   readonly bytes: number;
   readonly valueBytes: number;
 }

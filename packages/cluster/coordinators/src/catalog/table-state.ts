@@ -13,7 +13,7 @@ interface Owned {
 export class TableState {
   /** The version of the last write. */
   revision = 0;
-  /** Of keys and values. */
+  /** The total size of the entries' keys and values. */
   bytes = 0;
   valueBytes = 0;
   readonly #entries = new Map<string, CatalogEntry>();

@@ -132,7 +132,7 @@ export class BucketFile {
   }
 }
 
-/** Its fields describe the current entry, whose key is `chunk[keyStart, keyEnd)`. */
+/** Reads a bucket's entries one at a time. The current entry's key is `chunk[keyStart, keyEnd)`. */
 export class BucketCursor {
   chunk: Uint8Array = noBytes;
   offset = 0;

@@ -15,7 +15,7 @@ export function hashKey(seed: number, bytes: Uint8Array, start: number, end: num
   return hash >>> 1;
 }
 
-/** Its methods take a key as `bytes[start, end)`. */
+/** Maps each record key to its latest offset. The methods take a key as `bytes[start, end)`. */
 export class KeyMap {
   readonly bytesMax: number;
   readonly seed: number;

@@ -10,7 +10,7 @@ export type SegmentSuffix = "log" | "index" | "timeindex" | "txnindex" | "snapsh
 
 export const epochCheckpointName = "leader-epoch-checkpoint";
 export const cleanerCheckpointName = "cleaner-checkpoint";
-/** These two exist only as temporary files, during a compaction pass. */
+/** The temporary files to which a compaction pass spills keys and superseded offsets. */
 export const cleanerKeysName = "cleaner-keys";
 export const cleanerSupersededName = "cleaner-superseded";
 
