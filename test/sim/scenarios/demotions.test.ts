@@ -173,6 +173,22 @@ test.each([true, false])(
     }),
 );
 
+test("a producer that is not idempotent stores nothing twice while a needed follower restarts", () =>
+  inHangCluster({}, async (cluster) => {
+    const { world, varve, servers, observer } = cluster;
+    await world.run(varve.admin.createTopic({ name: "rf2", partitions: 1, replicationFactor: 2 }));
+    const follower = servers.find(({ nodeId }) => nodeId === observer.topic("rf2")!.partitions.get(0)!.replicas[1])!;
+    const producer = varve.producer({ idempotent: false });
+    await world.run(producer.send("rf2", { value: "before" }));
+    follower.node.pause(500);
+    const sent = producer.send("rf2", { value: "during" });
+    await world.runFor(200);
+    follower.kill("process", 8_000);
+    await world.run(sent, 30_000);
+    const records = await world.run(Array.fromAsync(varve.consume("rf2", { from: "earliest", until: "end" })));
+    expect(records.map((record) => record.text())).toEqual(["before", "during"]);
+  }));
+
 test("a shutdown that waits for a hung disk says so", () =>
   inHangCluster({}, async (cluster) => {
     degrade(cluster, cluster.bystander, { kind: "stalled-disk" });

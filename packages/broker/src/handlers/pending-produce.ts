@@ -17,6 +17,8 @@ interface PendingCommit {
   readonly leadership: Leadership;
   readonly end: Offset;
   readonly wait: CommitWait;
+  /** Whether a retry of the batch is recognized, and not stored again. */
+  readonly isIdempotent: boolean;
 }
 
 /** For each leadership, the end of a batch that was failed because it could not commit, and the reason. */
@@ -110,8 +112,9 @@ export class PendingProduce implements PendingRequest {
     for (let entry = 0; entry < this.#results.length; entry += 1) this.settle(entry, { kind: "failed", failure });
   }
 
-  #obstacleTo({ leadership, end }: PendingCommit): string | undefined {
-    if (leadership.tooFewInSync !== undefined) return leadership.tooFewInSync.message;
+  #obstacleTo({ leadership, end, isIdempotent }: PendingCommit): string | undefined {
+    // A replica that has stopped is usually back before the timeout, which is not worth a duplicate.
+    if (isIdempotent && leadership.tooFewInSync !== undefined) return leadership.tooFewInSync.message;
     const { nodeId, metadata } = this.#context;
     const stopsWrites = (id: NodeId) => {
       const demotion = metadata.image.brokers.get(id)?.demotion;

@@ -264,10 +264,11 @@ function append(
   const led = context.partitions.led(entry.id, entry.leaderEpoch);
   if (led.kind === "failed") return pending.fail(index, led.failure);
   const { leadership, partition } = led;
+  const isIdempotent = producerIdOf(entry.batch, 0) >= 0;
   const failure =
     readOnlyFailure(context.metadata.image, partition) ??
     (acks === "all" ? leadership.tooFewInSync : undefined) ??
-    (acks === "all" && producerIdOf(entry.batch, 0) < 0 ? stuckCommitFailure(leadership) : undefined) ??
+    (acks === "all" && !isIdempotent ? stuckCommitFailure(leadership) : undefined) ??
     check?.(partition, leadership);
   if (failure !== undefined) return pending.fail(index, failure);
   if (entry.awaitsFirstBatch && !knowsProducer(partition, entry.batch)) return pending.fail(index, beforeFirstBatch);
@@ -289,7 +290,7 @@ function append(
     appendTimeMs,
     logStart: partition.history.logStart,
   };
-  if (acks === "all") whenCommitted(leadership, result.lastOffset, stored, index, pending);
+  if (acks === "all") whenCommitted(leadership, result.lastOffset, stored, index, pending, isIdempotent);
   else pending.settle(index, stored);
 }
 
@@ -299,11 +300,12 @@ function whenCommitted(
   stored: ProduceResult,
   index: number,
   pending: PendingProduce,
+  isIdempotent: boolean,
 ): void {
   const end = (lastOffset + 1) as Offset;
   const wait = leadership.whenCommitted(end, (failure) => {
     if (failure === undefined) pending.settle(index, stored);
     else pending.fail(index, failure);
   });
-  if (wait !== undefined) pending.waitsForCommit({ entry: index, leadership, end, wait });
+  if (wait !== undefined) pending.waitsForCommit({ entry: index, leadership, end, wait, isIdempotent });
 }
