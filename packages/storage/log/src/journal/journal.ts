@@ -283,6 +283,7 @@ export class Journal {
   /** Call once the partition's directory is durably deleted. */
   releaseDropped(partition: JournalPartition): void {
     partition.drop = { lsn: partition.newestLsn, state: "gone" };
+    this.#ring.unpin(partition);
     this.#flusher.forget(partition);
   }
 

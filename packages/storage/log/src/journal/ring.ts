@@ -156,6 +156,11 @@ export class Ring {
     this.#free.push(file);
   }
 
+  /** Forgets a partition whose frames are all obsolete for good. On a quiet broker, its files stay in use for months. */
+  unpin(partition: JournalPartition): void {
+    for (const file of this.#used) file.newest.delete(partition);
+  }
+
   /** Counts bytes committed through the ring. @returns whether the files should grow. */
   noteLoad(bytes: number, isPaced: boolean): boolean {
     const { files, fileBytes, logCount } = this.#options;
