@@ -31,6 +31,8 @@ export interface SupervisedServerOptions {
   readonly node: SimNode;
   readonly config: ServerConfig;
   readonly writeFilesMax?: number | undefined;
+  /** The heap's part of the memory budget. Without it, the broker has no budget. */
+  readonly budgetBytes?: number | undefined;
   readonly history: History;
   readonly random: Random;
   /** Mean delay before a restart. */
@@ -212,7 +214,7 @@ export class SupervisedServer {
   }
 
   #boot(): void {
-    const { config, node, world, proof } = this.#options;
+    const { config, node, world, proof, budgetBytes } = this.#options;
     this.#isRestartPlanned = false;
     const ports = node.boot();
     const starting: State = { kind: "starting", ports };
@@ -222,6 +224,8 @@ export class SupervisedServer {
     const hooks = {
       fatal: (reason: ExitReason, error: Error) => this.#fatal(reason, error),
       writeFilesMax: this.#options.writeFilesMax,
+      memoryCapacity:
+        budgetBytes === undefined ? undefined : () => ({ heapBytes: budgetBytes, totalBytes: 2 * budgetBytes }),
       journalTuning: {
         directBytesPerPartitionMin: this.#options.random.stream("journal").pick(directBytesChoices),
         ...(this.#options.writeFilesMax === undefined ? undefined : earlyPacing),

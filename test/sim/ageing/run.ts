@@ -5,13 +5,17 @@ import { healthProblems } from "@varve/client/tooling";
 import { noFaults, type SimNode } from "@varve/sim";
 import type { Application } from "../product/application.ts";
 import { accessControl, admitApplications } from "../product/events/access-control.ts";
+import { reportAllState } from "../product/memory.ts";
 import { namesOf, type Plan } from "../product/plan.ts";
 import { Product } from "../product/product.ts";
 import { awaitWrites, checkWorkload } from "../product/run.ts";
+import { listenerOf } from "../product/site.ts";
 import type { Client } from "../product/workload.ts";
 import type { SeedPlan } from "../seed-plan.ts";
 import { type Census, findLeaks, takeCensus } from "./census.ts";
 import { CollectionTracker } from "./collections.ts";
+import { Estimates } from "./estimates.ts";
+import { scaleLimitsDown, smallNodes } from "./limits.ts";
 
 const generations = [1, 2, 3, 4, 5, 6];
 /** An expiry takes several timers in a row: one deletes, and later ones compact and drop the tombstone. */
@@ -32,7 +36,7 @@ export function ageingSeed(plan: Plan): SeedPlan {
     features: namesOf(plan),
     start(world) {
       const tracker = new CollectionTracker();
-      const product = new Product(world, { ...plan, workloads });
+      const product = new Product(world, { workloads, events: [...plan.events, smallNodes] });
       const resident = world.node("resident");
       return {
         violations: product.violations,
@@ -46,6 +50,8 @@ export function ageingSeed(plan: Plan): SeedPlan {
 }
 
 async function runYear(product: Product, resident: SimNode, tracker: CollectionTracker): Promise<void> {
+  using _limits = scaleLimitsDown();
+  using _reports = reportAllState();
   const { world } = product;
   const site = await world.run(product.addSite());
   // The invariants keep every log that they have seen, which would look like a leak.
@@ -55,6 +61,7 @@ async function runYear(product: Product, resident: SimNode, tracker: CollectionT
   const connect = () => product.connect(resident.ports, world.random.stream("resident"), signal);
   const client = await world.run(product.persist("the resident connects", connect));
   const censuses: Census[] = [];
+  const estimates = new Estimates(site.servers);
   for (const generation of generations) {
     product.note(`generation ${generation} begins`);
     const applications = product.applications.filter(({ workload }) => workload.name.endsWith(nameIn(generation, "")));
@@ -62,6 +69,7 @@ async function runYear(product: Product, resident: SimNode, tracker: CollectionT
     if (product.violations.length > 0) return;
     for (let skip = 0; skip < skipsPerGeneration; skip += 1) await skipIdleTime(product);
     censuses.push(await takeCensus([resident, ...site.servers.map(({ node }) => node)], tracker));
+    for (const problem of estimates.check()) product.report(`after generation ${generation}, ${problem}`);
   }
   // A cache may drop its old entries only when it gets new ones, so the last two generations may be left.
   const isForgotten = (name: string) => generations.slice(0, -2).some((old) => name.includes(nameIn(old, "")));
@@ -90,7 +98,11 @@ async function runGeneration(
   await awaitWrites(product, 3, applications);
   for (const application of applications) application.isResting = true;
   await product.until("the writes end", () => applications.every(({ isWriting }) => !isWriting));
-  await forEach(({ name, run }) => product.persist(`the resident writes as ${name}`, () => run.write(resident)));
+  // A node's caches may drop old entries only as they get new ones, so every node sees every generation.
+  for (const server of product.site.servers) {
+    const pinned: Client = { ...resident, address: (protocol) => listenerOf(server, protocol) };
+    await forEach(({ name, run }) => product.persist(`the resident writes as ${name}`, () => run.write(pinned)));
+  }
   // A check may leave a worker running, so it gets a client of its own.
   const connect = () => product.connect(product.operator.ports, resident.random, resident.signal);
   const auditor = await product.persist("the auditor connects", connect);

@@ -8,7 +8,8 @@ import { type Login, simulatedHashing, superUser } from "../security/plan.ts";
 import { Application, type ApplicationHost } from "./application.ts";
 import { Costs, type Switch } from "./costs.ts";
 import { isExcluded } from "./exclusions.ts";
-import { Site } from "./site.ts";
+import { usualBudgetBytes } from "./memory.ts";
+import { listenerOf, Site } from "./site.ts";
 import type { Client, Workload } from "./workload.ts";
 
 /** A step that takes longer in simulated time has stalled. Faults end well within it. */
@@ -26,6 +27,8 @@ export interface EventNeeds {
   readonly config?: Partial<ServerConfig>;
   /** The sizes that a cluster may have, if it must not be small. */
   readonly nodeCounts?: readonly number[];
+  /** The memory budget of each broker, if it must not be the usual one. */
+  readonly budgetBytes?: number;
 }
 
 interface Features {
@@ -104,7 +107,9 @@ export class Product implements ApplicationHost {
       return Object.assign({}, ...parts, { "gateway.routes": routes, "feature.level.max": featureLevelMax });
     };
     const nodeCounts = plan.events.find((event) => event.nodeCounts !== undefined)?.nodeCounts;
-    const site = new Site({ world, name, random, nodeCounts, configOf, report: (what) => this.report(what) });
+    const budgetBytes = plan.events.find((event) => event.budgetBytes !== undefined)?.budgetBytes ?? usualBudgetBytes;
+    const report = (what: string) => this.report(what);
+    const site = new Site({ world, name, random, nodeCounts, budgetBytes, configOf, report });
     if (this.allSites.length > 0) site.stopInvariants();
     this.allSites.push(site);
     this.isAddingSite = true;
@@ -173,8 +178,7 @@ export class Product implements ApplicationHost {
     const { site, login } = this;
     // With the default age, a producer would not use an added partition before the seed ends.
     const varve = await this.connectAs(login, site, ports, random.pick([2_000, undefined]));
-    const address: Client["address"] = (protocol) =>
-      String(random.pick(site.servers).config[protocol === "varve" ? "listener" : (`${protocol}.listener` as const)]);
+    const address: Client["address"] = (protocol) => listenerOf(random.pick(site.servers), protocol);
     return { varve, ports, random, signal, login, address };
   }
 

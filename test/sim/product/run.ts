@@ -6,6 +6,7 @@ import { whyMisdiagnosed } from "../liveness/diagnosis.ts";
 import { describeError } from "../outcome.ts";
 import type { SeedPlan } from "../seed-plan.ts";
 import type { Application } from "./application.ts";
+import { invalidEstimates, reportAllState } from "./memory.ts";
 import { pairCounter } from "./pairs.ts";
 import { namesOf, type Plan } from "./plan.ts";
 import { Product } from "./product.ts";
@@ -42,6 +43,7 @@ export function productSeed(plan: Plan): SeedPlan {
 
 /** The first violation ends the seed, since the later steps would only wait for their timeouts. */
 async function runUntilViolation(product: Product, plan: Plan): Promise<void> {
+  using _reports = reportAllState();
   let isOver = false;
   void runPhases(product, plan)
     .catch((error: unknown) => product.report(describeError(error)))
@@ -85,6 +87,7 @@ async function runPhases(product: Product, plan: Plan): Promise<void> {
   if (!plan.events.some(({ harmsNodes }) => harmsNodes)) await checkNoAlarm(product);
   await Promise.all(applications.map((application) => application.stop()));
   await product.until("the replicas are equal", () => product.site.whyReplicasDiffer() ?? true);
+  for (const problem of invalidEstimates(product.site.servers)) product.report(problem);
 }
 
 /** For a seed without faults. */

@@ -5,6 +5,7 @@ import { brokerIdOf, type ServerConfig, supportedFeatureLevels, type TopicId, uu
 import type { Random, World } from "@varve/sim";
 import { History } from "../../support/workload/history.ts";
 import { ClusterObserver } from "../cluster-observer.ts";
+import type { Client } from "./workload.ts";
 import type { ServerPlan } from "../configuration.ts";
 import { differenceBetweenReplicas, whyUnhealthy } from "../health.ts";
 import { bucketHolds } from "../invariants/bucket-contents.ts";
@@ -20,6 +21,8 @@ export interface SiteOptions {
   readonly random: Random;
   /** The sizes to draw from. */
   readonly nodeCounts?: readonly number[] | undefined;
+  /** The memory budget of each broker. */
+  readonly budgetBytes: number;
   /** The settings that the seed's workloads and events need on this host. */
   configOf(host: string): Partial<ServerConfig>;
   report(what: string): void;
@@ -137,7 +140,7 @@ export class Site {
   }
 
   #start({ name, config }: ServerPlan): SupervisedServer {
-    const { world, report } = this.#options;
+    const { world, report, budgetBytes } = this.#options;
     const server = new SupervisedServer({
       world,
       node: world.node(name),
@@ -147,6 +150,7 @@ export class Site {
       restartMs: 1_000,
       // With so few descriptors a broker defers its creations and appends, as if it had many logs.
       writeFilesMax: world.seed % 3 === 0 ? 6 : undefined,
+      budgetBytes,
       proof: undefined,
       losses: this.losses,
       mayFail: () => false,
@@ -156,6 +160,10 @@ export class Site {
     server.start();
     return server;
   }
+}
+
+export function listenerOf({ config }: SupervisedServer, protocol: Parameters<Client["address"]>[0]): string {
+  return String(config[protocol === "varve" ? "listener" : (`${protocol}.listener` as const)]);
 }
 
 /** Each pair of a host of one cluster and a host of the other. */

@@ -13,6 +13,9 @@ export const memoryOwners = [
 ] as const;
 export type MemoryOwner = (typeof memoryOwners)[number];
 
+/** A broker that leads less state than both of these does not report it to its successors. Tests scale them down. */
+export const memoryReporting = { ledBytesMin: 4_194_304, ledShareMin: 0.02 } as const;
+
 /** An estimate of the memory that some state retains. */
 export interface MemoryUse {
   /** Objects and strings, which count against the JavaScript heap's limit. */

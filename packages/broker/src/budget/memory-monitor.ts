@@ -7,6 +7,7 @@ import {
   limitWarningRatio,
   type MeasureCapacity,
   type Metrics,
+  memoryReporting,
   sleep,
   ThrottledLogger,
 } from "@varve/runtime";
@@ -22,9 +23,6 @@ import { ShardLoads } from "./shard-loads.ts";
 const assessmentIntervalMs = 1_000;
 const exchangeTimeoutMs = 3_000;
 const warningIntervalMs = 600_000;
-/** A broker that leads less state than both of these sends no reports. */
-const reportedBytesMin = 4_194_304;
-const reportedShareMin = 0.02;
 
 export interface MemoryMonitorOptions extends Pick<BrokerContext, "nodeId" | "clock" | "metadata" | "peers"> {
   readonly logger: Logger;
@@ -125,7 +123,7 @@ export class MemoryMonitor {
 
   #report({ report, forecasts, own }: Assessment): void {
     const ledBytes = report.led.reduce((sum, entry) => sum + bytesOf("total", entry), 0);
-    const matters = ledBytes >= Math.min(reportedBytesMin, reportedShareMin * own.budgetBytes);
+    const matters = ledBytes >= Math.min(memoryReporting.ledBytesMin, memoryReporting.ledShareMin * own.budgetBytes);
     if (!matters && !this.#hasReported) return;
     this.#hasReported = matters;
     for (const nodeId of new Set(forecasts.map((forecast) => forecast.nodeId)))

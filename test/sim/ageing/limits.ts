@@ -1,0 +1,21 @@
+// The limits of an ageing seed. They are scaled down to what a few generations would fill if nothing were forgotten.
+
+import { ledgerLimits } from "@varve/coordinators";
+import { scheduleLimits } from "@varve/model";
+import type { EventNeeds } from "../product/product.ts";
+import { scaled } from "../scaled-limits.ts";
+
+/** The limits that are settings, and the memory budget. */
+export const smallNodes: EventNeeds = {
+  name: "small-nodes",
+  budgetBytes: 2_097_152,
+  config: { "mqtt.sessions.bytes": 1_000_000, "mqtt.retained.messages": 100, "mqtt.retained.bytes": 65_536 },
+};
+
+/** Scales down the limits that are constants, until the result is disposed. */
+export function scaleLimitsDown(): Disposable {
+  const stack = new DisposableStack();
+  stack.use(scaled(ledgerLimits, { entryBytesMax: 262_144, noteBytesMax: 262_144 }));
+  stack.use(scaled(scheduleLimits, { schedulesMax: 32, bytesMax: 65_536 }));
+  return stack;
+}

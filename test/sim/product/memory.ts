@@ -1,0 +1,31 @@
+// The memory budget in a product seed: its size, its reports, and the check of its estimates.
+
+import { type MemoryOwner, memoryOwners, memoryReporting } from "@varve/runtime";
+import { scaled } from "../scaled-limits.ts";
+import type { SupervisedServer } from "../supervised-server.ts";
+
+/** The workloads stay well below it, so a rejection or a finding is a failure. */
+export const usualBudgetBytes = 33_554_432;
+
+/** Makes a broker report to its successors whenever it leads any state, until the result is disposed. */
+export function reportAllState(): Disposable {
+  return scaled(memoryReporting, { ledBytesMin: 1 });
+}
+
+/** The sum of one owner's estimates on the servers that are up. */
+export function estimateOf(owner: MemoryOwner, servers: readonly SupervisedServer[]): number {
+  return servers.reduce(
+    (sum, { ports }) => sum + (ports?.metrics.value("varve_memory_state_bytes", { owner }) ?? 0),
+    0,
+  );
+}
+
+/** An estimate is a running sum, which turns negative or NaN if it subtracts what it never added. */
+export function invalidEstimates(servers: readonly SupervisedServer[]): string[] {
+  return servers.flatMap((server) =>
+    memoryOwners.flatMap((owner) => {
+      const bytes = estimateOf(owner, [server]);
+      return bytes >= 0 ? [] : `${server.name} estimates the memory of ${owner} at ${bytes} bytes`;
+    }),
+  );
+}
