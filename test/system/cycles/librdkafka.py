@@ -4,7 +4,7 @@ import json
 import sys
 import threading
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
 role, bootstrap, topic, argument, settings = sys.argv[1:]
 # Connection failures are expected, so only critical messages are logged.
@@ -48,9 +48,14 @@ def consume(partition_count):
     consumer.assign([TopicPartition(topic, partition, OFFSET_BEGINNING) for partition in range(partition_count)])
     stdin_reader = in_background(sys.stdin.read)
     while stdin_reader.is_alive():
-        if messages := consumer.consume(500, 0.05):
-            emit([record_of(message) for message in messages])
+        if records := [record_of(message) for message in consumer.consume(500, 0.05) if not is_failed_lookup(message)]:
+            emit(records)
     consumer.close()
+
+
+def is_failed_lookup(message):
+    """librdkafka reports a broker's name that it could not resolve among the records, and tries another broker."""
+    return message.error() is not None and message.error().code() == KafkaError._RESOLVE
 
 
 def record_of(message):
