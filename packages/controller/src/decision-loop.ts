@@ -2,10 +2,10 @@
 // (uncommitted) state, appended as one batch, and completed on commit. A batch without records
 // waits for a majority to confirm leadership instead.
 
-import { isSlowToReplay, type MetadataImage } from "@varve/metadata";
-import { ClusterError, InvariantError } from "@varve/model";
-import { type Clock, stepBudgetMs, turn } from "@varve/runtime";
-import type { Decision } from "./decide/decision.ts";
+import { isSlowToReplay, type MetadataRecord } from "@varve/metadata";
+import { ClusterError, InvariantError, type Steps } from "@varve/model";
+import { type Clock, stepBudgetMs, TimeSlicer, turn } from "@varve/runtime";
+import { type Decide, decideInSteps } from "./decide/decision.ts";
 import { encodeInSteps } from "./encode-in-steps.ts";
 import { batchRecordsMax, waitingRequestsMax } from "./limits.ts";
 import type {
@@ -34,7 +34,7 @@ export interface DecisionLoopEvents {
 
 interface DecidedRequest {
   readonly request: Submission;
-  /** Whether it produced records. If not, a failed batch leaves no doubt about its outcome. */
+  /** Whether it may have produced records. If not, a failed batch leaves no doubt about its outcome. */
   readonly isWriting: boolean;
 }
 
@@ -42,9 +42,11 @@ interface DecidedRequest {
 interface Batch {
   readonly requests: readonly DecidedRequest[];
   /** One log entry per decision that has records. */
-  readonly entries: readonly Decision<unknown>["records"][];
+  readonly entries: (readonly MetadataRecord[])[];
+  /** The rest of the last request's decision, if that has outlasted the time budget. */
+  readonly undecided: Steps<readonly MetadataRecord[]> | undefined;
   /** The last entry is left for `write` to apply in time slices. */
-  readonly endsUnaccepted: boolean;
+  endsUnaccepted: boolean;
   /** The entries may be in the log, so a later leader could commit them. */
   isProposed: boolean;
 }
@@ -87,7 +89,7 @@ export class DecisionLoop implements MetadataLogListener {
    * if leadership was lost and the outcome is unknown; THROTTLING_QUOTA_EXCEEDED; the signal's
    * reason.
    */
-  async submit<Response>(decide: (image: MetadataImage) => Decision<Response>, signal: AbortSignal): Promise<Response> {
+  async submit<Response>(decide: Decide<Response>, signal: AbortSignal): Promise<Response> {
     signal.throwIfAborted();
     this.requireActive();
     if (this.waiting.length >= waitingRequestsMax) {
@@ -102,15 +104,12 @@ export class DecisionLoop implements MetadataLogListener {
     return response;
   }
 
-  /** Like `submit`, but responds at once from the committed state if there is nothing to write. */
-  async readOrSubmit<Response>(
-    decide: (image: MetadataImage) => Decision<Response>,
-    signal: AbortSignal,
-  ): Promise<Response> {
+  /** Like `submit`, but responds at once from the committed state if its first step finds nothing to write. */
+  async readOrSubmit<Response>(decide: Decide<Response>, signal: AbortSignal): Promise<Response> {
     signal.throwIfAborted();
     this.requireActive();
-    const { records, response } = decide(this.state.committed);
-    return records.length === 0 ? response : this.submit(decide, signal);
+    const first = decideInSteps(decide, this.state.committed).next();
+    return first.done && first.value.records.length === 0 ? first.value.response : this.submit(decide, signal);
   }
 
   /** @throws {ClusterError} NOT_CONTROLLER */
@@ -175,14 +174,21 @@ export class DecisionLoop implements MetadataLogListener {
   private decideWaiting(term: number): Batch {
     const stepEndMs = this.clock.monotonicMs() + stepBudgetMs;
     const requests: DecidedRequest[] = [];
-    const entries: Decision<unknown>["records"][] = [];
+    const entries: (readonly MetadataRecord[])[] = [];
     let recordCount = 0;
     let endsUnaccepted = false;
     while (recordCount < batchRecordsMax && (requests.length === 0 || this.clock.monotonicMs() < stepEndMs)) {
       const next = this.waiting.shift();
       if (next === undefined) break;
       if (next.isAbandoned) continue;
-      const records = next.decide(this.state.accepted);
+      const steps = next.decide(this.state.accepted);
+      let step = steps.next();
+      while (!step.done && this.clock.monotonicMs() < stepEndMs) step = steps.next();
+      if (!step.done) {
+        requests.push({ request: next, isWriting: true });
+        return { requests, entries, undecided: steps, endsUnaccepted, isProposed: false };
+      }
+      const records = step.value;
       requests.push({ request: next, isWriting: records.length > 0 });
       if (records.length === 0) continue;
       entries.push(records);
@@ -192,12 +198,18 @@ export class DecisionLoop implements MetadataLogListener {
       this.state.accept(records, term);
       recordCount += records.length;
     }
-    return { requests, entries, endsUnaccepted, isProposed: false };
+    return { requests, entries, undecided: undefined, endsUnaccepted, isProposed: false };
   }
 
   private async append(batch: Batch, term: number): Promise<void> {
     if (batch.requests.length === 0) return;
     this.inFlight = batch;
+    if (batch.undecided !== undefined) {
+      const records = await new TimeSlicer(this.clock).finish(batch.undecided);
+      if (this.inFlight !== batch) return;
+      batch.endsUnaccepted = records.length > 0;
+      if (records.length > 0) batch.entries.push(records);
+    }
     const outcome = batch.entries.length > 0 ? await this.write(batch, term) : await this.confirmLeadership();
     if (this.inFlight !== batch) return;
     if (outcome !== "committed") return this.abortBatch();

@@ -2,8 +2,10 @@
 // abort at any time.
 
 import { type MetadataImage, type MetadataRecord, recordProblem } from "@varve/metadata";
-import { ClusterError } from "@varve/model";
-import type { Decision } from "./decide/decision.ts";
+import { ClusterError, type Steps } from "@varve/model";
+import { type Decide, decideInSteps } from "./decide/decision.ts";
+
+const recordsPerStep = 1_024;
 
 /** A request with its response type erased. */
 export interface Submission {
@@ -13,7 +15,7 @@ export interface Submission {
    * Keeps the response or error for `respond`.
    * @returns the records to write; none on failure.
    */
-  decide(image: MetadataImage): Decision<unknown>["records"];
+  decide(image: MetadataImage): Steps<readonly MetadataRecord[]>;
   /** Settles the request with the decided result. */
   respond(): void;
   /** Rejects the request, whatever was decided. */
@@ -22,7 +24,7 @@ export interface Submission {
 
 /** @returns the submission and its response, which rejects with the signal's reason on abort. */
 export function submission<Response>(
-  decide: (image: MetadataImage) => Decision<Response>,
+  decide: Decide<Response>,
   signal: AbortSignal,
 ): { readonly submission: Submission; readonly response: Promise<Response> } {
   let settle: () => void = () => {};
@@ -35,10 +37,10 @@ export function submission<Response>(
       get isAbandoned() {
         return signal.aborted;
       },
-      decide(image) {
+      *decide(image) {
         try {
-          const { records, response } = decide(image);
-          validateRecords(records);
+          const { records, response } = yield* decideInSteps(decide, image);
+          yield* validateRecords(records);
           settle = () => resolve(response);
           return records;
         } catch (error) {
@@ -60,8 +62,9 @@ export function submission<Response>(
 }
 
 /** An invalid record would crash every node that replays the log, so fail the request instead. */
-function validateRecords(records: readonly MetadataRecord[]): void {
-  for (const record of records) {
+function* validateRecords(records: readonly MetadataRecord[]): Steps {
+  for (const [at, record] of records.entries()) {
+    if ((at + 1) % recordsPerStep === 0) yield;
     const problem = recordProblem(record);
     if (problem === undefined) continue;
     throw new ClusterError(

@@ -5,11 +5,9 @@ import type { BrokerRegistration } from "@varve/api";
 import { type MetadataImage, replay, replayAll } from "@varve/metadata";
 import { expect, test } from "vitest";
 import { deleteTopics } from "../src/decide/delete-topics.ts";
-import { fenceBroker } from "../src/decide/fence-broker.ts";
-import { heartbeat } from "../src/decide/heartbeat.ts";
-import { registerBroker } from "../src/decide/register-broker.ts";
 import { removeBroker } from "../src/decide/remove-broker.ts";
 import { brokersMax } from "../src/limits.ts";
+import { fenceBroker, heartbeat, registerBroker } from "./broker-decisions.ts";
 import {
   clusterOf,
   incarnationOf,

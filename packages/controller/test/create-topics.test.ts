@@ -5,7 +5,6 @@ import type { NewTopic } from "@varve/api";
 import { encodeRecords, replayAll, SortedMap, snapshotRecords } from "@varve/metadata";
 import { expect, test } from "vitest";
 import { createTopics, noTopicId } from "../src/decide/create-topics.ts";
-import { fenceBroker } from "../src/decide/fence-broker.ts";
 import { removeBroker } from "../src/decide/remove-broker.ts";
 import {
   partitionsMax,
@@ -17,6 +16,7 @@ import {
   topicPartitionsMax,
   topicsMax,
 } from "../src/limits.ts";
+import { fenceBroker } from "./broker-decisions.ts";
 import {
   clusterOf,
   newTopic,

@@ -21,12 +21,10 @@ import { alterInSync } from "../src/decide/alter-in-sync.ts";
 import { createPartitions } from "../src/decide/create-partitions.ts";
 import type { Decision } from "../src/decide/decision.ts";
 import { electLeaders } from "../src/decide/elect-leaders.ts";
-import { fenceBroker } from "../src/decide/fence-broker.ts";
-import { heartbeat } from "../src/decide/heartbeat.ts";
 import { brokerStateIn, changedPartition, rulesFor } from "../src/decide/partition-change.ts";
 import { reassignPartitions } from "../src/decide/reassign-partitions.ts";
-import { registerBroker } from "../src/decide/register-broker.ts";
 import { reportDamage } from "../src/decide/report-damage.ts";
+import { fenceBroker, heartbeat, registerBroker } from "./broker-decisions.ts";
 import { ModelBroker, ModelPartition } from "./broker-model.ts";
 import { clusterOf, configChange, line, newTopic, registration, withTopics } from "./images.ts";
 

@@ -2,9 +2,8 @@
 
 import { decodeRecord, encodeRecord, type MetadataImage, replayAll } from "@varve/metadata";
 import { expect, test } from "vitest";
-import { changeDemotions, setDemoted } from "../src/decide/demote-broker.ts";
-import { replaceStrandedLeader } from "../src/decide/depose-leader.ts";
 import { changedPartition, rulesFor } from "../src/decide/partition-change.ts";
+import { changeDemotions, replaceStrandedLeader, setDemoted } from "./broker-decisions.ts";
 import { clusterOf, newTopic, partitionStates, withPartition, withTopics } from "./images.ts";
 
 const cluster = { ...withTopics(clusterOf(1, 2, 3), 1, newTopic("orders", { partitionCount: 3 })), featureLevel: 8 };

@@ -6,6 +6,7 @@ import type { Entry } from "@varve/raft";
 import type { Clock } from "@varve/runtime";
 import { busyClock } from "@varve/sim";
 import { expect, test } from "vitest";
+import { fenceBroker } from "../src/decide/fence-broker.ts";
 import { DecisionLoop } from "../src/decision-loop.ts";
 import { Delivery } from "../src/quorum/delivery.ts";
 import { StateMachine } from "../src/state-machine.ts";
@@ -64,6 +65,37 @@ test("a controller that is deposed between two slices writes and keeps nothing",
     await loop.close();
     expect([log.entries, state.accepted.partitionCount]).toEqual([[], 0]);
   }));
+
+test.each([false, true])(
+  "the active controller yields while it decides on every partition (deposed: %s)",
+  (isDeposed) =>
+    inProcess(async ({ clock }) => {
+      let isDeciding = false;
+      let turns = 0;
+      const { loop, log, state } = loopOn(clock, () => {
+        if (!isDeciding) return;
+        turns += 1;
+        if (isDeposed && log.term === 1) log.lose(2, false);
+      });
+      await log.start(loop);
+      await loop.submit(() => ({ records, response: undefined }), patient);
+      const fencing = loop.readOrSubmit(function* (before) {
+        isDeciding = true;
+        const decision = yield* fenceBroker(before, 1, 1);
+        isDeciding = false;
+        return decision;
+      }, patient);
+      const next = loop.submit((after) => ({ records: [], response: after.brokers.get(1)!.isFenced }), patient);
+      expect(await Promise.allSettled([fencing, next])).toMatchObject(
+        isDeposed
+          ? [{ reason: { code: "NOT_CONTROLLER" } }, { reason: { code: "NOT_CONTROLLER" } }]
+          : [{ value: partitionCount }, { value: true }],
+      );
+      await loop.close();
+      expect(turns).toBeGreaterThan(1);
+      expect(state.accepted.brokers.get(1)!.isFenced).toBe(!isDeposed);
+    }),
+);
 
 const narrowTopics = Array.from({ length: 2_000 }, (_, at) => newTopic(`topic-${at}`));
 const halfCreated = withTopics(clusterOf(1, 2, 3), 10_000, ...narrowTopics.slice(0, 1_000));

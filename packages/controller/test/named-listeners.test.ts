@@ -10,8 +10,7 @@ import {
   snapshotRecords,
 } from "@varve/metadata";
 import { expect, test } from "vitest";
-import { heartbeat } from "../src/decide/heartbeat.ts";
-import { registerBroker } from "../src/decide/register-broker.ts";
+import { heartbeat, registerBroker } from "./broker-decisions.ts";
 import { clusterOf, incarnationOf, registration, uuidOf } from "./images.ts";
 
 const kafka = { name: "kafka", protocol: "kafka", security: "plaintext", address: "n1:9092" };

@@ -7,7 +7,6 @@ import { alterConfigs } from "../src/decide/alter-configs.ts";
 import { confirmRemoval } from "../src/decide/confirm-removal.ts";
 import { createPartitions } from "../src/decide/create-partitions.ts";
 import { deleteTopics } from "../src/decide/delete-topics.ts";
-import { heartbeat } from "../src/decide/heartbeat.ts";
 import { initCluster } from "../src/decide/init-cluster.ts";
 import {
   partitionsMax,
@@ -16,6 +15,7 @@ import {
   requestTopicsMax,
   topicPartitionsMax,
 } from "../src/limits.ts";
+import { heartbeat } from "./broker-decisions.ts";
 import {
   clusterOf,
   configChange,

@@ -4,7 +4,7 @@ import type { ConnectPeer, PeerConnection } from "@varve/api";
 import { replayAll } from "@varve/metadata";
 import { sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { deposeSilentLeader } from "../src/decide/depose-leader.ts";
+import { deposeSilentLeader } from "./broker-decisions.ts";
 import { started } from "./controller-stage.ts";
 import { clusterOf, newTopic, partitionStates, registration, uuidOf, withPartition, withTopics } from "./images.ts";
 import { inProcess, patient } from "./platform.ts";

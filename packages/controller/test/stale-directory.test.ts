@@ -11,8 +11,7 @@ import {
   snapshotRecords,
 } from "@varve/metadata";
 import { expect, test } from "vitest";
-import { heartbeat } from "../src/decide/heartbeat.ts";
-import { registerBroker } from "../src/decide/register-broker.ts";
+import { heartbeat, registerBroker } from "./broker-decisions.ts";
 import {
   clusterOf,
   incarnationOf,

@@ -1,5 +1,6 @@
 // Handling of a decision that produces an invalid record.
 
+import { runAtOnce } from "@varve/model";
 import { expect, test } from "vitest";
 import { submission } from "../src/submission.ts";
 import { clusterOf, topicIdOf } from "./images.ts";
@@ -16,7 +17,7 @@ test("an invalid record is not written and fails only its own request", async ()
   } as const;
   const record = { ...partition, targetReplicas: [], leader: 1, leaderEpoch: -1, partitionEpoch: 0 };
   const { submission: request, response } = submission(() => ({ records: [record], response: "done" }), patient);
-  expect(request.decide(clusterOf(1))).toEqual([]);
+  expect(runAtOnce(request.decide(clusterOf(1)))).toEqual([]);
   request.respond();
   await expect(response).rejects.toMatchObject({
     code: "UNKNOWN_SERVER_ERROR",

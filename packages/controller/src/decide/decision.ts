@@ -2,8 +2,8 @@
 // function from image and request to records and response.
 
 import type { Outcome } from "@varve/api";
-import type { MetadataRecord } from "@varve/metadata";
-import { failureOf } from "@varve/model";
+import type { MetadataImage, MetadataRecord } from "@varve/metadata";
+import { failureOf, type Steps } from "@varve/model";
 
 /**
  * Records to append atomically, and the response to send once they commit. A failed operation
@@ -12,6 +12,14 @@ import { failureOf } from "@varve/model";
 export interface Decision<Response> {
   readonly records: readonly MetadataRecord[];
   readonly response: Response;
+}
+
+/** An operation. One that can change every partition decides in steps, which all see the same image. */
+export type Decide<Response> = (image: MetadataImage) => Decision<Response> | Steps<Decision<Response>>;
+
+export function* decideInSteps<Response>(decide: Decide<Response>, image: MetadataImage): Steps<Decision<Response>> {
+  const result = decide(image);
+  return "records" in result ? result : yield* result;
 }
 
 /** Runs one item of a request, turning a `ClusterError` into a per-item failure. */

@@ -2,7 +2,15 @@
 // which min ISR holds without it. After a readmission, its leaders add it again.
 
 import { type MetadataImage, type MetadataRecord, replayAll } from "@varve/metadata";
-import { ClusterError, type Demotion, featureLevels, type NodeId, nodeOfBroker, requireFeature } from "@varve/model";
+import {
+  ClusterError,
+  type Demotion,
+  featureLevels,
+  type NodeId,
+  nodeOfBroker,
+  requireFeature,
+  type Steps,
+} from "@varve/model";
 import { changesOfBroker } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
 
@@ -14,11 +22,11 @@ const byOperator: Demotion = { cause: "operator", evidence: "", quietMs: 0, isRe
  * @param changes undefined readmits a broker.
  * @returns the brokers that changed.
  */
-export function changeDemotions(
+export function* changeDemotions(
   image: MetadataImage,
   judged: MetadataImage["brokers"],
   changes: ReadonlyMap<NodeId, Demotion | undefined>,
-): Decision<readonly NodeId[]> {
+): Steps<Decision<readonly NodeId[]>> {
   const records: MetadataRecord[] = [];
   for (const [brokerId, demotion] of changes) {
     const [now, then] = [image.brokers.get(brokerId), judged.get(brokerId)];
@@ -28,11 +36,12 @@ export function changeDemotions(
     records.push({ kind: "broker", brokerId, ...state, ...(demotion && { demotion }) });
   }
   const ids = [...changes.keys()];
-  return { records: [...records, ...changesOfBroker(replayAll(image, records), ids, () => ({}))], response: ids };
+  const partitions = yield* changesOfBroker(replayAll(image, records), ids, () => ({}));
+  return { records: [...records, ...partitions], response: ids };
 }
 
 /** Idempotent. @throws {ClusterError} as `ControllerApi.setDemoted`. */
-export function setDemoted(image: MetadataImage, nodeId: NodeId, isDemoted: boolean): Decision<void> {
+export function* setDemoted(image: MetadataImage, nodeId: NodeId, isDemoted: boolean): Steps<Decision<void>> {
   requireFeature("a demotion", featureLevels.demotions, image.featureLevel);
   const { named = [], others = [] } = Object.groupBy(image.brokers.values(), ({ id }) =>
     id === nodeId || nodeOfBroker(id) === nodeId ? "named" : "others",
@@ -44,6 +53,6 @@ export function setDemoted(image: MetadataImage, nodeId: NodeId, isDemoted: bool
     const problem = `node ${nodeId} cannot be demoted, since no other broker is up and not demoted`;
     throw new ClusterError("INVALID_REQUEST", `${problem}; start or readmit one first`);
   }
-  const { records } = changeDemotions(image, image.brokers, new Map(changed.map(({ id }) => [id, wanted])));
+  const { records } = yield* changeDemotions(image, image.brokers, new Map(changed.map(({ id }) => [id, wanted])));
   return { records, response: undefined };
 }

@@ -1,7 +1,7 @@
 // Moves the leaderships of a broker that stops writes, in the cases that a demotion does not cover.
 
 import { effectiveMinInSync, type MetadataImage } from "@varve/metadata";
-import type { NodeId } from "@varve/model";
+import type { NodeId, Steps } from "@varve/model";
 import { changesOfBroker } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
 
@@ -12,12 +12,12 @@ import type { Decision } from "./decision.ts";
  * @param silent every broker that is silent, including `brokerId`.
  * @returns the number of partitions changed.
  */
-export function deposeSilentLeader(
+export function* deposeSilentLeader(
   image: MetadataImage,
   brokerId: NodeId,
   silent: readonly NodeId[],
-): Decision<number> {
-  const records = changesOfBroker(image, brokerId, (state, { config }) => {
+): Steps<Decision<number>> {
+  const records = yield* changesOfBroker(image, brokerId, (state, { config }) => {
     if (state.leader !== brokerId) return {};
     const inSyncReplicas = state.inSyncReplicas.filter((node) => !silent.includes(node));
     return inSyncReplicas.length >= effectiveMinInSync(config["min.insync.replicas"], state) ? { inSyncReplicas } : {};
@@ -31,13 +31,13 @@ export function deposeSilentLeader(
  * @param blocking every broker that stops writes, including `brokerId`.
  * @returns the number of partitions changed.
  */
-export function replaceStrandedLeader(
+export function* replaceStrandedLeader(
   image: MetadataImage,
   brokerId: NodeId,
   blocking: readonly NodeId[],
-): Decision<number> {
+): Steps<Decision<number>> {
   const isWorking = (node: NodeId) => image.brokers.get(node)?.isFenced === false && !blocking.includes(node);
-  const records = changesOfBroker(image, brokerId, (state, { config }) => {
+  const records = yield* changesOfBroker(image, brokerId, (state, { config }) => {
     if (state.leader !== brokerId || state.inSyncReplicas.some(isWorking)) return {};
     const successor = state.eligibleReplicas.find(isWorking);
     const needed = effectiveMinInSync(config["min.insync.replicas"], state);

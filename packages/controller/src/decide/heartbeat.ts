@@ -3,7 +3,7 @@
 
 import type { BrokerHeartbeat, BrokerHeartbeatResult } from "@varve/api";
 import { type MetadataImage, type MetadataRecord, replayAll } from "@varve/metadata";
-import { ClusterError } from "@varve/model";
+import { ClusterError, type Steps } from "@varve/model";
 import { changeBrokerState } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
 import { leaderCountAfter } from "./leader-count.ts";
@@ -15,11 +15,11 @@ import { storedGeneration } from "./stale-directory.ts";
  * @param isReachable a fenced broker stays fenced until the controller can reach it.
  * @throws {ClusterError} BROKER_ID_NOT_REGISTERED, STALE_BROKER_EPOCH, POLICY_VIOLATION.
  */
-export function heartbeat(
+export function* heartbeat(
   image: MetadataImage,
   request: BrokerHeartbeat,
   isReachable: boolean,
-): Decision<BrokerHeartbeatResult> {
+): Steps<Decision<BrokerHeartbeatResult>> {
   const { brokerId, brokerEpoch, isDraining, problem } = request;
   rejectIfRetired(image, brokerId);
   const broker = image.brokers.get(brokerId);
@@ -31,7 +31,10 @@ export function heartbeat(
     );
   }
   const isFenced = broker.isFenced && !isReachable;
-  const records = changeBrokerState(image, broker, { isFenced, isDraining: isDraining || problem !== undefined });
+  const records = yield* changeBrokerState(image, broker, {
+    isFenced,
+    isDraining: isDraining || problem !== undefined,
+  });
   // A drain can change every partition, so those records are counted here but replayed only once.
   const after = replayAll(
     image,

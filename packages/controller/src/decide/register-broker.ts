@@ -20,6 +20,7 @@ import {
   type NodeId,
   partitionKey,
   requireFeatureLevel,
+  type Steps,
   uuidFromText,
 } from "@varve/model";
 import { brokersMax, lostPartitionsMax } from "../limits.ts";
@@ -39,12 +40,12 @@ const brokerIdMax = 2 ** 31 - 1;
  * @throws {ClusterError} INVALID_REQUEST, INCONSISTENT_CLUSTER_ID, DUPLICATE_BROKER_REGISTRATION,
  * POLICY_VIOLATION, STALE_BROKER_EPOCH, UNSUPPORTED_VERSION.
  */
-export function registerBroker(
+export function* registerBroker(
   image: MetadataImage,
   registration: BrokerRegistration,
   isAlive: (broker: BrokerImage) => boolean,
   successors: ReadonlyMap<string, NodeId> = new Map(),
-): Decision<{ readonly epoch: number }> {
+): Steps<Decision<{ readonly epoch: number }>> {
   check(registration);
   const {
     clusterId,
@@ -120,7 +121,7 @@ export function registerBroker(
     const successor = successors.get(partitionKey({ topicId, partition }));
     return successor === undefined ? {} : { inSyncReplicas: [successor], lossy: brokerId };
   };
-  const changes = changesOfBroker(replay(image, record), brokerId, (state, topic, partition) => ({
+  const changes = yield* changesOfBroker(replay(image, record), brokerId, (state, topic, partition) => ({
     restarted: brokerId,
     staysInSync: !state.inSyncReplicas.some((node) => others.has(node)),
     ...(isLossy(state, topic, partition)
