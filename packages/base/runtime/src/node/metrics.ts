@@ -14,6 +14,8 @@ import {
   type MetricOptions,
   type Metrics,
 } from "../metrics.ts";
+import { TimeSlicer } from "../time-slicer.ts";
+import { nodeClock } from "./clock.ts";
 import { descriptorLimit, openDescriptors } from "./descriptors.ts";
 import { residentBytes } from "./resident-size.ts";
 
@@ -186,7 +188,14 @@ class PromMetrics implements NodeMetrics {
 
   async expose(): Promise<{ readonly contentType: string; readonly text: string }> {
     this.#registry ??= this.#load();
-    return { contentType: this.#registry.contentType, text: await this.#registry.metrics() };
+    // Each instrument can have thousands of series, so the event loop gets a turn between them.
+    const slicer = new TimeSlicer(nodeClock);
+    const texts: string[] = [];
+    for (const { name } of this.#instruments) {
+      texts.push(await this.#registry.getSingleMetricAsString(name));
+      if (slicer.shouldYield) await slicer.yieldNow();
+    }
+    return { contentType: this.#registry.contentType, text: `${texts.join("\n\n")}\n` };
   }
 
   #load(): prom.Registry {
