@@ -3,6 +3,7 @@
 import type { Row } from "../../row.ts";
 import { ageingCompaction } from "./compaction.ts";
 import { ageingGroups } from "./groups.ts";
+import { ageingPasses } from "./passes.ts";
 import { ageingProducers } from "./producers.ts";
 import { ageingDelayedJobs, ageingResults, ageingScatteredJobs } from "./queues.ts";
 
@@ -13,4 +14,5 @@ export const ageingRows: readonly Row[] = [
   ageingDelayedJobs,
   ageingScatteredJobs,
   ageingResults,
+  ageingPasses,
 ];
