@@ -189,7 +189,7 @@ export function createBroker(
   const { feed, view, redirects } = brokerView({ ...local, ...remote, metadata, deadlines });
   const { objectStore } = ports;
   const archive = objectStore && new BucketArchive({ ...ports, objectStore }, { clusterId, closed: lifetime.signal });
-  const memory = new MemoryMonitor({ ...local, metadata, peers, capacity: options.memoryCapacity });
+  const memory = new MemoryMonitor({ ...local, role: "broker", metadata, peers, capacity: options.memoryCapacity });
   const limits = new LimitMonitor(clock, metrics);
   const context: BrokerContext = {
     nodeId,
@@ -227,10 +227,13 @@ export function createBroker(
     memory: memory.budget,
     limits,
     shardLoads: memory.loads,
-    topicAdmission: new MetadataMemory(
-      { ...options, link, memory: memory.budget, metadata, partitions },
-      (groupId, signal) => queues.api.describeQueueConfig(groupId, signal),
-    ),
+    metadataAdmission: new MetadataMemory({
+      ...options,
+      controller: link,
+      memory: memory.budget,
+      metadata,
+      broker: { partitions, describeQueueConfig: (...call) => queues.api.describeQueueConfig(...call) },
+    }),
     metrics: brokerMetrics(metrics, metadata),
   };
   reportProducerState(context);

@@ -56,7 +56,7 @@ export function clientApi(context: BrokerContext, gate: WriteGate, listener: Lis
       const failureOf = ({ name, config }: NewTopic) =>
         isInternal(image, name) ? internalTopicFailure(name) : context.tiering.configFailure(name, config);
       const outcomes = [
-        ...(await context.topicAdmission.createTopics(
+        ...(await context.metadataAdmission.createTopics(
           topics.filter((topic) => failureOf(topic) === undefined),
           validateOnly,
           signal,
@@ -76,17 +76,17 @@ export function clientApi(context: BrokerContext, gate: WriteGate, listener: Lis
     createPartitions: async (name, target, validateOnly, signal) => {
       rejectIfDiskFull(context, "user");
       rejectInternal(metadata.image, name);
-      await context.topicAdmission.createPartitions(name, target, validateOnly, signal);
+      await context.metadataAdmission.createPartitions(name, target, validateOnly, signal);
       if (!validateOnly) logGrowth(logger, metadata.image, name);
     },
     alterConfigs: async (change, signal) => {
       checkInternalConfig(metadata.image, change);
       const failure = context.tiering.configFailure(change.topicName, change.set);
       if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
-      return link.alterConfigs(change, signal);
+      return context.metadataAdmission.alterConfigs(change, signal);
     },
     describeSettings: (resource, signal) => describeSettings(context, resource, signal),
-    alterSettings: (change, signal) => link.alterSettings(change, signal),
+    alterSettings: (change, signal) => context.metadataAdmission.alterSettings(change, signal),
     describeReplicas: async (brokerId, ids) => describeReplicas(context, brokerId, ids),
     deleteRecords: (entries, signal) => deleteRecords(context, entries, signal),
     listOffsets: (entries, signal) => listOffsets(context, entries, signal),

@@ -6,6 +6,7 @@ import type { Compression, Failure, NodeId, ServerConfig } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { Clock, Counter, Disk, LimitWatcher, Metrics, StateMemory } from "@varve/runtime";
 import type { MemoryBudget } from "./budget/memory-budget.ts";
+import type { MetadataChanges } from "./budget/metadata-memory.ts";
 import type { ShardLoads } from "./budget/shard-loads.ts";
 import type { ControllerLink } from "./controller-link/controller-link.ts";
 import type { PeerLinks } from "./coordinators/peer-links.ts";
@@ -81,7 +82,7 @@ export interface BrokerContext {
   readonly limits: LimitWatcher;
   readonly shardLoads: Pick<ShardLoads, "begin">;
   /** The controller's calls that add partitions, behind this broker's memory budget. */
-  readonly topicAdmission: Pick<ControllerLink, "createTopics" | "createPartitions">;
+  readonly metadataAdmission: MetadataChanges;
   readonly metrics: BrokerMetrics;
   readonly view: Pick<ViewMonitor, "ageMs" | "findings" | "staleness">;
   readonly redirects: Pick<ClientRedirects, "isRedirecting" | "redirectReader" | "whileCoordinating">;

@@ -16,8 +16,8 @@ export function securityStore(context: BrokerContext): SecurityStore {
   }
 
   return {
-    alterUsers: (changes, signal) => link.alterUsers(changes, signal),
-    createAcls: (acls, signal) => link.createAcls(acls, signal),
+    alterUsers: (changes, signal) => context.metadataAdmission.alterUsers(changes, signal),
+    createAcls: (acls, signal) => context.metadataAdmission.createAcls(acls, signal),
     deleteAcls: (filters, signal) => link.deleteAcls(filters, signal),
     alterQuotas: (changes, validateOnly, signal) => link.alterQuotas(changes, validateOnly, signal),
     async listUsers(signal) {

@@ -14,6 +14,7 @@ function rig() {
   const state = { nowMs: 0, firstLeader: 2 };
   const budget = new MemoryBudget({
     nodeId: 1 as NodeId,
+    role: "broker",
     clock: { monotonicMs: () => state.nowMs },
     capacity: () => ({ heapBytes: 1_000, totalBytes: 2_000 }),
     succession({ partition }) {
@@ -56,8 +57,34 @@ test("a full budget stops the largest owner's new entities, then those of all la
   hold("queues", { heapBytes: 50 });
   expect(closedToNew()).toEqual(["groups", "queues"]);
   expect(closedToGrowth()).toEqual([]);
-  hold("queues", { heapBytes: 50 });
-  expect(closedToGrowth()).toEqual(["groups", "queues"]);
+  hold("queues", { heapBytes: 60 });
+  expect(closedToGrowth()).toEqual(["queues"]);
+});
+
+test("each owner's flood leaves a part of the reserve to the others, and all together stay below 115%", () => {
+  const { hold, budget } = rig();
+  const uses = { groups: { heapBytes: 350 }, gateways: { heapBytes: 350 }, catalog: { heapBytes: 350 } };
+  for (const [owner, use] of Object.entries(uses)) hold(owner, use);
+  const taken = Object.entries(uses).map(([owner, use]) => {
+    for (budget.assess(); !budget.gate(owner).wouldReject("growth"); budget.assess()) use.heapBytes += 2;
+    return use.heapBytes - 350;
+  });
+  expect(taken).toEqual([50, 26, 14]);
+});
+
+test("in an overfull budget an owner takes back what it has released, and essential additions are bounded", () => {
+  const { hold, budget } = rig();
+  const gateways = { heapBytes: 100 };
+  const gate = budget.gate("gateways");
+  hold("groups", { heapBytes: 1_200 });
+  hold("gateways", gateways);
+  expect(gate.wouldReject("growth")).toBe(true);
+  gateways.heapBytes = 80;
+  expect(gate.wouldReject("growth")).toBe(false);
+  gateways.heapBytes = 120;
+  expect(gate.rejectionOfEssential("x")).toBeUndefined();
+  gateways.heapBytes = 130;
+  expect(gate.rejectionOfEssential("x")).toMatchObject({ code: "POLICY_VIOLATION" });
 });
 
 test("state that a failover could not hold may still grow a little, and clients may connect and subscribe", () => {

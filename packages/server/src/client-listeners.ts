@@ -42,6 +42,7 @@ export async function listenForClients(
   served: Served,
 ): Promise<ClientListeners> {
   const { health, loadGateway } = served;
+  const { memory } = served.broker;
   const { clock, logger, metrics } = ports;
   const pool = requestPool(config["memory.pool.bytes"]);
   const [endpoint, ...additionalEndpoints] = config.listener.map((address, at) =>
@@ -49,13 +50,14 @@ export async function listenForClients(
   );
   additionalEndpoints.push(relayEndpointOf(served));
   const network = served.relay.clientNetwork(await ports.loadNetwork());
-  const limits = transportLimits(config);
+  const limits = transportLimits(config, memory);
   const grpc = await serveGrpc({
     ...endpoint!,
     additionalEndpoints,
     network,
     pool,
     limits,
+    memory,
     health,
     loadGateway,
     clock,
@@ -92,6 +94,7 @@ async function listenForKafka(
     hashing: hashingOf(ports),
     endpoints: config["kafka.listener"].map((address, at) => endpointOf(address, kafkaListenerName(at), ports, served)),
     pool,
+    memory: broker.memory,
     limits: {
       connectionsMax: connectionLimits(config, ports).kafka,
       idleMsMax: config["connections.max.idle.ms"],
@@ -127,6 +130,7 @@ function relayEndpointOf(served: Served) {
   const api = { ...services.api, describeHealth: broker.api(0).describeHealth };
   return {
     address: relayListener,
+    isInternal: true,
     gatekeeper: relayGatekeeper(access.gatekeeper({ ...services, api })),
     tls: undefined,
   };

@@ -29,7 +29,7 @@ import { type ExitReason, exitCodes } from "./exit-codes.ts";
 import type { ServeGateway } from "./gateways.ts";
 import { serveHttp } from "./http/listener.ts";
 import { chooseDataPath } from "./node/data-path.ts";
-import { measureMemory } from "./node/memory.ts";
+import { measureMemory, networkLimits } from "./node/memory.ts";
 import type { Environment } from "./node/object-store/s3-credentials.ts";
 import { limitSockets } from "./node/socket-limits.ts";
 import type { Observed } from "./observed.ts";
@@ -95,9 +95,11 @@ export async function startNodeServer(
     { name: "varve_loop_delay_max_seconds", help: "Longest event loop stall in the last minute." },
     () => loopDelayMs(loopDelayWindowMs) / 1000,
   );
+  const memoryCapacity = measureMemory(metrics, siblings?.brokerCount ?? 1);
   let network: Promise<MessageNetwork> | undefined;
   const loadNetwork = () => {
-    network ??= config["controller.quorum.voters"].length === 0 ? loadHttp2Network() : loadGrpcNetwork();
+    const load = config["controller.quorum.voters"].length === 0 ? loadHttp2Network : loadGrpcNetwork;
+    network ??= load(networkLimits(memoryCapacity, config));
     return network;
   };
   // While LevelDB opens on another thread, load the network code and warm up Node's address check
@@ -142,7 +144,7 @@ export async function startNodeServer(
       return { cpuMs: (userCPUTime + systemCPUTime) / 1000, diskBytes: 512 * (fsRead + fsWrite) };
     },
     loopDelayMs,
-    memoryCapacity: measureMemory(metrics, siblings?.brokerCount ?? 1),
+    memoryCapacity,
     setLogLevel,
   };
   const serverPorts = {

@@ -10,18 +10,19 @@ import type { FiguresApi } from "./monitoring/node-figures.ts";
 export interface NodeRoles {
   readonly quorum: Quorum | undefined;
   readonly controller: Controller | undefined;
+  readonly controllerApi: ControllerApi | undefined;
   readonly broker: Broker | undefined;
   readonly figures: FiguresApi;
   readonly links: LinkPeerApi | undefined;
 }
 
 export function peerApi(
-  { quorum, controller, broker, figures, links }: NodeRoles,
+  { quorum, controller, controllerApi, broker, figures, links }: NodeRoles,
   describe: () => NodeDescription,
 ): PeerApi {
   const mirrors = () => requireRole(broker, "broker").mirrorPeerApi;
   return {
-    controller: controller?.api ?? noController,
+    controller: controllerApi ?? noController,
     node: {
       ...figures,
       describeNode: async () => describe(),

@@ -30,8 +30,6 @@ interface Served {
   readonly image: () => MetadataImage;
 }
 
-/** An idle connection with its session. */
-const connectionBytes = { heap: 8_500, native: 4_000 };
 const level = featureLevels.protocolGateways;
 const belowLevel = `the protocol gateways are served once all nodes are up and the cluster reaches feature level ${level}`;
 
@@ -50,9 +48,6 @@ export async function listenForProtocols(
   const warning = new ConnectionLimitWarning(context, connectionsMax);
   const onFull = (): void => warning.log(host);
   const { memory, limits: stateLimits, nodeId } = context.gateway;
-  const gate = memory.gate("gateways");
-  // A connection may belong to existing work, such as a consumer whose node has failed.
-  const lacksMemory = () => gate.rejectionOfGrowth("another connection") !== undefined;
   const host = new ConnectionHost({
     ...ports,
     pool,
@@ -60,18 +55,10 @@ export async function listenForProtocols(
     tls,
     connectionsMax,
     onFull,
-    lacksMemory,
+    memory,
     unavailable,
   });
   const openCount = () => connectionsMax - host.freeConnections;
-  memory.add("gateways", {
-    use: () => ({ heapBytes: openCount() * connectionBytes.heap, bufferBytes: openCount() * connectionBytes.native }),
-    holders: () =>
-      Array.from(host.connectionsByUser(), ([user, count]) => ({
-        name: `the connections of user ${user}`,
-        amount: count * connectionBytes.heap,
-      })),
-  });
   stateLimits.watch("gateway-connections", () => [{ place: `node ${nodeId}`, used: openCount(), max: connectionsMax }]);
   redirects.onRejection("gateway", (reason) => host.disconnectAll(reason));
   context.broker.addHealthSource(() => warning.findings(host));
@@ -94,7 +81,7 @@ export async function listenForProtocols(
           ports.logger.info(`${protocols[name].title} listener ${extra.name} started`, { address: bound });
         }
       } else {
-        const limits = { ...transportLimits(config), connectionsMax };
+        const limits = { ...transportLimits(config, memory), connectionsMax };
         const network = await ports.loadNetwork();
         const admit = host.admitGuest.bind(host);
         const options = { ...ports, address, network, pool, gatekeeper, tls, limits, unavailable, admit };

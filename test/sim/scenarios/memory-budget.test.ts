@@ -77,7 +77,7 @@ test("topics are rejected before they are created, and only those that do not fi
 });
 
 test("new transactional ids are rejected until old ones expire, and a known id still commits", async () => {
-  await setBudget(250_000);
+  await setBudget(400_000);
   const commit = (id: string) => varve.transaction((tx) => tx.send("orders", { value: "v", partition: 0 }), { id });
   const { names, error } = await fill(commit);
   expect(error).toMatchObject(noMemory("transactional.id.expiration.ms"));
@@ -153,6 +153,19 @@ test("subscriptions fill only their own node, and those that it has still get me
   expect((await stage.subscriber(mqtt, "later", root)).errors).toEqual([]);
 });
 
+test("one user's flood of connections leaves space for those of another", async () => {
+  const other = await stage.user("other");
+  await setBudget(2 ** 30);
+  await setBudget(stage.budgetBytes * fillRatio([1]) + 600_000);
+  const logIn = async (login) => (await stage.dial(mqtt)).logIn(login);
+  let count = 0;
+  while (count < 200 && (await logIn(root))) count += 1;
+  expect(fillRatio([1])).toBeGreaterThan(1.08);
+  expect(fillRatio([1])).toBeLessThan(1.15);
+  expect(await logIn({ user: other, password })).toBe(true);
+  expect(await logIn(root)).toBe(false);
+});
+
 test("groups are rejected while there is still space for a failover, and each node can then fail", async () => {
   const commit = (groupId: string) => admin.groups.seek(groupId, "end", { topics: ["orders"] });
   await stage.run(commit("billing"));
@@ -179,7 +192,7 @@ test("groups are rejected while there is still space for a failover, and each no
   await stage.run(commit("later"));
 });
 
-test("dead-letter topics count as growth, and an existing queue gets its own at any fill", async () => {
+test("dead-letter topics count as growth, and that of an existing queue as essential", async () => {
   const create = (name: string) => stage.run(admin.createTopic({ name }));
   async function work(group: string, deadLetter: string): Promise<void> {
     const worker = varve.work("orders", { group, deadLetter }, () => {});
@@ -197,7 +210,11 @@ test("dead-letter topics count as growth, and an existing queue gets its own at 
   await work("texts", "failed-texts");
   await expect(create("failed-texts")).rejects.toMatchObject({ code: "TOPIC_ALREADY_EXISTS" });
 
-  await setBudget(stage.budgetBytes / 2);
+  const halfBytes = stage.budgetBytes / 2;
+  await setBudget(2 ** 30);
+  // The peers' reports of the small budget expire, which ends the count of what each owner has taken.
+  await world.runFor(30_000);
+  await setBudget(halfBytes);
   await expect(create("dlq.unknown")).rejects.toMatchObject(noMemory("topic dlq.unknown"));
   expect(await create("dlq.emails")).toMatchObject({ name: "dlq.emails" });
 });

@@ -49,7 +49,7 @@ export class Stage implements Time {
   /** Gets the nodes' HTTP requests. */
   post: HttpPost = async () => 404;
   /** The memory budget of each node. A change takes effect within a second. */
-  budgetBytes = 2 ** 30;
+  budgetBytes = 2 ** 31;
   readonly #plans: ReturnType<typeof planServers>;
   readonly #running = new Map<number, RunningServer>();
   #modules!: Awaited<ReturnType<typeof loadProtocolModules>>;

@@ -10,6 +10,7 @@ export const memoryOwners = [
   "catalog",
   "metadata",
   "gateways",
+  "clients",
 ] as const;
 export type MemoryOwner = (typeof memoryOwners)[number];
 
@@ -54,6 +55,11 @@ export interface MemoryGate {
   rejectionOfNew(what: string, use?: MemoryUse): Failure | undefined;
   /** Why an existing entity may not grow, if so. This starts only well after new ones are rejected. */
   rejectionOfGrowth(what: string): Failure | undefined;
+  /**
+   * Why an addition is rejected without which existing work would stall or repeat, if so. The owner must have
+   * grown by a good part of a full budget first, so this stops only a flood of such additions.
+   */
+  rejectionOfEssential(what: string): Failure | undefined;
   /** Whether the matching call above would fail. It does not count as a rejection, so it may be polled. */
   wouldReject(kind: "new" | "growth"): boolean;
 }
@@ -62,6 +68,8 @@ export interface StateMemory {
   /** Counts the source for the rest of the node's lifetime. An owner may have several. */
   add(owner: MemoryOwner, source: MemorySource): void;
   gate(owner: MemoryOwner): MemoryGate;
+  /** `scaledLimit` for this node. */
+  limit(bytesMax: number): number;
 }
 
 /** How much long-lived state a node may hold. */
@@ -74,6 +82,21 @@ export interface MemoryCapacity {
 /** The port that sizes a node's budget. The node passes its own use, which other nodes in its process then lack. */
 export type MeasureCapacity = (use: Required<MemoryUse>) => MemoryCapacity;
 
+/** The budget of a node with a heap of 1 GiB in a container of 4 GiB, rounded down. */
+const largeNode: MemoryCapacity = { heapBytes: 2 ** 29 * 1.25, totalBytes: 2 ** 31 * 1.25 };
+/** The largest message fits into this. */
+const scaledBytesMin = 16_777_216;
+
+/**
+ * Sizes a node's limit on requests in progress or on a cache. These live outside the budget, in a part
+ * of the memory that shrinks with it.
+ * @param bytesMax the limit on a large node.
+ */
+export function scaledLimit({ heapBytes, totalBytes }: MemoryCapacity, bytesMax: number): number {
+  const scale = Math.min(heapBytes / largeNode.heapBytes, totalBytes / largeNode.totalBytes);
+  return Math.min(bytesMax, Math.max(scaledBytesMin, Math.floor(scale * bytesMax)));
+}
+
 export function totalUse<Item>(items: Iterable<Item>, useOf: (item: Item) => MemoryUse): Required<MemoryUse> {
   const sum = { heapBytes: 0, bufferBytes: 0 };
   for (const item of items) {
@@ -82,6 +105,18 @@ export function totalUse<Item>(items: Iterable<Item>, useOf: (item: Item) => Mem
     sum.bufferBytes += bufferBytes;
   }
   return sum;
+}
+
+/** The source for the connections of one listener. */
+export function connectionMemory(
+  protocol: string,
+  count: () => number,
+  each: { readonly heap: number; readonly native: number },
+): MemorySource {
+  return {
+    use: () => ({ heapBytes: count() * each.heap, bufferBytes: count() * each.native }),
+    holders: () => [{ name: `${count()} ${protocol} connections`, amount: count() * each.heap }],
+  };
 }
 
 export function resourceHolder(type: AclResource["type"], name: string, amount: number): Holder {

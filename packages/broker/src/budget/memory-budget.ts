@@ -12,9 +12,18 @@ import {
   type MemoryUse,
   memoryOwners,
   type StateMemory,
+  scaledLimit,
 } from "@varve/runtime";
 import { bytesOf, type Forecast, fillRatio, forecasts, type Succession } from "./forecast.ts";
-import { type Addition, closedRatio, forbids, forecastText, harmlessShare, remedyText } from "./pressure.ts";
+import {
+  type Addition,
+  closedRatio,
+  forbids,
+  forecastText,
+  harmlessShare,
+  type NodeRole,
+  remedyText,
+} from "./pressure.ts";
 
 /** A gate assesses again once the state has changed by this share of the budget. */
 const reassessmentShare = 0.002;
@@ -24,6 +33,7 @@ const unlimited = { heapBytes: Number.MAX_SAFE_INTEGER, totalBytes: Number.MAX_S
 
 export interface MemoryBudgetOptions {
   readonly nodeId: NodeId;
+  readonly role: NodeRole;
   readonly clock: Pick<Clock, "monotonicMs">;
   /** Without it, the budget is unlimited. */
   readonly capacity: MeasureCapacity | undefined;
@@ -34,7 +44,7 @@ export interface MemoryBudgetOptions {
 export interface Assessment {
   readonly use: Required<MemoryUse>;
   /** See `Addition.grown`. */
-  readonly grown: MemoryUse;
+  readonly grown: ReadonlyMap<MemoryOwner, MemoryUse>;
   readonly report: MemoryReport;
   /** Fullest first. */
   readonly forecasts: readonly Forecast[];
@@ -47,8 +57,8 @@ export class MemoryBudget implements StateMemory {
   readonly #sources: { readonly owner: MemoryOwner; readonly source: MemorySource }[] = [];
   readonly #peers = new Map<NodeId, MemoryReport & { readonly atMs: number }>();
   #latest: Assessment | undefined;
-  /** The use from which `Assessment.grown` counts. Loading or unloading a partition resets it. */
-  #baseline = { heapBytes: 0, bufferBytes: 0 };
+  /** The use from which each owner's growth counts. Loading or unloading one of its partitions resets it. */
+  readonly #baselines = new Map<MemoryOwner, Required<MemoryUse> & { readonly ledCount: number }>();
 
   constructor(options: MemoryBudgetOptions) {
     this.#options = options;
@@ -62,8 +72,13 @@ export class MemoryBudget implements StateMemory {
     return {
       rejectionOfNew: (what, use) => this.#rejection(owner, "new", what, use),
       rejectionOfGrowth: (what) => this.#rejection(owner, "growth", what, undefined),
+      rejectionOfEssential: (what) => this.#rejection(owner, "essential", what, undefined),
       wouldReject: (kind) => this.#forbidding(owner, kind) !== undefined,
     };
+  }
+
+  limit(bytesMax: number): number {
+    return scaledLimit(this.#options.capacity?.(this.use()) ?? unlimited, bytesMax);
   }
 
   /** A peer's report counts from the next assessment. */
@@ -90,11 +105,8 @@ export class MemoryBudget implements StateMemory {
     const { heapBytes, totalBytes } = capacity?.(use) ?? unlimited;
     const report = { nodeId, heapBudgetBytes: heapBytes, totalBudgetBytes: totalBytes, ...this.#entries() };
     const all = forecasts(report, this.#peers, succession);
-    if (fillRatio(all[0]!) < closedRatio || report.led.length !== this.#latest?.report.led.length) this.#baseline = use;
-    const grown = {
-      heapBytes: use.heapBytes - this.#baseline.heapBytes,
-      bufferBytes: use.bufferBytes - this.#baseline.bufferBytes,
-    };
+    const isClosed = fillRatio(all[0]!) >= closedRatio;
+    const grown = new Map(memoryOwners.map((owner) => [owner, this.#growthOf(owner, report, isClosed)]));
     this.#latest = { use, grown, report, forecasts: all, own: all.find((forecast) => forecast.nodeId === nodeId)! };
     return this.#latest;
   }
@@ -128,6 +140,13 @@ export class MemoryBudget implements StateMemory {
       if (bytesOf(bound, source.use()) >= harmlessShare * budgetBytes) source.shed?.();
   }
 
+  #growthOf(owner: MemoryOwner, { led }: MemoryReport, isClosed: boolean): MemoryUse {
+    const now = { ...this.use(owner), ledCount: led.filter((entry) => entry.owner === owner).length };
+    if (!isClosed || now.ledCount !== this.#baselines.get(owner)?.ledCount) this.#baselines.set(owner, now);
+    const before = this.#baselines.get(owner)!;
+    return { heapBytes: now.heapBytes - before.heapBytes, bufferBytes: now.bufferBytes - before.bufferBytes };
+  }
+
   #forbidding(owner: MemoryOwner, kind: Addition["kind"], use?: MemoryUse): Forecast | undefined {
     const { forecasts: all, grown } = this.current;
     return all.find((forecast) => forbids(forecast, owner, kind === "new" ? { kind, use } : { kind, grown }));
@@ -141,8 +160,9 @@ export class MemoryBudget implements StateMemory {
   ): Failure | undefined {
     const full = this.#forbidding(owner, kind, use);
     if (full === undefined) return undefined;
-    this.#options.onRejection(owner);
-    const message = `there is no memory for ${what}: ${forecastText(full)}. To free memory, ${remedyText(full)}`;
+    const { role, onRejection } = this.#options;
+    onRejection(owner);
+    const message = `there is no memory for ${what}: ${forecastText(full, role)}. To free memory, ${remedyText(full, role)}`;
     return { code: "POLICY_VIOLATION", message };
   }
 

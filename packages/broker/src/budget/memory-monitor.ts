@@ -1,4 +1,4 @@
-// Runs a broker's memory budget: exchanges reports with its successors, sheds, logs, and serves metrics and health.
+// Runs a node's memory budget: exchanges reports with its successors, sheds, logs, and serves metrics and health.
 
 import type { MemoryReport } from "@varve/api";
 import { failureOf, type NodeId } from "@varve/model";
@@ -17,14 +17,26 @@ import type { LocalFinding } from "../health/health-sources.ts";
 import { bytesOf, fillRatio, successionOf } from "./forecast.ts";
 import { HolderSearch } from "./largest-holders.ts";
 import { type Assessment, MemoryBudget } from "./memory-budget.ts";
-import { closedRatio, forecastText, largestOwner, remedyText, sheddingRatio, sizeText } from "./pressure.ts";
+import {
+  closedRatio,
+  forecastText,
+  largestOwner,
+  type NodeRole,
+  remedyText,
+  sheddingRatio,
+  sizeText,
+} from "./pressure.ts";
 import { ShardLoads } from "./shard-loads.ts";
 
 const assessmentIntervalMs = 1_000;
 const exchangeTimeoutMs = 3_000;
 const warningIntervalMs = 600_000;
 
-export interface MemoryMonitorOptions extends Pick<BrokerContext, "nodeId" | "clock" | "metadata" | "peers"> {
+export interface MemoryMonitorOptions extends Pick<BrokerContext, "nodeId" | "clock"> {
+  readonly role: NodeRole;
+  readonly metadata: Pick<BrokerContext["metadata"], "image">;
+  /** A node that is only a controller leads nothing, and so has no successors to call. */
+  readonly peers?: BrokerContext["peers"];
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly capacity: MeasureCapacity | undefined;
@@ -59,7 +71,7 @@ export class MemoryMonitor {
         metadata.image.topics.get(topicId)?.partitions.get(partition)?.replicas[0],
     });
     metrics.gauge(
-      { name: "varve_memory_budget_bytes", help: "Memory that this broker's long-lived state may take." },
+      { name: "varve_memory_budget_bytes", help: "Memory that this node's long-lived state may take." },
       () => budget.current.own.budgetBytes,
     );
     metrics.gauge(
@@ -94,8 +106,8 @@ export class MemoryMonitor {
     if (ratio < limitWarningRatio) return [];
     const owner = largestOwner(forecast);
     const rejected = ratio < closedRatio ? "that owner's new state" : "new state of every large owner";
-    const what = `${forecastText(forecast)}; ${ratio < 1 ? "at 100%, " : ""}broker ${nodeId} rejects ${rejected}`;
-    const remedy = remedyText(forecast);
+    const what = `${forecastText(forecast, "broker")}; ${ratio < 1 ? "at 100%, " : ""}broker ${nodeId} rejects ${rejected}`;
+    const remedy = remedyText(forecast, "broker");
     const subject = { text: `the memory for ${owner} on broker ${nodeId}`, remedy };
     return [
       ...this.loads.findings(),
@@ -105,7 +117,7 @@ export class MemoryMonitor {
   }
 
   async #run(): Promise<void> {
-    const { clock, closeSignal } = this.#options;
+    const { role, clock, closeSignal } = this.#options;
     const warnings = new ThrottledLogger(this.#options, { intervalMs: warningIntervalMs });
     for (;;) {
       await sleep(clock, assessmentIntervalMs, closeSignal);
@@ -114,7 +126,7 @@ export class MemoryMonitor {
       const ratio = fillRatio(own);
       if (ratio >= limitWarningRatio) {
         const message = ratio < 1 ? "the memory budget is nearly full" : "the memory budget is full";
-        warnings.warn(message, { use: forecastText(own), remedy: remedyText(own) }, message);
+        warnings.warn(message, { use: forecastText(own, role), remedy: remedyText(own, role) }, message);
       }
       if (ratio >= sheddingRatio) this.budget.shed();
       this.#report(assessment);
@@ -132,7 +144,7 @@ export class MemoryMonitor {
 
   async #send(nodeId: NodeId, report: MemoryReport): Promise<void> {
     const { clock, peers, closeSignal } = this.#options;
-    const call = (signal: AbortSignal) => peers.node(nodeId).exchangeMemory(report, signal);
+    const call = (signal: AbortSignal) => peers!.node(nodeId).exchangeMemory(report, signal);
     // A derived signal keeps one listener per successor off the broker's own.
     this.budget.receive(await attempt(clock, exchangeTimeoutMs, AbortSignal.any([closeSignal]), call));
   }

@@ -1,23 +1,43 @@
-// Counts the metadata and the local replicas in the memory budget, and admits new partitions.
+// Counts the metadata and the local replicas in the memory budget, and admits the changes that enlarge them.
 
-import type { NewTopic, Outcome, PartitionTarget } from "@varve/api";
-import { effectiveSetting, topicByName } from "@varve/metadata";
-import { type Failure, throwIfFailed } from "@varve/model";
-import { type Holder, type MemoryGate, type MemoryUse, resourceHolder, totalUse } from "@varve/runtime";
-import type { BrokerContext } from "../context.ts";
+import type { ControllerApi, NewTopic, Outcome, PartitionTarget } from "@varve/api";
+import { effectiveSetting, type MetadataImage, topicByName } from "@varve/metadata";
+import { type Failure, type NodeId, throwIfFailed } from "@varve/model";
+import {
+  type Holder,
+  type MemoryGate,
+  type MemoryUse,
+  resourceHolder,
+  type StateMemory,
+  totalUse,
+} from "@varve/runtime";
+import { ImageSize, partitionBytes, textsBytes, topicBytes } from "./image-size.ts";
 
 /** An open log with its partition and its replication state. */
 const replicaBytes = { heap: 12_000, buffers: 4_000 };
-/** In the metadata image. */
-const heapBytesOf = { topic: 800, partition: 400, user: 1_500, acl: 400, quota: 200 };
+/** A change of settings up to this size is essential, so that a queue can be paused or a retention lowered. */
+const essentialSettingsBytes = 8_192;
 const deadLetterPrefix = "dlq.";
 
-type Context = Pick<BrokerContext, "link" | "memory" | "metadata" | "nodeId" | "partitions" | "settings">;
+/** The calls of clients that can enlarge the metadata. Quotas are few and small, and they help against a flood. */
+export type MetadataChanges = Pick<
+  ControllerApi,
+  "createTopics" | "createPartitions" | "alterConfigs" | "alterSettings" | "alterUsers" | "createAcls"
+>;
 
-type TopicAdmission = BrokerContext["topicAdmission"];
-
-/** Resolves to no settings for an unknown queue. */
-type DescribeQueueConfig = (groupId: string, signal: AbortSignal) => Promise<ReadonlyMap<string, string>>;
+export interface MetadataMemoryOptions {
+  readonly nodeId: NodeId;
+  readonly controller: MetadataChanges;
+  readonly memory: StateMemory;
+  readonly metadata: { readonly image: MetadataImage };
+  readonly settings: Parameters<typeof effectiveSetting>[1];
+  /** Undefined on a node that is only a controller. */
+  readonly broker?: {
+    readonly partitions: { readonly count: number };
+    /** Resolves to no settings for an unknown queue. */
+    describeQueueConfig(groupId: string, signal: AbortSignal): Promise<ReadonlyMap<string, string>>;
+  };
+}
 
 interface Addition {
   readonly name: string;
@@ -26,30 +46,63 @@ interface Addition {
   readonly use: MemoryUse;
 }
 
-export class MetadataMemory implements TopicAdmission {
-  readonly #context: Context;
+export class MetadataMemory implements MetadataChanges {
+  readonly #options: MetadataMemoryOptions;
   readonly #gate: MemoryGate;
-  readonly #describeQueueConfig: DescribeQueueConfig;
+  readonly #imageSize = new ImageSize();
   /** Admitted and not yet finished. Concurrent requests must not each count on the same free memory. */
   readonly #pending = new Set<Addition>();
 
-  constructor(context: Context, describeQueueConfig: DescribeQueueConfig) {
-    this.#context = context;
-    this.#describeQueueConfig = describeQueueConfig;
-    this.#gate = context.memory.gate("metadata");
-    context.memory.add("metadata", { use: () => this.#use(), holders: () => this.#holders() });
+  constructor(options: MetadataMemoryOptions) {
+    const { memory, metadata, broker } = options;
+    this.#options = options;
+    this.#gate = memory.gate("metadata");
+    memory.add("metadata", {
+      use: () => useOf(this.#imageSize.heapBytesOf(metadata.image), broker?.partitions.count ?? 0),
+      holders: () => this.#holders(),
+    });
   }
+
+  readonly alterConfigs: MetadataChanges["alterConfigs"] = async (change, signal) => {
+    this.#admitSettings(change.set);
+    return this.#options.controller.alterConfigs(change, signal);
+  };
+
+  readonly alterSettings: MetadataChanges["alterSettings"] = async (change, signal) => {
+    this.#admitSettings(change.set);
+    return this.#options.controller.alterSettings(change, signal);
+  };
+
+  /** Users and ACLs count as growth, so that a flood of other state does not lock an operator out. */
+  readonly alterUsers: MetadataChanges["alterUsers"] = async (changes, signal) => {
+    const { controller, metadata } = this.#options;
+    const adds = changes.some(
+      ({ name, set, addAccessKey }) =>
+        addAccessKey !== undefined || (set.length > 0 && !metadata.image.users.has(name)),
+    );
+    if (adds) throwIfFailed(this.#gate.rejectionOfGrowth("more users or access keys"));
+    return controller.alterUsers(changes, signal);
+  };
+
+  readonly createAcls: MetadataChanges["createAcls"] = async (acls, signal) => {
+    throwIfFailed(this.#gate.rejectionOfGrowth("more ACLs"));
+    return this.#options.controller.createAcls(acls, signal);
+  };
 
   async createTopics(
     topics: readonly NewTopic[],
     validateOnly: boolean,
     signal: AbortSignal,
-  ): ReturnType<TopicAdmission["createTopics"]> {
-    const { link, metadata } = this.#context;
+  ): ReturnType<MetadataChanges["createTopics"]> {
+    const { controller, metadata } = this.#options;
     // An existing queue or group needs its dead-letter topic to go on. Clients create each one by itself.
     const isGrowth = topics.length === 1 && isDeadLetterTopic(topics[0]!);
-    if (isGrowth && this.#gate.wouldReject("growth") && (await this.#isNamedByQueue(topics[0]!, signal)))
-      return link.createTopics(topics, validateOnly, signal);
+    const isEssential =
+      isGrowth && this.#gate.wouldReject("growth") && (await this.#isNamedByQueue(topics[0]!, signal));
+    const rejectionOf = (what: string, use: MemoryUse) => {
+      if (isEssential) return this.#gate.rejectionOfEssential(what);
+      return isGrowth ? this.#gate.rejectionOfGrowth(what) : this.#gate.rejectionOfNew(what, use);
+    };
     const admitted: Addition[] = [];
     const rejections = new Map<NewTopic, Failure>();
     let promised = this.#promised();
@@ -57,8 +110,7 @@ export class MetadataMemory implements TopicAdmission {
       if (metadata.image.topicIds.has(topic.name)) continue;
       const addition = this.#creation(topic);
       const use = totalUse([promised, addition.use], (part) => part);
-      const what = `topic ${topic.name} with ${addition.partitionCount} partitions`;
-      const rejection = isGrowth ? this.#gate.rejectionOfGrowth(what) : this.#gate.rejectionOfNew(what, use);
+      const rejection = rejectionOf(`topic ${topic.name} with ${addition.partitionCount} partitions`, use);
       if (rejection !== undefined) rejections.set(topic, rejection);
       else {
         admitted.push(addition);
@@ -67,9 +119,10 @@ export class MetadataMemory implements TopicAdmission {
     }
     return this.#whilePending(validateOnly ? [] : admitted, async () => {
       // An invalid topic gets the controller's error, which more memory would not fix.
-      const checked = rejections.size === 0 ? [] : [...(await link.createTopics([...rejections.keys()], true, signal))];
+      const checked =
+        rejections.size === 0 ? [] : [...(await controller.createTopics([...rejections.keys()], true, signal))];
       const accepted = topics.filter((topic) => !rejections.has(topic));
-      const created = [...(await link.createTopics(accepted, validateOnly, signal))];
+      const created = [...(await controller.createTopics(accepted, validateOnly, signal))];
       return topics.map((topic) => {
         const failure = rejections.get(topic);
         return failure === undefined ? created.shift()! : failedOr(checked.shift(), failure);
@@ -83,16 +136,16 @@ export class MetadataMemory implements TopicAdmission {
     validateOnly: boolean,
     signal: AbortSignal,
   ): Promise<void> {
-    const { link, metadata } = this.#context;
+    const { controller, metadata } = this.#options;
     const partitions = topicByName(metadata.image, name)?.partitions;
     const partitionCount = typeof target === "number" ? target : target.partitionCount;
     const addedCount = Math.max(0, partitionCount - (partitions?.size ?? 0));
-    const use = this.#expectedUse(0, addedCount, partitions?.get(0)?.replicas.length ?? 1);
+    const use = this.#expectedUse(addedCount, partitions?.get(0)?.replicas.length ?? 1);
     const total = totalUse([this.#promised(), use], (part) => part);
     const rejection = this.#gate.rejectionOfNew(`${addedCount} more partitions of topic ${name}`, total);
     const isDryRun = validateOnly || rejection !== undefined;
     await this.#whilePending(isDryRun ? [] : [{ name, partitionCount, use }], () =>
-      link.createPartitions(name, target, isDryRun, signal),
+      controller.createPartitions(name, target, isDryRun, signal),
     );
     throwIfFailed(rejection);
   }
@@ -100,7 +153,10 @@ export class MetadataMemory implements TopicAdmission {
   /** A worker also creates `dlq.GROUP` for a new queue, so the name alone would let a flood of queues through. */
   async #isNamedByQueue({ name }: NewTopic, signal: AbortSignal): Promise<boolean> {
     if (!name.startsWith(deadLetterPrefix) || name === deadLetterPrefix) return false;
-    const config = await this.#describeQueueConfig(name.slice(deadLetterPrefix.length), signal);
+    const { broker } = this.#options;
+    // A controller knows no queues. The broker that forwards the request has asked its own budget.
+    if (broker === undefined) return true;
+    const config = await broker.describeQueueConfig(name.slice(deadLetterPrefix.length), signal);
     return config.get("errors.deadletterqueue.topic.name") === name;
   }
 
@@ -115,41 +171,45 @@ export class MetadataMemory implements TopicAdmission {
 
   /** The pending additions that the metadata does not show yet. Many clients may create the same topic at once. */
   #promised(): MemoryUse {
-    const { image } = this.#context.metadata;
+    const { image } = this.#options.metadata;
     const byName = new Map<string, MemoryUse>();
     for (const { name, partitionCount, use } of this.#pending)
       if ((topicByName(image, name)?.partitions.size ?? 0) < partitionCount) byName.set(name, use);
     return totalUse(byName.values(), (use) => use);
   }
 
-  #creation({ name, assignments, ...counts }: NewTopic): Addition {
-    const { metadata, settings } = this.#context;
+  #creation({ name, assignments, config, ...counts }: NewTopic): Addition {
+    const { metadata, settings } = this.#options;
     const setting = (key: "num.partitions" | "default.replication.factor") =>
       effectiveSetting(metadata.image, settings, key);
     const partitionCount = assignments?.length ?? counts.partitionCount ?? setting("num.partitions");
     const factor = assignments?.[0]?.length ?? counts.replicationFactor ?? setting("default.replication.factor");
-    return { name, partitionCount, use: this.#expectedUse(1, Math.max(0, partitionCount), Math.max(1, factor)) };
+    const use = this.#expectedUse(Math.max(0, partitionCount), Math.max(1, factor), topicBytes(name, config, 0));
+    return { name, partitionCount, use };
   }
 
   /** Assumes that the replicas spread evenly over the brokers. */
-  #expectedUse(topicCount: number, partitionCount: number, replicationFactor: number): MemoryUse {
-    const share = Math.min(1, replicationFactor / this.#context.metadata.image.brokers.size);
-    return useOf(topicCount, partitionCount, share * partitionCount);
+  #expectedUse(partitionCount: number, replicationFactor: number, otherBytes = 0): MemoryUse {
+    const { metadata, broker } = this.#options;
+    const share = broker === undefined ? 0 : Math.min(1, replicationFactor / metadata.image.brokers.size);
+    return useOf(otherBytes + partitionCount * partitionBytes, share * partitionCount);
   }
 
-  #use(): MemoryUse {
-    const { topics, partitionCount, users, acls, quotas } = this.#context.metadata.image;
-    const { heapBytes, bufferBytes } = useOf(topics.size, partitionCount, this.#context.partitions.count);
-    const securityBytes = users.size * heapBytesOf.user + acls.size * heapBytesOf.acl + quotas.size * heapBytesOf.quota;
-    return { heapBytes: heapBytes + securityBytes, bufferBytes };
+  #admitSettings(texts: ReadonlyMap<string, string>): void {
+    if (textsBytes(texts) > essentialSettingsBytes) throwIfFailed(this.#gate.rejectionOfGrowth("long settings"));
+    else if (texts.size > 0) throwIfFailed(this.#gate.rejectionOfEssential("more settings"));
   }
 
   *#holders(): Iterable<Holder> {
-    const { metadata, nodeId } = this.#context;
-    for (const { name, partitions } of metadata.image.topics.values()) {
+    const { metadata, nodeId } = this.#options;
+    for (const { name, configTexts, partitions } of metadata.image.topics.values()) {
       let replicaCount = 0;
       for (const { replicas } of partitions.values()) if (replicas.includes(nodeId)) replicaCount += 1;
-      yield resourceHolder("topic", name, useOf(1, partitions.size, replicaCount).heapBytes);
+      yield resourceHolder(
+        "topic",
+        name,
+        useOf(topicBytes(name, configTexts, partitions.size), replicaCount).heapBytes,
+      );
     }
   }
 }
@@ -161,8 +221,7 @@ function isDeadLetterTopic({ name, partitionCount, assignments, config }: NewTop
   return name.startsWith(deadLetterPrefix) || (config.get("retention.ms") === "-1" && config.has("max.message.bytes"));
 }
 
-function useOf(topicCount: number, partitionCount: number, replicaCount: number): Required<MemoryUse> {
-  const imageBytes = topicCount * heapBytesOf.topic + partitionCount * heapBytesOf.partition;
+function useOf(imageBytes: number, replicaCount: number): Required<MemoryUse> {
   return { heapBytes: imageBytes + replicaCount * replicaBytes.heap, bufferBytes: replicaCount * replicaBytes.buffers };
 }
 

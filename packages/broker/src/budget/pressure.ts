@@ -1,15 +1,21 @@
 // The rules of a memory budget that fills up, and the words for them. Pure.
 
-import type { MemoryOwner, MemoryUse } from "@varve/runtime";
+import { type MemoryOwner, type MemoryUse, totalUse } from "@varve/runtime";
 import { bytesOf, type Forecast } from "./forecast.ts";
 
 /** Owners drop what they can load again. At 1, the largest owner gets no new entities. */
 export const sheddingRatio = 0.9;
 /** No owner gets new entities, or else each could grow until it is the largest. */
 export const closedRatio = 1.05;
-/** Existing entities stop growing. The space below is theirs alone, so a flood of new ones does not stop them. */
-const criticalRatio = 1.1;
-/** See `Addition.grown`. */
+/**
+ * The space from `closedRatio` up to here is the reserve of existing entities. An owner gets more of it only
+ * while it has taken less than is free. So a flood in one owner takes half, and leaves the rest to the others.
+ */
+export const exhaustedRatio = 1.15;
+/**
+ * An upgrade or an election can use up the reserve at once, and that alone must not stop existing work.
+ * Essential additions, clients, and any growth that only a failover would not hold, may always take this share.
+ */
 const assuredGrowthShare = 0.03;
 /** An owner below this share of the budget endangers nothing, and is never rejected or shed. */
 export const harmlessShare = 0.02;
@@ -20,34 +26,42 @@ const remedies: Readonly<Record<MemoryOwner, string>> = {
   producers: "reuse producers, or lower producer.id.expiration.ms",
   queues: "finish or purge waiting jobs, or delete unused queues with `varve queue rm`",
   catalog: "delete unused schedules, schemas, retained messages, sessions or declarations",
-  metadata: "delete unused topics with `varve topic rm`",
+  metadata: "delete unused topics with `varve topic rm`, or unused users and ACLs",
   gateways: "close unused connections and subscriptions",
+  clients: "close unused clients, or spread them over more brokers",
 };
+
+/** How messages name the node. A node with both roles has the budget of a broker. */
+export type NodeRole = "broker" | "controller";
 
 export type Addition =
   | { readonly kind: "new"; readonly use?: MemoryUse | undefined }
   | {
-      readonly kind: "growth";
-      /**
-       * By how much the local state has grown since new entities were stopped. An upgrade or an election
-       * can put a failover's forecast far above the budget at once. That alone must not stop existing work.
-       */
-      readonly grown: MemoryUse;
+      readonly kind: "growth" | "essential";
+      /** By how much each owner's local state has grown since new entities were stopped. */
+      readonly grown: ReadonlyMap<MemoryOwner, MemoryUse>;
     };
 
 /** Whether the forecast forbids an addition to the owner's state on the local broker. */
 export function forbids(forecast: Forecast, owner: MemoryOwner, addition: Addition): boolean {
   const { bound, budgetBytes, usedBytes, owners, localOwners, failedId } = forecast;
   // The clients of a restarted node must all get back in, so a possible failover does not keep them out.
-  if (owner === "gateways" && failedId !== undefined) return false;
+  if ((owner === "gateways" || owner === "clients") && failedId !== undefined) return false;
   const addedBytes = addition.kind === "new" && addition.use !== undefined ? bytesOf(bound, addition.use) : 0;
   const ratio = (usedBytes + addedBytes) / budgetBytes;
   if (ratio < 1 || localOwners?.has(owner) === false) return false;
   const ownedBytes = (owners.get(owner) ?? 0) + addedBytes;
   if (ownedBytes < harmlessShare * budgetBytes) return false;
   if (addition.kind === "new") return ratio >= closedRatio || ownedBytes >= Math.max(...owners.values());
-  if (ratio < criticalRatio) return false;
-  return failedId === undefined || bytesOf(bound, addition.grown) >= assuredGrowthShare * budgetBytes;
+  const shareOf = (use: MemoryUse) => bytesOf(bound, use) / budgetBytes;
+  const grown = shareOf(addition.grown.get(owner)!);
+  if (addition.kind === "essential") return ratio >= exhaustedRatio && grown >= assuredGrowthShare;
+  // An operator has to connect to free memory.
+  if (owner === "clients" && grown < assuredGrowthShare) return false;
+  if (failedId !== undefined && shareOf(totalUse(addition.grown.values(), (use) => use)) < assuredGrowthShare)
+    return false;
+  // An owner that has shrunk may take that space back at any fill, as clients do when they reconnect.
+  return Math.min(grown, ratio - closedRatio) >= Math.max(0, exhaustedRatio - ratio);
 }
 
 export function largestOwner({ owners }: Forecast): string {
@@ -58,17 +72,17 @@ export function sizeText(bytes: number): string {
   return bytes < 10 * 1_048_576 ? `${Math.ceil(bytes / 1_024)} KiB` : `${Math.round(bytes / 1_048_576)} MiB`;
 }
 
-export function forecastText(forecast: Forecast): string {
+export function forecastText(forecast: Forecast, role: NodeRole): string {
   const { nodeId, failedId, budgetBytes, usedBytes, inheritedBytes, owners } = forecast;
   const percent = Math.floor((100 * usedBytes) / budgetBytes);
   const reserve =
     failedId === undefined ? "" : `, counting ${sizeText(inheritedBytes)} that it inherits if broker ${failedId} fails`;
   const owner = largestOwner(forecast);
-  return `broker ${nodeId} uses ${percent}% of its memory budget of ${sizeText(budgetBytes)}${reserve}; the largest owner is ${owner}, with ${sizeText(owners.get(owner) ?? 0)}`;
+  return `${role} ${nodeId} uses ${percent}% of its memory budget of ${sizeText(budgetBytes)}${reserve}; the largest owner is ${owner}, with ${sizeText(owners.get(owner) ?? 0)}`;
 }
 
-export function remedyText(forecast: Forecast): string {
+export function remedyText(forecast: Forecast, role: NodeRole): string {
   const more = forecast.bound === "heap" ? "a larger heap with NODE_OPTIONS=--max-old-space-size=MIB" : "more memory";
   const remedy = remedies[largestOwner(forecast) as MemoryOwner] ?? "delete unused state";
-  return `${remedy}; or give the brokers ${more}`;
+  return `${remedy}; or give the ${role}s ${more}`;
 }

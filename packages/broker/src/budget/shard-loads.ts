@@ -7,10 +7,8 @@ import { type Clock, sleep } from "@varve/runtime";
 import type { LocalFinding } from "../health/health-sources.ts";
 import { bytesOf, type Forecast, fillRatio } from "./forecast.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
-import { harmlessShare } from "./pressure.ts";
+import { exhaustedRatio, harmlessShare } from "./pressure.ts";
 
-/** Above what growth can reach, so that the failure of one peer defers nothing. */
-const deferralRatio = 1.15;
 /** A generous guess at a shard's memory for each byte of its log. It only limits concurrent loads. */
 const memoryPerLogByte = 8;
 const pollMs = 100;
@@ -71,7 +69,8 @@ export class ShardLoads {
   #isDeferred(id: PartitionId): boolean {
     const { nodeId, budget, preferredLeaderOf } = this.#options;
     const fullest = this.#present()[0]!;
-    if (fillRatio(fullest) < deferralRatio) return false;
+    // Growth stops below this ratio, so the failure of one peer defers nothing.
+    if (fillRatio(fullest) < exhaustedRatio) return false;
     if (preferredLeaderOf(id) !== nodeId) return true;
     const inherited = budget.current.report.led.filter((entry) => preferredLeaderOf(entry.id) !== nodeId);
     const inheritedBytes = inherited.reduce((sum, entry) => sum + bytesOf(fullest.bound, entry), 0);

@@ -4,7 +4,7 @@ import type { CatalogApi } from "@varve/api";
 import type { ExpiryGate } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
 import type { NodeId, PartitionId, ServerConfig } from "@varve/model";
-import type { Clock, Entropy, Logger, Semaphore } from "@varve/runtime";
+import type { Clock, Entropy, Logger, Semaphore, StateMemory } from "@varve/runtime";
 import type { Archive } from "@varve/tiered";
 import type { PeerLinks } from "../coordinators/peer-links.ts";
 import type { HealthSources } from "../health/health-sources.ts";
@@ -17,6 +17,7 @@ export interface TieringContext {
     readonly metadata: { readonly image: MetadataImage };
     readonly peers: PeerLinks;
     readonly health: HealthSources;
+    readonly memory: Pick<StateMemory, "limit">;
     /** Undefined on a node that has no peers. */
     readonly repairs: Pick<Repairs, "isLost"> | undefined;
   };

@@ -38,12 +38,14 @@ interface Slot {
 
 export class RemoteFetches {
   readonly #clock: Clock;
+  readonly #bytesMax: number;
   readonly #slots = new Map<string, Slot>();
   #reservedBytes = 0;
   #released: PromiseWithResolvers<void> | undefined;
   #isClosed = false;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, bytesMax: number) {
+    this.#bytesMax = bytesMax;
     this.#clock = clock;
   }
 
@@ -65,7 +67,7 @@ export class RemoteFetches {
   #start(key: string, history: TieredHistory, { from, maxBytes, isCommitted, memory }: RemoteFetch): RemoteOutcome {
     const bytesMax = Math.min(maxBytes, remoteReadBytesMax);
     const reservedBytes = Math.max(bytesMax, reservedBytesMin);
-    if (this.#reservedBytes + reservedBytes > remoteFetchBytesMax) {
+    if (this.#reservedBytes + reservedBytes > this.#bytesMax) {
       this.#released ??= Promise.withResolvers();
       return { kind: "pending", ready: this.#released.promise };
     }

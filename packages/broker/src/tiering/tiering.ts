@@ -11,7 +11,7 @@ import type { LocalFinding } from "../health/health-sources.ts";
 import type { TieringContext } from "./context.ts";
 import { purgeFinding, replicaFinding } from "./findings.ts";
 import { missingArchive } from "./missing-archive.ts";
-import { RemoteFetches } from "./remote-fetches.ts";
+import { RemoteFetches, remoteFetchBytesMax } from "./remote-fetches.ts";
 import type { TierLeader } from "./tier-leader.ts";
 import { TieredReplica } from "./tiered-replica.ts";
 import { TopicPurger } from "./topic-purger.ts";
@@ -45,7 +45,7 @@ export class Tiering {
       uploads: new Semaphore(concurrentUploadsMax),
       cleanups: new Semaphore(concurrentCleanupsMax),
     };
-    this.fetches = new RemoteFetches(clock);
+    this.fetches = new RemoteFetches(clock, broker.memory.limit(remoteFetchBytesMax));
     catalog.host(tombstoneTable, (tombstones) => {
       this.#purger = new TopicPurger(this.#context, tombstones);
       return this.#purger;

@@ -7,5 +7,8 @@ import { managementService } from "./service.ts";
 
 export const start: StartProtocol = (context) => {
   const exchanges = exchangesOf(context);
-  return serveHttp({ ...managementService(context), close: (signal) => exchanges.close(signal) });
+  return serveHttp(
+    { ...managementService(context), close: (signal) => exchanges.close(signal) },
+    context.gateway.memory,
+  );
 };

@@ -11,7 +11,10 @@ export const start: StartProtocol = (context) => {
   const node: AmqpNode = {
     context,
     exchanges: exchangesOf(context),
-    bufferMemory: new FairPool("bytes for incomplete messages and transactions", nodeBufferBytesMax),
+    bufferMemory: new FairPool(
+      "bytes for incomplete messages and transactions",
+      context.gateway.memory.limit(nodeBufferBytesMax),
+    ),
     closing: new Set(),
   };
   return {

@@ -11,7 +11,7 @@ import { type ClientLease, ClientPool } from "./client-pool.ts";
 import { FairPool } from "./fairness/fair-pool.ts";
 import { IgnoredOptions } from "./ignored-options.ts";
 import { Interests } from "./interest/interests.ts";
-import { gatewayRequestMs, subscriptionBytesMax } from "./limits.ts";
+import { gatewayRequestMs, heapPerSubscriptionByte, subscriptionBytesMax } from "./limits.ts";
 import type { NamedResources } from "./named-queues/contract.ts";
 import { namedResources } from "./named-queues/named-resources.ts";
 import { NodeClient } from "./node-client.ts";
@@ -90,7 +90,15 @@ export class Gateway {
     this.decoders = new Decoders(clock, (principal) => this.acquire(principal));
     this.subscriptions = new Subscriptions({ gateway: this, topicOf, catalog }, this.decoders);
     this.routes = new Routes(options.routes ?? []);
-    this.publisher = new Publisher({ ports, node, busTopics, routes: this.routes, topicOf, catalog });
+    this.publisher = new Publisher({
+      ports,
+      memory: this.memory,
+      node,
+      busTopics,
+      routes: this.routes,
+      topicOf,
+      catalog,
+    });
     this.onceWriter = new OnceWriter({ ports, routes: this.routes, cluster, ensure: (name) => busTopics.ensure(name) });
     this.queueNode = new QueueNode(ports, nodeId, cluster, node);
     this.queueGroups = new QueueGroups(node);
@@ -98,7 +106,7 @@ export class Gateway {
     const { feeds } = this.subscriptions;
     this.bus = new SubjectBus({ ports, routes: this.routes, feeds, ensure: (name) => busTopics.ensure(name) });
     this.interest = new Interests({ ports, nodeId, links });
-    this.subscriptionMemory.chargeTo(this.memory, 1);
+    this.subscriptionMemory.chargeTo(this.memory, heapPerSubscriptionByte);
     this.limits.watch("subscription-bytes", () => [this.subscriptionMemory.limitUse(`node ${nodeId}`)]);
     this.subscriptions.reportTo(options);
     ports.metrics.gauge(

@@ -56,6 +56,8 @@ export const filterLoopBytesMax = 65_536;
 
 /** Estimated memory of the subscriptions of all messaging protocols. It has a reserve; see `poolReserveShare`. */
 export const subscriptionBytesMax = 536_870_912;
+/** The measured heap for each byte of that estimate, which the memory budget counts. */
+export const heapPerSubscriptionByte = 1.3;
 /** What a pattern counts against that for each step that it takes per byte of a subject, which bounds the time to match. */
 export const patternSearchBytes = 32_768;
 

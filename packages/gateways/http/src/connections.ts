@@ -4,7 +4,15 @@ import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { FairPool } from "@varve/gateway";
 import { isLoopback } from "@varve/model";
-import { type ConnectionSecurity, formatAddress, plaintextConnection, splitAddress } from "@varve/runtime";
+import {
+  type ConnectionSecurity,
+  connectionMemory,
+  formatAddress,
+  type MemoryGate,
+  plaintextConnection,
+  type StateMemory,
+  splitAddress,
+} from "@varve/runtime";
 import {
   clientSockets,
   type HttpSockets,
@@ -28,6 +36,9 @@ interface Connection {
   requests: number;
 }
 
+/** An idle connection with its parser. */
+const connectionBytes = { heap: 6_000, native: 4_000 };
+
 export class Connections {
   readonly #options: Pick<HttpGatewayOptions, "gatekeeper" | "tls">;
   /** Oldest first. */
@@ -35,6 +46,7 @@ export class Connections {
   readonly #handedOver = new Set<Socket>();
   readonly #requests = new FairPool("HTTP requests and streams", httpRequestsMax);
   #handshakes: TlsAcceptor | undefined;
+  #memory: MemoryGate | undefined;
   #isDraining = false;
 
   constructor(options: Pick<HttpGatewayOptions, "gatekeeper" | "tls">) {
@@ -43,6 +55,15 @@ export class Connections {
 
   get size(): number {
     return this.#open.size;
+  }
+
+  /** Counts the connections in the node's memory budget. A full budget then acts as `httpConnectionsMax` does. */
+  chargeTo(memory: StateMemory): void {
+    this.#memory = memory.gate("clients");
+    memory.add(
+      "clients",
+      connectionMemory("HTTP", () => this.size, connectionBytes),
+    );
   }
 
   /** Puts the limits and the handshake before the server's own connection handler. */
@@ -138,7 +159,8 @@ export class Connections {
   }
 
   #add(socket: Socket, security: ConnectionSecurity): boolean {
-    if (this.#open.size >= httpConnectionsMax && !this.#evict()) return false;
+    const isFull = this.size >= httpConnectionsMax || this.#memory?.rejectionOfGrowth("a connection") !== undefined;
+    if (isFull && !this.#evict()) return false;
     this.#open.set(socket, { security, gate: undefined, requests: 0 });
     setSocketIdle(socket, true);
     // Each request in progress listens for the close, and `track` bounds their number.

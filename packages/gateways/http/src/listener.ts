@@ -26,9 +26,10 @@ export async function serveGateway(options: HttpGatewayOptions): Promise<HttpGat
   const draining = new AbortController();
   setMaxListeners(0, draining.signal);
   const connections = new Connections(options);
+  connections.chargeTo(gateway.memory);
   const logins = new BrowserLogins(gateway.ports);
   const tickets = new StreamTickets(gateway.ports);
-  const memory = new MemoryBudget(httpMemoryBytesMax);
+  const memory = new MemoryBudget(gateway.memory.limit(httpMemoryBytesMax));
   const app = await createApp({ options, gateway, connections, logins, tickets, memory, draining: draining.signal });
   const { server } = app;
   const sockets = connections.attach(server);

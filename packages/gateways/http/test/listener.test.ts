@@ -40,6 +40,7 @@ beforeAll(async () => {
       logger: { info() {}, error: console.error },
     },
     cluster: {},
+    memory: { add() {}, gate: () => ({ rejectionOfGrowth() {} }), limit: (bytesMax: number) => bytesMax },
     topic: async () => ({ partitionCount: 1, config: defaults(topicConfigTable) }),
     node: { isUsable: true, connected: { producer: () => producer } },
   } as unknown as Gateway;

@@ -41,7 +41,7 @@ test("each node has its listeners, partitions and disk, whichever node responds"
       "uptimeMs",
       "version",
     ]);
-    expect(details.memory.owners[0].owner).toBe("metadata");
+    expect(details.memory.owners.find(({ owner }) => owner === "metadata").usedBytes).toBeGreaterThan(30_000);
     expect(details.memory.budgetBytes).toBeGreaterThan(details.memory.owners[0].usedBytes);
     expect(details.logBytes).toBeGreaterThan(0);
     expect(details.diskTotalBytes).toBeGreaterThan(details.diskFreeBytes);

@@ -75,7 +75,10 @@ class Rig {
       busTopics: { ensureForWrite: async (name) => ({ config, topicId: this.topicIds[name] }), writeRejection() {} },
     };
     this.restart = () => {
-      this.store = new RetainedStore({ gateway, catalog: this.catalog }, limits);
+      this.store = new RetainedStore(
+        { gateway: { ...gateway, memory: { limit: (bytesMax) => bytesMax } }, catalog: this.catalog },
+        limits,
+      );
     };
     this.restart();
   }

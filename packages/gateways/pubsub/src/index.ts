@@ -36,7 +36,7 @@ export interface PubSubServer {
 
 export function startGrpc(context: ProtocolContext, ports: PushPorts): PubSubServer {
   const services = new Services(context, ports);
-  const rest = serveHttp(new RestService(services, context.config["gateway.allowed.hosts"]));
+  const rest = serveHttp(new RestService(services, context.config["gateway.allowed.hosts"]), context.gateway.memory);
   return { grpc: new PubSubProtocol(services), rest };
 }
 

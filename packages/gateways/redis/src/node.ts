@@ -13,12 +13,13 @@ export class RedisNode {
   /** Monotonic. */
   readonly startedMs: number;
   connectionCount = 0;
-  readonly transactionMemory: FairPool = new FairPool("bytes for transactions", nodeTransactionBytesMax);
+  readonly transactionMemory: FairPool;
 
   constructor({ gateway, version }: ProtocolContext) {
     this.gateway = gateway;
     this.counts = new SubscriberCounts(gateway);
     this.starting = new StartingSubscriptions(gateway.ports.clock, protocols.redis.separator);
+    this.transactionMemory = new FairPool("bytes for transactions", gateway.memory.limit(nodeTransactionBytesMax));
     this.version = version;
     this.startedMs = gateway.ports.clock.monotonicMs();
   }

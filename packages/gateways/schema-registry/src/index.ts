@@ -6,4 +6,4 @@ import { registryService } from "./rest/service.ts";
 
 export { schemaApiOf } from "./api.ts";
 
-export const start: StartProtocol = (context) => serveHttp(registryService(context));
+export const start: StartProtocol = (context) => serveHttp(registryService(context), context.gateway.memory);

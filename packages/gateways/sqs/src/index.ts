@@ -60,5 +60,6 @@ export const start: StartProtocol = (context) => {
       allowedHosts,
       checksSignatures: config["access.control"] !== "off",
     }),
+    gateway.memory,
   );
 };

@@ -15,7 +15,10 @@ export const start: StartProtocol = (context) => {
     ignoredOptions: context.gateway.ignoredOptions,
     server: `Varve/${context.version}`,
     hostHeaders: new HostHeaders(context, exchanges),
-    transactionMemory: new FairPool("bytes of open transactions", stompNodeTransactionBytesMax),
+    transactionMemory: new FairPool(
+      "bytes of open transactions",
+      context.gateway.memory.limit(stompNodeTransactionBytesMax),
+    ),
     subscriptionMemory: context.gateway.subscriptionMemory,
   };
   return {

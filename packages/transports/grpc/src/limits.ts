@@ -137,6 +137,18 @@ export const defaultGrpcLimits: GrpcLimits = {
   streamStallMsMax: 60_000,
 };
 
+export interface InputLimits {
+  /** Partly received messages of one listener. Above it, the streams whose messages began first end with UNAVAILABLE. */
+  readonly partialMessageBytesMax: number;
+  /** Input in the paused streams of one listener. Above it, the streams that hold the most end with UNAVAILABLE. */
+  readonly pausedInputBytesMax: number;
+}
+
+export const defaultInputLimits: InputLimits = {
+  partialMessageBytesMax: 268_435_456,
+  pausedInputBytesMax: 1_073_741_824,
+};
+
 /** Unsent bytes per stream at which `write` returns false. It is writable again at half of this. */
 export const unsentBytesMax = 2_097_152;
 

@@ -2,7 +2,7 @@
 // requests and responses name only those that changed. A client without one sends full fetches.
 
 import type { ErrorCode, Steps } from "@varve/model";
-import type { Clock, Counter, Entropy, Metrics } from "@varve/runtime";
+import type { Clock, Counter, Entropy, MemoryGate, Metrics } from "@varve/runtime";
 import {
   connectionFetchSessionsMax,
   fetchSessionIdleMs,
@@ -52,6 +52,7 @@ interface Usage {
   size: number;
 }
 
+const heapBytesOf = { session: 600, partition: 200 };
 const epochMax = 2 ** 31 - 1;
 
 export class FetchSession {
@@ -132,9 +133,11 @@ export class FetchSessions {
   readonly #idsByConnection = new WeakMap<AbortSignal, readonly number[]>();
   readonly #declined: Counter;
   readonly #evicted: Counter;
+  readonly #memory: MemoryGate | undefined;
   #size = 0;
 
-  constructor(clock: Pick<Clock, "monotonicMs">, entropy: Entropy, metrics: Metrics) {
+  constructor(clock: Pick<Clock, "monotonicMs">, entropy: Entropy, metrics: Metrics, memory?: MemoryGate) {
+    this.#memory = memory;
     this.#clock = clock;
     this.#entropy = entropy;
     metrics.gauge({ name: "varve_kafka_fetch_sessions", help: "Cached fetch sessions." }, () => this.#sessions.size);
@@ -150,6 +153,10 @@ export class FetchSessions {
       name: "varve_kafka_fetch_sessions_evicted_total",
       help: "Fetch sessions removed to keep the cache within its limits.",
     });
+  }
+
+  get heapBytes(): number {
+    return this.#sessions.size * heapBytesOf.session + this.#size * heapBytesOf.partition;
   }
 
   /**
@@ -234,6 +241,7 @@ export class FetchSessions {
   #fits(user: string, sessions: number, size: number): boolean {
     const own = this.#usageByUser.get(user);
     return (
+      !this.#memory?.wouldReject("new") &&
       this.#sessions.size + sessions <= fetchSessionsMax &&
       this.#size + size <= fetchSessionSizeMax &&
       (own?.sessions ?? 0) + sessions <= fetchSessionsMax * fetchSessionUserShare &&

@@ -11,6 +11,7 @@ import type {
   TcpSocket,
   Timer,
 } from "@varve/runtime";
+import { connectionMemory, type MemoryGate, type StateMemory } from "@varve/runtime";
 import type { ClientServices, Gatekeeper } from "@varve/security";
 import { CloseLog } from "./close-log.ts";
 import { Connection } from "./connection.ts";
@@ -39,6 +40,8 @@ export interface KafkaListenerOptions extends Pick<Ports, "clock" | "entropy" | 
   readonly endpoints: readonly KafkaEndpoint[];
   /** Memory for requests in flight, shared with the other transports. */
   readonly pool: MemoryPool;
+  /** The budget that counts the connections and sessions, and sizes the limit on unsent responses. */
+  readonly memory?: StateMemory | undefined;
   readonly limits?: Partial<KafkaLimits>;
   readonly autoCreateTopics: () => boolean;
   readonly listsInternalTopics: () => boolean;
@@ -55,6 +58,7 @@ export interface KafkaListener {
   drain(graceMs: number): Promise<void>;
 }
 
+const connectionBytes = { heap: 8_000, native: 4_000 };
 const deadlineCheckIntervalMs = 10_000;
 const memoryRetryMs = 5;
 const reclaimIntervalMs = 100;
@@ -82,6 +86,7 @@ class KafkaServer implements KafkaListener {
   /** In order of arrival. */
   readonly #waitingForMemory = new Set<Connection>();
   readonly #stopReclaiming: () => void;
+  readonly #memory: MemoryGate | undefined;
   #nextReclaimMs = Number.NEGATIVE_INFINITY;
   #isOverdrawn = false;
   #unsentBytes = 0;
@@ -92,7 +97,16 @@ class KafkaServer implements KafkaListener {
 
   constructor(options: KafkaListenerOptions) {
     this.#options = options;
-    const { clock, entropy, compression, hashing, autoCreateTopics, listsInternalTopics } = options;
+    const { clock, entropy, compression, hashing, autoCreateTopics, listsInternalTopics, memory } = options;
+    this.#memory = memory?.gate("clients");
+    const fetchSessions = new FetchSessions(clock, entropy, options.metrics, this.#memory);
+    const shareSessions = new ShareSessions(clock, this.#memory);
+    memory?.add(
+      "clients",
+      connectionMemory("Kafka", () => this.#connections.size, connectionBytes),
+    );
+    memory?.add("clients", { use: () => ({ heapBytes: fetchSessions.heapBytes + shareSessions.heapBytes }) });
+    const { unsentBytesMax } = defaultKafkaLimits;
     const sendPressure = () => this.#unsentBytes / this.#shared.limits.unsentBytesMax;
     this.#shared = {
       services: {
@@ -105,11 +119,15 @@ class KafkaServer implements KafkaListener {
         firstBatches: new FirstBatchGuard(clock),
         missingTopicLog: new MissingTopicLog(options.logger, clock),
         sendPressure,
-        fetchSessions: new FetchSessions(clock, entropy, options.metrics),
-        shareSessions: new ShareSessions(clock),
+        fetchSessions,
+        shareSessions,
       },
       dispatcher: new Dispatcher(clock),
-      limits: { ...defaultKafkaLimits, ...options.limits },
+      limits: {
+        ...defaultKafkaLimits,
+        unsentBytesMax: memory?.limit(unsentBytesMax) ?? unsentBytesMax,
+        ...options.limits,
+      },
       pool: options.pool,
       logger: options.logger,
       closeLog: new CloseLog(options.logger, clock),
@@ -187,8 +205,9 @@ class KafkaServer implements KafkaListener {
   }
 
   #accept(socket: TcpSocket, host: ConnectionHost<Connection>): TcpEvents {
-    if (this.#isFull) host.metrics.closedConnections.add(1, { reason: "limit" });
-    if (this.#isFull || !this.#options.isServing()) {
+    const isFull = this.#isFull || this.#memory?.rejectionOfGrowth("another connection") !== undefined;
+    if (isFull) host.metrics.closedConnections.add(1, { reason: "limit" });
+    if (isFull || !this.#options.isServing()) {
       // After a normal close, kafkajs retries this broker instead of trying another.
       socket.reset();
       return ignoreEvents;

@@ -3,7 +3,7 @@
 // An evicted member keeps its jobs, and opens a new session after SHARE_SESSION_NOT_FOUND.
 
 import { ClusterError, type PartitionId, partitionKey } from "@varve/model";
-import type { Clock } from "@varve/runtime";
+import type { Clock, MemoryGate } from "@varve/runtime";
 import {
   connectionShareSessionsMax,
   shareSessionIdleMs,
@@ -35,16 +35,23 @@ interface Entry extends ShareSession {
 /** The session epochs that open and close a session. */
 export const openingEpoch = 0;
 export const closingEpoch = -1;
+const heapBytesOf = { session: 1_500, partition: 200 };
 const epochMax = 2 ** 31 - 1;
 
 export class ShareSessions {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #entries = new Map<string, Entry>();
   readonly #countByConnection = new WeakMap<AbortSignal, number>();
+  readonly #memory: MemoryGate | undefined;
   #partitionCount = 0;
 
-  constructor(clock: Pick<Clock, "monotonicMs">) {
+  constructor(clock: Pick<Clock, "monotonicMs">, memory?: MemoryGate) {
     this.#clock = clock;
+    this.#memory = memory;
+  }
+
+  get heapBytes(): number {
+    return this.#entries.size * heapBytesOf.session + this.#partitionCount * heapBytesOf.partition;
   }
 
   /**
@@ -109,6 +116,11 @@ export class ShareSessions {
     for (const id of added) partitions.set(partitionKey(id), id);
     for (const id of forgotten) partitions.delete(partitionKey(id));
     this.#partitionCount += partitions.size - sizeBefore;
+    const rejection = partitions.size > sizeBefore ? this.#memory?.rejectionOfGrowth("a share session") : undefined;
+    if (rejection !== undefined) {
+      this.close(session);
+      throw new ClusterError("SHARE_SESSION_LIMIT_REACHED", rejection.message);
+    }
     while (this.#partitionCount > shareSessionPartitionsMax) {
       const largest = [...this.#entries.values()].reduce((most, entry) =>
         entry.partitions.size > most.partitions.size ? entry : most,

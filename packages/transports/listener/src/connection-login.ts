@@ -56,13 +56,15 @@ export class ConnectionLogin {
     this.#upgrade = undefined;
   }
 
-  async login(credentials: Credentials): Promise<Session<unknown>> {
+  /** @param admit throws to reject a user whose credentials are valid. */
+  async login(credentials: Credentials, admit: (user: string) => void): Promise<Session<unknown>> {
     if (this.#upgrade !== undefined) await this.#upgrade.promise;
     if (this.#services.unavailable() !== undefined) await this.#waitUntilAvailable();
     const session = await this.#sessionOf(credentials);
     if (this.#isClosed) return session;
     session.ended.throwIfAborted();
     if (session === this.session) return session;
+    admit(session.user);
     this.session?.ended.removeEventListener("abort", this.#onEnded);
     this.session = session;
     session.ended.addEventListener("abort", this.#onEnded);

@@ -110,7 +110,7 @@ export class HostedConnection implements Connection, TcpEvents, ScheduledConnect
   }
 
   login(credentials: Credentials): Promise<Session<unknown>> {
-    return this.#login.login(credentials);
+    return this.#login.login(credentials, (user) => this.#services.admitUser(this, user));
   }
 
   startTls(): void {

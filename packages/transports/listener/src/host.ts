@@ -2,6 +2,7 @@
 // one deadline timer, metrics and shutdown. Design: docs/decisions/0042-connection-host.md.
 
 import type { ProtocolName } from "@varve/model";
+import type { StateMemory } from "@varve/runtime";
 import {
   forEachInSlices,
   type MemoryPool,
@@ -15,6 +16,7 @@ import {
 import { type Gatekeeper, waitingGatewayLoginsMax } from "@varve/security";
 import { Capacity } from "./capacity.ts";
 import { type ConnectionOptions, HostedConnection } from "./connection.ts";
+import { ConnectionBudget } from "./connection-budget.ts";
 import { ConnectionScheduler } from "./connection-scheduler.ts";
 import type { CloseReason, ProtocolServer } from "./contract.ts";
 import { FrameMemory } from "./frame-memory.ts";
@@ -36,8 +38,8 @@ export interface ConnectionHostOptions extends Pick<Ports, "clock" | "logger" | 
   readonly connectionsMax: number;
   /** Told of each socket that is rejected because of `connectionsMax`. */
   readonly onFull?: (() => void) | undefined;
-  /** Whether the node has no memory for another connection. It then acts as at `connectionsMax`. */
-  readonly lacksMemory?: (() => boolean) | undefined;
+  /** The node's budget, which counts the connections and sizes the limits on their input and output. */
+  readonly memory?: StateMemory | undefined;
   /** Why the node cannot serve clients yet, if so. Logins then fail with BROKER_NOT_AVAILABLE. */
   readonly unavailable?: (() => string | undefined) | undefined;
 }
@@ -57,8 +59,9 @@ export class ConnectionHost {
   readonly #listeners: TcpListener[] = [];
   readonly #capacity: Capacity<HostedConnection>;
   readonly #connections: ReadonlySet<HostedConnection>;
-  readonly #inputMemory = new InputMemory(nodeInputBytesMax);
-  readonly #outputMemory = new OutputMemory();
+  readonly #inputMemory: InputMemory;
+  readonly #outputMemory: OutputMemory;
+  readonly #budget: ConnectionBudget<HostedConnection> | undefined;
   readonly #frameMemory: FrameMemory;
   readonly #scheduler: ConnectionScheduler;
   readonly #log: LimitedLog;
@@ -70,9 +73,12 @@ export class ConnectionHost {
   #onEmpty: (() => void) | undefined;
 
   constructor(options: ConnectionHostOptions) {
-    const { clock, logger, metrics, pool } = options;
+    const { clock, logger, metrics, pool, memory, connectionsMax } = options;
     this.#options = options;
-    this.#capacity = new Capacity(options.connectionsMax, options.onFull, options.lacksMemory);
+    this.#inputMemory = new InputMemory(memory?.limit(nodeInputBytesMax) ?? nodeInputBytesMax);
+    this.#outputMemory = new OutputMemory(memory?.limit(nodeOutputBytesMax));
+    this.#budget = memory && new ConnectionBudget(memory, () => connectionsMax - this.freeConnections);
+    this.#capacity = new Capacity(connectionsMax, options.onFull, () => this.#budget?.isFull ?? false);
     this.#connections = this.#capacity.connections;
     this.#frameMemory = new FrameMemory(clock, pool);
     this.#scheduler = new ConnectionScheduler(clock, () => this.#afterTurn());
@@ -219,7 +225,9 @@ export class ConnectionHost {
       outputMemory: this.#outputMemory,
       log: this.#log,
       countClose: (reason) => this.#countClose(protocol, reason),
+      admitUser: (connection, user) => this.#budget?.admit(connection, user),
       remove: (connection) => {
+        this.#budget?.remove(connection);
         if (this.#capacity.remove(connection)) totals.connections -= 1;
         if (this.#connections.size === 0) this.#onEmpty?.();
       },
@@ -259,7 +267,7 @@ export class ConnectionHost {
 
   #afterTurn(): void {
     this.#outputMemory.endTurn();
-    if (this.#outputMemory.heldBytes <= nodeOutputBytesMax || this.#isShedding) return;
+    if (this.#outputMemory.heldBytes <= this.#outputMemory.bytesMax || this.#isShedding) return;
     this.#isShedding = true;
     // By then the writes that the kernel took at once have finished.
     this.#options.clock.defer(() => this.#dropSlowReaders());
@@ -268,11 +276,11 @@ export class ConnectionHost {
   /** Closes the readers that have waited longest, and some more, so that the next write does not repeat this. */
   #dropSlowReaders(): void {
     this.#isShedding = false;
-    if (this.#outputMemory.heldBytes <= nodeOutputBytesMax) return;
+    if (this.#outputMemory.heldBytes <= this.#outputMemory.bytesMax) return;
     const nowMs = this.#options.clock.monotonicMs();
     const readers = [...this.#connections].filter((one) => one.sendDelayMs(nowMs) > 0);
     for (const reader of readers.sort((one, other) => other.sendDelayMs(nowMs) - one.sendDelayMs(nowMs))) {
-      if (this.#outputMemory.heldBytes <= shedToShare * nodeOutputBytesMax) return;
+      if (this.#outputMemory.heldBytes <= shedToShare * this.#outputMemory.bytesMax) return;
       reader.abort();
     }
   }

@@ -1,6 +1,7 @@
 // Joins a turn's frames into few chunks, and counts the memory that unfinished writes keep alive.
 
 import { releaseAll, slabs } from "@varve/runtime";
+import { nodeOutputBytesMax } from "./limits.ts";
 
 /** Larger frames are written without a copy. */
 const copiedFrameBytesMax = 8_192;
@@ -10,6 +11,8 @@ const blockBytes = 65_536;
 export const writeOverheadBytes = 256;
 
 export class OutputMemory {
+  /** Above this, the host closes the slowest readers. */
+  readonly bytesMax: number;
   /** A buffer that many connections send counts once. */
   readonly #references = new Map<ArrayBufferLike, number>();
   #heldBytes = 0;
@@ -19,6 +22,10 @@ export class OutputMemory {
   #lastChunks: readonly Uint8Array[] = [];
   /** The pooled buffers among `#lastChunks`. This holds one reference to each, and every socket retains its own. */
   readonly #lastSlabs: Uint8Array[] = [];
+
+  constructor(bytesMax: number = nodeOutputBytesMax) {
+    this.bytesMax = bytesMax;
+  }
 
   get heldBytes(): number {
     return this.#heldBytes;

@@ -1,13 +1,7 @@
 // A connection's output: collects a turn's frames for one write, and tracks how far behind the reader is.
 
 import { copyParts, release, retain, slabBytesMin } from "@varve/runtime";
-import {
-  behindBytes,
-  connectionOutputBytesMax,
-  contendedBehindBytes,
-  nodeOutputBytesMax,
-  outputStallMsMax,
-} from "./limits.ts";
+import { behindBytes, connectionOutputBytesMax, contendedBehindBytes, outputStallMsMax } from "./limits.ts";
 import { writeOverheadBytes } from "./output-memory.ts";
 import type { ConnectionOwner, ConnectionServices, HostSocket } from "./services.ts";
 
@@ -63,7 +57,7 @@ export class OutputQueue {
     else this.#frames.push(frame);
     this.#frameBytes += frame.length;
     if (this.queuedBytes <= contendedBehindBytes && !this.#isBehind) return true;
-    const isContended = this.#services.outputMemory.heldBytes > nodeOutputBytesMax / 2;
+    const isContended = this.#services.outputMemory.heldBytes > this.#services.outputMemory.bytesMax / 2;
     this.#isBehind ||= isContended || this.queuedBytes > behindBytes;
     return !this.#isBehind;
   }

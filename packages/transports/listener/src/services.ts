@@ -40,6 +40,8 @@ export interface ConnectionServices<Member> {
   /** Why the node cannot serve clients yet, if so. */
   unavailable(): string | undefined;
   countClose(reason: string): void;
+  /** @throws {ClusterError} if the node has no memory for another connection of this user. */
+  admitUser(connection: Member, user: string): void;
   /** The handler has been told of the close, and the socket has closed. Idempotent. */
   remove(connection: Member): void;
 }

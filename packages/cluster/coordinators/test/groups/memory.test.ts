@@ -110,7 +110,7 @@ test(
 );
 
 test(
-  "a full budget stores a mirror's offsets and a redrive's progress",
+  "a full budget stores a mirror's offsets, and counts a redrive's progress as growth",
   withShard(async (rig) => {
     await stableGroup(rig, { groupId: "active" });
     Object.assign(rig.memory, { rejectionOfNew: full, rejectionOfGrowth: full });
@@ -120,6 +120,8 @@ test(
       expect(await rig.shard.fetchOffsets(method)).toMatchObject([{ offset: 7 }]);
     }
     expect(await codeOf(rig.shard.mirror.commitOffsets("active", offsets))).toBe("UNKNOWN_MEMBER_ID");
+    expect(await commit(rig, "emails.redrive", 1)).toBe("POLICY_VIOLATION");
+    rig.memory.rejectionOfGrowth = () => undefined;
     expect(await commit(rig, "emails.redrive", 1)).toBe("ok");
   }),
 );

@@ -55,7 +55,7 @@ class Rig {
   featureLevel = featureLevels.mixedGroups;
   groupSettings = {};
   batches = [];
-  memory = { rejectionOfNew() {}, rejectionOfGrowth() {} };
+  memory = { rejectionOfNew() {}, rejectionOfGrowth() {}, rejectionOfEssential() {} };
   topicsCreated = 0;
   idsIssued = 0;
   log = {

@@ -1,6 +1,6 @@
 // Shares a node-wide limit between callers, so that none of them can use it up.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, type Failure } from "@varve/model";
 import type { Holder, LimitUse, MemoryGate, StateMemory } from "@varve/runtime";
 import type { Principal } from "@varve/security";
 import { poolReserveShare } from "../limits.ts";
@@ -84,8 +84,9 @@ export class FairPool {
    */
   #requireMemory(gate: MemoryGate, holder: string, amount: number): void {
     const what = `more ${this.#what} of ${holder}`;
-    const isGrowth = this.total + amount <= this.#peak || this.#holdsLittle(holder);
-    const rejection = isGrowth ? gate.rejectionOfGrowth(what) : gate.rejectionOfNew(what);
+    let rejection: Failure | undefined;
+    if (this.#holdsLittle(holder)) rejection = gate.rejectionOfEssential(what);
+    else rejection = this.total + amount <= this.#peak ? gate.rejectionOfGrowth(what) : gate.rejectionOfNew(what);
     if (rejection !== undefined)
       throw new PoolError(rejection.message, "Close unused subscriptions, or use another node.");
   }

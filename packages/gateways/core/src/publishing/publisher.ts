@@ -15,7 +15,7 @@ import type { PendingMessage } from "./pending-message.ts";
 import { ProducerSlot } from "./producer-slot.ts";
 import { TopicWriter, type WriterHost } from "./topic-writer.ts";
 
-export interface PublisherOptions extends Pick<GatewayOptions, "ports" | "topicOf" | "catalog"> {
+export interface PublisherOptions extends Pick<GatewayOptions, "ports" | "memory" | "topicOf" | "catalog"> {
   readonly node: NodeClient;
   readonly busTopics: BusTopics;
   readonly routes: Pick<ChannelHost, "route">;
@@ -49,7 +49,7 @@ export class Publisher {
   constructor(options: PublisherOptions) {
     const { ports, node, busTopics, routes, topicOf, catalog } = options;
     const { clock, metrics } = ports;
-    const memory = new FairPool("bytes of unacknowledged messages", publishBytesMax);
+    const memory = new FairPool("bytes of unacknowledged messages", options.memory.limit(publishBytesMax));
     const published = metrics.counter({
       name: "varve_bus_published_total",
       help: "Messages that a protocol's clients published, by `stored` or error code.",

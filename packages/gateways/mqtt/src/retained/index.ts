@@ -29,21 +29,23 @@ export class RetainedStore implements Retained {
   readonly #context: RetainedContext;
   readonly #channelHost: ChannelHost;
   readonly #reads: ReadLimiter;
-  readonly #budget = new PageBudget(pageBytesMax);
+  readonly #budget: PageBudget;
   /** The page of one that is never taken stays within the budget, until it is dropped for another. */
   readonly #prepared = new WeakMap<RetainedQuery, RetainedScan>();
   readonly #closed = new AbortController();
 
   constructor(context: RetainedContext, limits: RetainedLimits) {
     const { clock } = context.gateway.ports;
+    const { memory } = context.gateway;
     this.#context = context;
+    this.#budget = new PageBudget(memory.limit(pageBytesMax));
     this.#reads = new ReadLimiter(context.catalog);
     const writer = new RetainedWriter(context, limits, this.#closed.signal);
     this.#channelHost = {
       clock,
       writer,
       starting: new StartingSubscriptions(clock, "/", subscribeWaits),
-      throttledMemory: new FairPool("bytes of messages that wait for a quota", throttledBytesMax),
+      throttledMemory: new FairPool("bytes of messages that wait for a quota", memory.limit(throttledBytesMax)),
       closed: this.#closed.signal,
       waitingBytes: 0,
     };

@@ -20,7 +20,7 @@ import { type RetainedLimits, RetainedUsage, tableFor } from "./usage.ts";
 export interface RetainedContext {
   readonly gateway: Pick<
     Gateway,
-    "ports" | "routes" | "busTopics" | "publisher" | "links" | "limits" | "nodeId" | "topicOf"
+    "ports" | "routes" | "busTopics" | "publisher" | "links" | "limits" | "memory" | "nodeId" | "topicOf"
   >;
   readonly catalog: Catalog;
 }

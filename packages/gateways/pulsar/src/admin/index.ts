@@ -9,7 +9,10 @@ import { adminService } from "./service.ts";
 export const start: StartProtocol = (context) => {
   const namespaces = new Namespaces(context);
   const node = pulsarNodeOf(context, (namespace, signal) => namespaces.policiesOf(namespace, signal));
-  const [binary, http] = [serveBinary(node), serveHttp(adminService(context, node, namespaces))];
+  const [binary, http] = [
+    serveBinary(node),
+    serveHttp(adminService(context, node, namespaces), context.gateway.memory),
+  ];
   const serverOf = (listenerName: string) => (listenerName === "http" ? http : binary);
   return {
     tls: "first",

@@ -14,7 +14,7 @@ import { Succession, serveFirstPartitions } from "./succession.ts";
 import type { TopicEpochs } from "./topic-epochs.ts";
 
 export class Producers {
-  readonly #memory = new FairPool("bytes of unacknowledged Pulsar messages", pulsarNodeSendBytesMax);
+  readonly #memory: FairPool;
   /** A closed producer stays until its last write has ended. */
   readonly #byName = new Map<string, Producer>();
   readonly #mutex = new KeyedMutex();
@@ -25,7 +25,8 @@ export class Producers {
   readonly #access = new Map<string, PartitionAccess>();
   readonly #epochs: TopicEpochs;
 
-  constructor({ ports }: Gateway, epochs: TopicEpochs) {
+  constructor({ ports, memory }: Gateway, epochs: TopicEpochs) {
+    this.#memory = new FairPool("bytes of unacknowledged Pulsar messages", memory.limit(pulsarNodeSendBytesMax));
     this.#epochs = epochs;
     const duplicates = ports.metrics.counter({
       name: "varve_pulsar_duplicates_total",

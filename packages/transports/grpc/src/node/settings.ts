@@ -24,11 +24,6 @@ export const dataWindowBytes = 4_194_304;
 /** A connection's window for all its streams together, as a multiple of one stream's. */
 export const streamsPerConnectionWindow = 4;
 
-/** Partly received messages of one listener. Above it, the streams whose messages began first end with UNAVAILABLE. */
-export const partialMessageBytesMaxDefault = 268_435_456;
-/** Input in the paused streams of one listener. Above it, the streams that hold the most end with UNAVAILABLE. */
-export const pausedInputBytesMaxDefault = 1_073_741_824;
-
 /** The fields of a header block. node:http2 has the same limit. */
 export const headerFieldsMax = 128;
 /** The CONTINUATION frames of a header block. */

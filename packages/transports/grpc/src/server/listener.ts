@@ -6,15 +6,18 @@ import { gatewayMethods, healthMethods, securityMethods } from "@varve/proto";
 import {
   type Clock,
   type ConnectionOwner,
+  connectionMemory,
   type IncomingConnection,
   type IncomingStream,
   type ListenOptions,
   type Logger,
+  type MemoryGate,
   MemoryPool,
   type MessageListener,
   type MessageNetwork,
   type Metrics,
   type ServerTls,
+  type StateMemory,
   type StreamEvents,
   type StreamStatus,
   ThrottledLogger,
@@ -42,6 +45,8 @@ import { type TransportMetrics, transportMetrics } from "./transport-metrics.ts"
 
 /** One address that serves clients. */
 export interface ClientEndpoint {
+  /** Its clients are the node's own gateways, so the memory budget neither counts nor rejects its connections. */
+  readonly isInternal?: boolean;
   /** `host:port`; port 0 picks a free port. */
   readonly address: string;
   /** The only way to the broker. Its API advertises the addresses reachable from this endpoint's network. */
@@ -57,6 +62,8 @@ export interface GrpcListenerOptions extends ClientEndpoint {
   readonly limits?: Partial<GrpcLimits>;
   /** Shared with other transports. Defaults to a private pool of `producePoolBytesMax`. */
   readonly pool?: MemoryPool;
+  /** The budget that counts the connections, and the produce and fetch streams. */
+  readonly memory?: StateMemory | undefined;
   /** Gives the handlers of reflection and `Records` when a call needs them. Without it they are UNIMPLEMENTED. */
   readonly loadGateway?: () => Promise<GatewayRoute>;
   /** While not serving, only health calls are accepted. `drain` sets it to not serving. */
@@ -132,6 +139,8 @@ export function requestPool(poolBytesMax: number): MemoryPool {
   return new MemoryPool({ poolBytesMax, windowBytesMax: produceWindowBytesMax, windowBytesMin: initialCreditBytes });
 }
 
+const connectionBytes = { heap: 10_000, native: 20_000 };
+const streamHeapBytes = 5_000;
 const resetsLogIntervalMs = 10_000;
 /** How long a connection over the limit stays open, so that its first calls learn the cause. */
 const rejectedConnectionMs = 1_000;
@@ -147,6 +156,8 @@ class GrpcServer implements GrpcProtocolListener {
   readonly #endpoints: readonly BoundEndpoint[];
   readonly #streams = new Set<ServedStream>();
   readonly #admissions = new WeakMap<IncomingConnection, Pick<Admission, "admit">>();
+  readonly #memory: MemoryGate | undefined;
+  #connectionCount = 0;
   #sweep: Timer | undefined;
   #draining: Promise<void> | undefined;
   readonly #resetWarnings: ThrottledLogger;
@@ -154,10 +165,16 @@ class GrpcServer implements GrpcProtocolListener {
   #onEnded: () => void = () => {};
 
   constructor(options: ServerOptions) {
-    const { clock, health, protocol, additionalEndpoints = [] } = options;
+    const { clock, health, protocol, memory, additionalEndpoints = [] } = options;
     const limits = { ...defaultGrpcLimits, ...options.limits };
     const producePool = options.pool ?? requestPool(limits.producePoolBytesMax);
-    const counts = new StreamCounts(limits);
+    this.#memory = memory?.gate("clients");
+    memory?.add(
+      "clients",
+      connectionMemory("gRPC", () => this.#connectionCount, connectionBytes),
+    );
+    memory?.add("clients", { use: () => ({ heapBytes: counts.dataStreams * streamHeapBytes }) });
+    const counts = new StreamCounts(limits, this.#memory);
     this.#resetWarnings = new ThrottledLogger(options, { intervalMs: resetsLogIntervalMs });
     const metrics = transportMetrics(options.metrics, `varve_${protocol?.name ?? "grpc"}`, {
       streams: () => this.#streams.size,
@@ -218,8 +235,8 @@ class GrpcServer implements GrpcProtocolListener {
     const common = { messageBytesMax, unauthenticatedBytesMax, streamsPerConnectionMax, methods, bulkMethods };
     try {
       for (const endpoint of this.#endpoints) {
-        const { address, gatekeeper, tls } = endpoint;
-        const onConnection = (connection: IncomingConnection) => this.#connected(connection, gatekeeper);
+        const { address, tls } = endpoint;
+        const onConnection = (connection: IncomingConnection) => this.#connected(connection, endpoint);
         endpoint.listener = await network.listen({ ...common, address, tls, onConnection, onHttp1 }, (stream) =>
           this.#accept(stream),
         );
@@ -270,7 +287,7 @@ class GrpcServer implements GrpcProtocolListener {
     });
   }
 
-  #connected(connection: IncomingConnection, gatekeeper: Gatekeeper<GrpcServices>): ConnectionOwner {
+  #connected(connection: IncomingConnection, { gatekeeper, isInternal }: ClientEndpoint): ConnectionOwner {
     const { address, certificate, isTls } = connection;
     const { protocol, admit, clock } = this.#options;
     // As on the other gateways, plaintext gets this far only on loopback or because the operator chose `insecure`.
@@ -279,10 +296,11 @@ class GrpcServer implements GrpcProtocolListener {
       this.#options.logger.debug("gRPC connection dropped", { address, cause });
       connection.close();
     });
-    const place = admit?.(
-      () => gate.isAuthenticated,
-      () => connection.close(),
-    );
+    const place =
+      admit?.(
+        () => gate.isAuthenticated,
+        () => connection.close(),
+      ) ?? (isInternal ? undefined : this.#count());
     if (typeof place === "string") {
       gate.close();
       this.#host.context.metrics.rejections.add(1, { reason: "connections" });
@@ -301,6 +319,16 @@ class GrpcServer implements GrpcProtocolListener {
         place?.();
         gate.close();
       },
+    };
+  }
+
+  /** Counts a connection in the memory budget. @returns what ends that, or why there is no memory for it. */
+  #count(): (() => void) | string {
+    const rejection = this.#memory?.rejectionOfGrowth("another connection");
+    if (rejection !== undefined) return rejection.message;
+    this.#connectionCount += 1;
+    return () => {
+      this.#connectionCount -= 1;
     };
   }
 

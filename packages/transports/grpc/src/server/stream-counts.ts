@@ -1,20 +1,31 @@
 // Counts the open streams of authenticated clients against the connection and stream limits.
 
+import type { MemoryGate } from "@varve/runtime";
 import { fetchBytesUnderPressureMax, type GrpcLimits, unsentBytesMax } from "../limits.ts";
 
+/** A connection may open this many data streams however full the memory budget is, so that its client can work. */
+const assuredStreamCount = 8;
+
 export class StreamCounts {
+  readonly #memory: MemoryGate | undefined;
   readonly #limits: GrpcLimits;
   readonly #byPeer = new Map<string, { all: number; data: number }>();
   #streams = 0;
   #dataStreams = 0;
 
-  constructor(limits: GrpcLimits) {
+  constructor(limits: GrpcLimits, memory?: MemoryGate) {
+    this.#memory = memory;
     this.#limits = limits;
   }
 
   /** Connections with an open stream. */
   get connections(): number {
     return this.#byPeer.size;
+  }
+
+  /** Produce and fetch streams. */
+  get dataStreams(): number {
+    return this.#dataStreams;
   }
 
   /** What a new produce or fetch stream may buffer for its client. It shrinks as the node gets more of them. */
@@ -37,7 +48,9 @@ export class StreamCounts {
     if (isData && counts.data >= dataStreamsPerConnectionMax) {
       return `the connection has ${dataStreamsPerConnectionMax} produce and fetch streams, which is the limit`;
     }
-    return undefined;
+    // Other calls include acks and deletions, which a full budget must not stop.
+    if (!isData || counts.data < assuredStreamCount) return undefined;
+    return this.#memory?.rejectionOfGrowth("another stream")?.message;
   }
 
   add(peer: string, isData: boolean, change: 1 | -1): void {

@@ -5,12 +5,16 @@ import type { MemoryGate } from "@varve/runtime";
 import type { OffsetRecord } from "../records/record.ts";
 import { type Group, hasClassicMembers } from "../state.ts";
 
-/** Members may always commit this much metadata, since a pipeline's notes vary in length. */
+/** This much metadata in a member's commit is essential, since a pipeline's notes vary in length. */
 const freeMetadataLength = 512;
 
-/** @throws {ClusterError} POLICY_VIOLATION */
+/**
+ * The group that records a redrive's progress belongs to an existing queue or group, so it counts as growth.
+ * @throws {ClusterError} POLICY_VIOLATION
+ */
 export function requireMemoryForGroup(memory: MemoryGate, groupId: string): void {
-  throwIfRejected(memory.rejectionOfNew(`group ${JSON.stringify(groupId)}`));
+  const what = `group ${JSON.stringify(groupId)}`;
+  throwIfRejected(isRedrive(groupId) ? memory.rejectionOfGrowth(what) : memory.rejectionOfNew(what));
 }
 
 /** @param addition as in "another member". @throws {ClusterError} POLICY_VIOLATION */
@@ -25,7 +29,7 @@ export function partitionCountOf(group: Group | undefined): number {
 
 /**
  * A restarted consumer joins as a new member, often before its predecessor's session has expired.
- * So a group may always have two members for each of its partitions.
+ * So two members for each of a group's partitions are essential.
  * @param memberCount without the joining member.
  * @throws {ClusterError} POLICY_VIOLATION
  */
@@ -36,12 +40,12 @@ export function requireMemoryForMember(
   partitionCount: number,
 ): void {
   if (memberCount >= 2 * Math.max(1, partitionCount)) requireMemoryToGrow(memory, groupId, "another member");
+  else throwIfRejected(memory.rejectionOfEssential(`a member of group ${JSON.stringify(groupId)}`));
 }
 
 /**
- * A commit that only replaces offsets always passes. So does the first commit of a group with members in a
- * partition, without which it would process the same records again and again. A redrive's progress
- * passes too, since it belongs to an existing queue or group.
+ * A commit that only replaces offsets always passes. The first commit of a group with members in a partition
+ * is essential, and so is a running redrive's progress. Without it, the same records would be processed again.
  * @throws {ClusterError} POLICY_VIOLATION
  */
 export function requireMemoryForCommit(
@@ -50,14 +54,23 @@ export function requireMemoryForCommit(
   commits: readonly OffsetRecord[],
   isTransactional: boolean,
 ): void {
-  if (commits.length === 0 || commits[0]!.groupId.endsWith(redriveProgressSuffix)) return;
+  if (commits.length === 0) return;
   if (group === undefined) return requireMemoryForGroup(memory, commits[0]!.groupId);
   const { groupId, offsets, pending } = group;
   const hasMembers = group.members.size > 0 || hasClassicMembers(group);
-  const grows = ({ topicName, partition, value: { metadata } }: OffsetRecord) =>
-    (!hasMembers || metadata.length > freeMetadataLength) && offsets.growsWith(topicName, partition, metadata);
+  const growing = commits.filter(({ topicName, partition, value }) =>
+    offsets.growsWith(topicName, partition, value.metadata),
+  );
+  const isEssential = ({ value }: OffsetRecord) =>
+    hasMembers && (value.metadata.length <= freeMetadataLength || isRedrive(groupId));
   const pilesUp = isTransactional && pending.size > 2 * partitionCountOf(group);
-  if (pilesUp || commits.some(grows)) requireMemoryToGrow(memory, groupId, "more offsets or metadata");
+  if (pilesUp || !growing.every(isEssential)) requireMemoryToGrow(memory, groupId, "more offsets or metadata");
+  else if (growing.length > 0)
+    throwIfRejected(memory.rejectionOfEssential(`more offsets of group ${JSON.stringify(groupId)}`));
+}
+
+function isRedrive(groupId: string): boolean {
+  return groupId.endsWith(redriveProgressSuffix);
 }
 
 function throwIfRejected(failure: Failure | undefined): void {

@@ -41,7 +41,7 @@ export function countsOf({ index, packed, keyWindow }: JobStore): JobCounts {
 }
 
 /** The approximate heap of a loaded queue partition, and of each thing that it can have many of. */
-const heapBytesOf = { queue: 20_000, job: 60, block: 180, rules: 260, key: 450, packedBlock: 350, logEntry: 30 };
+const heapBytesOf = { queue: 24_000, job: 60, block: 180, rules: 320, key: 450, packedBlock: 350, logEntry: 30 };
 
 export function memoryOf({ index, packed, keyWindow, finished }: JobStore): Required<MemoryUse> {
   const heapBytes =

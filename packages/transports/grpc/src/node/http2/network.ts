@@ -9,29 +9,20 @@ import type {
   StreamEvents,
   StreamStatus,
 } from "@varve/runtime";
-import {
-  connectMsMaxDefault,
-  dataWindowBytes,
-  flushStallMsMaxDefault,
-  partialMessageBytesMaxDefault,
-  pausedInputBytesMaxDefault,
-} from "../settings.ts";
+import { defaultInputLimits, type InputLimits } from "../../limits.ts";
+import { connectMsMaxDefault, dataWindowBytes, flushStallMsMaxDefault } from "../settings.ts";
 import { Http2Connection } from "./connection.ts";
 import { Http2Listener } from "./listener.ts";
 import { PartialMessages } from "./partial-messages.ts";
 import { PausedInput } from "./paused-input.ts";
 
-export interface GrpcNetworkOptions {
+export interface GrpcNetworkOptions extends Partial<InputLimits> {
   /** A listener's HTTP/2 receive window for a bulk stream. Raise it for links with a high bandwidth-delay product. */
   readonly receiveWindowBytes?: number;
   /** Connect timeout. */
   readonly connectMsMax?: number;
   /** How long a client may read nothing from a finished stream before it is reset. */
   readonly flushStallMsMax?: number;
-  /** The memory of a listener's partly received messages. */
-  readonly partialMessageBytesMax?: number;
-  /** The input that waits in a listener's paused streams. */
-  readonly pausedInputBytesMax?: number;
 }
 
 export interface GrpcNetwork extends MessageNetwork {
@@ -44,8 +35,8 @@ export function http2Network(options: GrpcNetworkOptions = {}): GrpcNetwork {
     receiveWindowBytes = dataWindowBytes,
     connectMsMax = connectMsMaxDefault,
     flushStallMsMax = flushStallMsMaxDefault,
-    partialMessageBytesMax = partialMessageBytesMaxDefault,
-    pausedInputBytesMax = pausedInputBytesMaxDefault,
+    partialMessageBytesMax = defaultInputLimits.partialMessageBytesMax,
+    pausedInputBytesMax = defaultInputLimits.pausedInputBytesMax,
   } = options;
   let widened = 0;
   const onWidened = () => {
