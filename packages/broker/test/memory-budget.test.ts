@@ -99,6 +99,13 @@ test("state that a failover could not hold may still grow a little, and clients 
   expect(closedToGrowth()).toEqual(["groups"]);
 });
 
+test("another owner's flood does not stop the subscriptions that come from a failed node", () => {
+  const { hold, closedToNew } = rig();
+  hold("groups", { heapBytes: 1_000 });
+  hold("gateways", { heapBytes: 60 });
+  expect(closedToNew()).toEqual(["groups"]);
+});
+
 test("only owners that matter are shed", () => {
   const { budget } = rig();
   const shed: string[] = [];

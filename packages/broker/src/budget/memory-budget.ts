@@ -149,7 +149,7 @@ export class MemoryBudget implements StateMemory {
 
   #forbidding(owner: MemoryOwner, kind: Addition["kind"], use?: MemoryUse): Forecast | undefined {
     const { forecasts: all, grown } = this.current;
-    return all.find((forecast) => forbids(forecast, owner, kind === "new" ? { kind, use } : { kind, grown }));
+    return all.find((forecast) => forbids(forecast, owner, { kind, use, grown }));
   }
 
   #rejection(

@@ -34,25 +34,29 @@ const remedies: Readonly<Record<MemoryOwner, string>> = {
 /** How messages name the node. A node with both roles has the budget of a broker. */
 export type NodeRole = "broker" | "controller";
 
-export type Addition =
-  | { readonly kind: "new"; readonly use?: MemoryUse | undefined }
-  | {
-      readonly kind: "growth" | "essential";
-      /** By how much each owner's local state has grown since new entities were stopped. */
-      readonly grown: ReadonlyMap<MemoryOwner, MemoryUse>;
-    };
+export interface Addition {
+  readonly kind: "new" | "growth" | "essential";
+  /** Of a new entity that can take megabytes. */
+  readonly use: MemoryUse | undefined;
+  /** By how much each owner's local state has grown since new entities were stopped. */
+  readonly grown: ReadonlyMap<MemoryOwner, MemoryUse>;
+}
 
 /** Whether the forecast forbids an addition to the owner's state on the local broker. */
 export function forbids(forecast: Forecast, owner: MemoryOwner, addition: Addition): boolean {
   const { bound, budgetBytes, usedBytes, owners, localOwners, failedId } = forecast;
   // The clients of a restarted node must all get back in, so a possible failover does not keep them out.
   if ((owner === "gateways" || owner === "clients") && failedId !== undefined) return false;
-  const addedBytes = addition.kind === "new" && addition.use !== undefined ? bytesOf(bound, addition.use) : 0;
+  const addedBytes = addition.use === undefined ? 0 : bytesOf(bound, addition.use);
   const ratio = (usedBytes + addedBytes) / budgetBytes;
   if (ratio < 1 || localOwners?.has(owner) === false) return false;
   const ownedBytes = (owners.get(owner) ?? 0) + addedBytes;
   if (ownedBytes < harmlessShare * budgetBytes) return false;
-  if (addition.kind === "new") return ratio >= closedRatio || ownedBytes >= Math.max(...owners.values());
+  if (addition.kind === "new") {
+    if (ownedBytes >= Math.max(...owners.values())) return true;
+    // A new subscription may be that of a consumer whose node has failed, so another owner's flood does not stop it.
+    if (owner !== "gateways") return ratio >= closedRatio;
+  }
   const shareOf = (use: MemoryUse) => bytesOf(bound, use) / budgetBytes;
   const grown = shareOf(addition.grown.get(owner)!);
   if (addition.kind === "essential") return ratio >= exhaustedRatio && grown >= assuredGrowthShare;
