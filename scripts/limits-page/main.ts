@@ -154,7 +154,7 @@ ${header}
 | Open transactions per partition | ${count(openTransactionsMax)} | POLICY_VIOLATION |
 | Open transactions without an \`id\`, per client | ${pooledTransactionsMax} | Further calls wait |
 | Queues per shard | ${count(share.queuesPerShardMax)}, with ${count(share.queuePartitionsPerShardMax)} partitions and ${size(share.queueLimits.queueShardBytesMax)} of state | POLICY_VIOLATION; large queues [reject delayed jobs](work.md#full-queues) |
-| Blocked jobs and unpacked delayed jobs, per queue and partition | ${count(share.queueLimits.trackedJobsMax)} | The queue [rejects delayed jobs](work.md#full-queues) |
+| Blocked and delayed jobs that are not packed, per queue and partition | ${count(share.queueLimits.trackedJobsMax)} | The queue [rejects delayed jobs](work.md#full-queues) |
 | Jobs that wait for their key, once at least ${share.hotKeysMax} keys have a backlog | ${count(share.queueLimits.blockedJobsMax)} per partition | Later records are read more slowly |
 | Job | ${size(jobs.jobBytesMax)} decompressed, ${count(jobs.jobHeadersMax)} headers | Dead-lettered without delivery |
 | Job ids per shard | ${size(ledgerLimits.entryBytesMax)}, at about 50 bytes each | Queues wait at their next record with an id |

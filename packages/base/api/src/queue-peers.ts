@@ -72,6 +72,13 @@ export interface QueueStateWrite {
    * `featureLevels.jobs`.
    */
   readonly changes?: readonly JobChange[];
+  /**
+   * The space that the delayed jobs will need which the leader has accepted but not read. The coordinator
+   * counts it as used until the partition's next write.
+   */
+  readonly unreadBytes?: number | undefined;
+  /** How many of those jobs will need a ledger entry. */
+  readonly unreadEntries?: number | undefined;
 }
 
 /** A share group that reads a partition. */

@@ -5,8 +5,8 @@ import type { QueueConfig, QueuePartitionStatus } from "@varve/api";
 import { type Instant, JobQueue, queueFills, type Selection } from "@varve/coordinators";
 import { ClusterError, failureOf, featureLevels, type Offset, parseQueueConfig } from "@varve/model";
 import { type Timer, turn } from "@varve/runtime";
-import { fillRatio } from "../budget/forecast.ts";
 import { JobTracker } from "../jobs/job-tracker.ts";
+import { DelayCounter } from "./capacity/delay-counter.ts";
 import { QueueCapacity } from "./capacity/queue-capacity.ts";
 import { DeadLetters } from "./dead-letters/dead-letters.ts";
 import { FilterViews } from "./delivery/filter-views.ts";
@@ -20,6 +20,7 @@ import { ExpiryReader } from "./reading/expiry-reader.ts";
 import { QueueSource, type Reading } from "./reading/queue-source.ts";
 import { RecordCache } from "./reading/record-cache.ts";
 import type { LockedRange } from "./reading/record-run.ts";
+import { ScanPace } from "./reading/scan-pace.ts";
 import { SlowRead } from "./reading/slow-read.ts";
 import { withInherited } from "./state/inherited-config.ts";
 import { Reservation } from "./state/reservation.ts";
@@ -51,10 +52,6 @@ const unstoredRecordsMax = 16_384;
  * short job is acknowledged within this time, so one write stores both its lock and its ack.
  */
 const reservedStoreMs = 25;
-/** The least time between two reads for workers, while many jobs wait for their keys. */
-const blockedScanIntervalMs = 50;
-/** From this fill of the node's memory budget, such reads wait until no job is running. */
-const blockedScanFillMax = 0.5;
 
 /**
  * The in-memory state of one group's queue in one partition, on the partition's leader.
@@ -70,6 +67,7 @@ export class LoadedQueue {
   readonly jobs: JobQueue;
   readonly source: QueueSource;
   readonly capacity: QueueCapacity;
+  readonly unread: DelayCounter;
   /** Tracks a read of job records from the object store that requests have stopped waiting for. */
   readonly slowRead: SlowRead;
   /**
@@ -95,7 +93,9 @@ export class LoadedQueue {
   readonly #deadLetters: DeadLetters;
   readonly #expiries: ExpiryReader;
   readonly #duplicates: BackgroundReader;
+  readonly #delays: BackgroundReader;
   readonly #statuses: StatusReader;
+  readonly #pace: ScanPace;
   /**
    * The acquire requests that wait for jobs, oldest first: each one's wake function, with the jobs it may
    * receive. A wake function removes its own entry.
@@ -115,14 +115,13 @@ export class LoadedQueue {
   #configImage: object | undefined;
   #timer: { readonly handle: Timer; readonly atMs: number } | undefined;
   #lastUseMs = 0;
-  /** The monotonic time before which a queue with many blocked jobs reads no more for its workers. */
-  #nextScanMs = 0;
 
   constructor(context: QueueContext, place: QueuePlace, options: LoadedQueueOptions) {
     this.place = place;
     this.#context = context;
     this.#options = options;
     this.#config = withInherited(context.broker, options.config);
+    this.#pace = new ScanPace(context.broker, this);
     this.#cache = new RecordCache(context.cacheBudget);
     this.jobs = new JobQueue(parseQueueConfig(this.#config), {
       count: (event, jobs) => context.metrics.jobs.add(jobs, { event }),
@@ -135,8 +134,16 @@ export class LoadedQueue {
       succeededBy: (offset, nextOffset) => this.tracker.succeededBy(offset, nextOffset),
     });
     enableStoredForms(this.jobs, context.broker.metadata.image.featureLevel);
-    const gate = context.broker.memory.gate("queues");
-    this.capacity = new QueueCapacity(place, this.jobs, context.broker.clock, gate, options.isThrottled);
+    const { clock, memory } = context.broker;
+    this.unread = new DelayCounter(context, place, this.jobs);
+    const loadedMs = clock.monotonicMs();
+    this.capacity = new QueueCapacity(place, this.jobs, {
+      clock,
+      gate: memory.gate("queues"),
+      unread: this.unread,
+      lastServedMs: () => Math.max(this.lastServedMs, loadedMs),
+      isThrottled: options.isThrottled,
+    });
     this.tracker = new JobTracker(context, place, { ...options, commit: () => this.commit() });
     this.slowRead = new SlowRead(context.broker.clock, () => this.wakeNext());
     this.slowBacklogScan = new SlowRead(context.broker.clock, () => this.wakeNext());
@@ -155,18 +162,21 @@ export class LoadedQueue {
     this.handover = new ReservationHandover(context, this, this.#reservation, this.#writer);
     this.#deadLetters = new DeadLetters(context, place, this.jobs, this.source, () => this.commit());
     this.#expiries = new ExpiryReader(this, context.broker.clock);
-    const { clock } = context.broker;
+    const read = () => this.#readInBackground();
     // A record is a duplicate only if its original is unfinished when it is read, so it must be read on
     // arrival.
-    this.#duplicates = new BackgroundReader(this, clock, () => this.jobs.hasDeduplication && this.canReadAhead);
+    this.#duplicates = new BackgroundReader(clock, () => this.jobs.hasDeduplication && this.canReadAhead, read);
+    // A full queue accepts no more delayed jobs, and must not claim more memory for those that it has.
+    const needsCount = () => this.unread.isBehind && this.capacity.fill < queueFills.rejectsDelayed;
+    this.#delays = new BackgroundReader(clock, needsCount, () => this.#countDelays());
     // Unread records that the filter excludes would count as jobs, and hold retention back. Unread
-    // delayed jobs would not count against the limits, so that more would be accepted than can be read.
+    // delayed jobs would count as ready.
     const needsReading = () =>
       this.jobs.settings["share.filter"] !== "" || this.jobs.counts.jobs > this.jobs.counts.locked;
     const backlogReader = new BackgroundReader(
-      this,
       clock,
       () => needsReading() && this.canScan && !this.jobs.hasCandidates(instant(clock)),
+      read,
     );
     this.#statuses = new StatusReader(context, this, this.#deadLetters, backlogReader);
     place.signal.addEventListener("abort", () => context.capacity.update(this.capacity));
@@ -182,6 +192,7 @@ export class LoadedQueue {
       this.wakeNext();
       this.#expiries.schedule();
       this.#duplicates.start();
+      this.#delays.start();
     });
     signal.addEventListener("abort", () => {
       stopListening();
@@ -252,6 +263,7 @@ export class LoadedQueue {
     this.#deadLetters.start();
     this.#expiries.schedule();
     this.#duplicates.start();
+    this.#delays.start();
     this.#schedule();
     // Last, or a throttle that ends just now would neither set the timer nor wake a poll.
     this.wakeNext();
@@ -289,7 +301,7 @@ export class LoadedQueue {
   /** Milliseconds until the queue next changes without a request, as when a lock expires; Infinity if never. */
   idleMs(now: Instant): number {
     const throttledMs = this.throttle.waitMs(now);
-    const blockedMs = Math.max(this.tracker.blockedUntilMs, this.#nextScanMs) - now.monotonicMs;
+    const blockedMs = Math.max(this.tracker.blockedUntilMs, this.#pace.nextScanMs) - now.monotonicMs;
     return Math.min(
       this.jobs.idleMs(now),
       throttledMs > 0 ? throttledMs : Infinity,
@@ -302,12 +314,7 @@ export class LoadedQueue {
    * worker.
    */
   get canScan(): boolean {
-    if (!this.canReadAhead) return false;
-    if (!this.jobs.hasManyBlocked) return true;
-    const { clock, memory } = this.#context.broker;
-    // A backlog that is being worked off must not fill the node with jobs that could as well wait in the log.
-    if (this.jobs.counts.locked > 0 && fillRatio(memory.current.own) >= blockedScanFillMax) return false;
-    return this.#nextScanMs <= clock.monotonicMs();
+    return this.canReadAhead && this.#pace.nextScanMs <= this.#context.broker.clock.monotonicMs();
   }
 
   /**
@@ -325,7 +332,7 @@ export class LoadedQueue {
    */
   scan(options?: { readonly isAhead: boolean }): Reading {
     if (this.jobs.hasManyBlocked) {
-      this.#nextScanMs = this.#context.broker.clock.monotonicMs() + blockedScanIntervalMs;
+      this.#pace.scanned();
       this.#schedule();
     }
     return this.source.scan(options)?.then(() => this.#storeMany()) ?? this.#storeMany();
@@ -379,11 +386,25 @@ export class LoadedQueue {
     if (isStarted && to === "latest") this.jobs.edits.countPurged(counts.jobs + Math.max(0, offset - head.readOffset));
     this.jobs.reset(offset, leadership.leaderEpoch);
     this.source.backlogScanner.restart();
+    this.unread.restart();
     this.tracker.reset();
     this.throttle.reset();
     this.#reservation.reset();
     this.#cache.clear();
     return offset as Offset;
+  }
+
+  async #readInBackground(): Promise<void> {
+    await this.scan({ isAhead: this.jobs.hasCandidates(this.advance()) });
+    this.changed();
+  }
+
+  async #countDelays(): Promise<void> {
+    this.advance();
+    const { jobs } = this.unread.cost;
+    await this.unread.step();
+    // The write tells the coordinator of the new jobs, and its response says whether more will fit.
+    if (this.unread.cost.jobs > jobs) await this.commit();
   }
 
   #storeMany(): Reading {
@@ -405,6 +426,7 @@ export class LoadedQueue {
     const config = withInherited(this.#context.broker, own);
     if (config.size === this.#config.size && [...config].every(([key, value]) => this.#config.get(key) === value))
       return;
+    if (config.get("share.filter") !== this.#config.get("share.filter")) this.unread.restart();
     this.#config = config;
     this.throttle.endWait(this.#context.broker.clock.monotonicMs());
     this.jobs.configure(parseQueueConfig(config));

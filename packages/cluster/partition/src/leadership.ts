@@ -44,6 +44,8 @@ export const lagChecks = 4;
 
 /** The headers that a queue must find before it reaches their records. */
 const lookAheadHeaders = [queueHeaders.priority, queueHeaders.expiresAt];
+const delayHeaders = [queueHeaders.deliverAt];
+const notedHeaders = [...lookAheadHeaders, ...delayHeaders];
 
 export class Leadership {
   readonly leaderEpoch: number;
@@ -54,6 +56,8 @@ export class Leadership {
    * while the batches are in memory anyway. Otherwise every backlog would be read twice.
    */
   lookAheadEnd: number;
+  /** No record at or above this offset has a job's delivery time. */
+  delaysEnd: number;
   /** Followers to which clients were redirected. They learn of each new high watermark at once. */
   readonly followersWithReaders: Set<NodeId> = new Set();
   readonly #log: PartitionLog;
@@ -94,6 +98,7 @@ export class Leadership {
     this.leaderEpoch = state.leaderEpoch;
     this.epochStart = log.logEnd;
     this.lookAheadEnd = log.logEnd;
+    this.delaysEnd = log.logEnd;
     this.#fsyncRequiredEnd = log.logEnd;
     this.#announcedLogStart = log.logStart;
     this.#config = config;
@@ -187,7 +192,10 @@ export class Leadership {
       throw new InvariantError(`an append in epoch ${this.leaderEpoch} after the leadership ended`);
     const result = this.#log.appendAsLeader(batch, this.leaderEpoch, nowMs, writeClass);
     if (result.kind !== "appended") return result;
-    if (!surelyLacksHeaders(batch, lookAheadHeaders)) this.lookAheadEnd = result.lastOffset + 1;
+    if (!surelyLacksHeaders(batch, notedHeaders)) {
+      if (!surelyLacksHeaders(batch, lookAheadHeaders)) this.lookAheadEnd = result.lastOffset + 1;
+      if (!surelyLacksHeaders(batch, delayHeaders)) this.delaysEnd = result.lastOffset + 1;
+    }
     for (const listener of this.#listeners)
       listener.appended(batch, result.baseOffset, (result.lastOffset + 1) as Offset);
     if (this.#config.durability === "replicated") this.#advanceHighWatermark();
@@ -199,6 +207,7 @@ export class Leadership {
     invariant(this.#resigned === undefined, "an append of copies after the leadership ended");
     this.#log.appendAsFollower(batches);
     this.lookAheadEnd = this.#log.logEnd;
+    this.delaysEnd = this.#log.logEnd;
     const baseOffset = baseOffsetOf(batches, 0) as Offset;
     for (const listener of this.#listeners) listener.appended(batches, baseOffset, this.#log.logEnd);
   }

@@ -1,6 +1,6 @@
 // Sums the memory of the queues that a broker has loaded, and rejects the writes that a full one could not take.
 
-import { keyWindowDeliveriesMax, queueFills, queueLimits, toJob } from "@varve/coordinators";
+import { hashBytes, keyWindowDeliveriesMax, queueFills, queueLimits, toJob } from "@varve/coordinators";
 import { compileJobFilter, type Failure, failureOf } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { RecordReader } from "@varve/record";
@@ -31,20 +31,22 @@ export class LeaderCapacity {
         for (const [{ place }, use] of uses) yield queueHolder(place.groupId, use.heapBytes + use.bufferBytes);
       },
     });
-    broker.limits.watch("waiting-jobs", () => this.#limitUses("waiting", queueLimits.trackedJobsMax));
-    broker.limits.watch("key-window", () => this.#limitUses("windowDeliveries", keyWindowDeliveriesMax));
+    broker.limits.watch("waiting-jobs", () => this.#limitUses(({ waiting }) => waiting, queueLimits.trackedJobsMax));
+    broker.limits.watch("key-window", () =>
+      this.#limitUses(({ jobs }) => jobs.counts.windowDeliveries, keyWindowDeliveriesMax),
+    );
   }
 
   /** Call after a queue's jobs have changed, and when it is unloaded. */
   update(queue: QueueCapacity): void {
     const isLoaded = !queue.place.signal.aborted;
     const before = this.#uses.get(queue) ?? nothing;
-    const use = isLoaded ? queue.jobs.memory : nothing;
+    const use = isLoaded ? queue.memory : nothing;
     this.#total.heapBytes += use.heapBytes - before.heapBytes;
     this.#total.bufferBytes += use.bufferBytes - before.bufferBytes;
     if (isLoaded) {
       this.#uses.set(queue, use);
-      queue.update(use.heapBytes + use.bufferBytes);
+      queue.update(use);
     } else this.#uses.delete(queue);
     if (isLoaded && queue.fill >= queueFills.rejectsDelayed) this.#full.add(queue);
     else this.#full.delete(queue);
@@ -60,7 +62,8 @@ export class LeaderCapacity {
     return undefined;
   }
 
-  #rejects({ rejected, jobs }: QueueCapacity, batch: Uint8Array): boolean {
+  #rejects(queue: QueueCapacity, batch: Uint8Array): boolean {
+    const { rejected, jobs } = queue;
     if (rejected === "none") return false;
     const filter = jobs.settings["share.filter"];
     const matches = filter === "" ? undefined : compileJobFilter(filter);
@@ -73,7 +76,8 @@ export class LeaderCapacity {
         const headers = reader.headers();
         const { isDelayed } = toJob({ offset, count: 1, timestamp, keyHash: 0, rules: headers }, Infinity, nowMs);
         const record = { offset, timestamp, key, value, headers };
-        if ((isDelayed || rejected === "all") && matches?.(record) !== false) return true;
+        const isStalled = key !== null && jobs.hasBacklogs && queue.isStalled(hashBytes(key));
+        if ((isDelayed || isStalled || rejected === "all") && matches?.(record) !== false) return true;
       }
     } catch (error) {
       // A record that cannot be read is dead-lettered, and never waits.
@@ -84,9 +88,10 @@ export class LeaderCapacity {
     return false;
   }
 
-  *#limitUses(count: "waiting" | "windowDeliveries", max: number): Iterable<LimitUse> {
-    for (const { jobs, place } of this.#uses.keys()) {
-      const used = jobs.counts[count];
+  *#limitUses(count: (queue: QueueCapacity) => number, max: number): Iterable<LimitUse> {
+    for (const queue of this.#uses.keys()) {
+      const { place } = queue;
+      const used = count(queue);
       if (used === 0) continue;
       const { topicName, id } = place.partition;
       const resources = [

@@ -1,15 +1,11 @@
 // Looks through a queue's unread backlog for records with a priority or an expiry. The queue reads ahead,
 // and so tracks more jobs, only as far as it finds some.
 
-import { queueLimits, ruleHeaders, traitsOf } from "@varve/coordinators";
-import { ClusterError, failureOf, featureLevels, type JobTag, type Offset, type Steps } from "@varve/model";
-import { batchSize, lastOffsetOf, type RecordHeader, RecordReader } from "@varve/record";
-import { releaseAll, runInSteps } from "@varve/runtime";
-import { unreadable } from "../../handlers/unreadable.ts";
-import { jobHeadersMax } from "../limits.ts";
+import { queueLimits, traitsOf } from "@varve/coordinators";
+import { featureLevels, type JobTag } from "@varve/model";
+import type { RecordHeader } from "@varve/record";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
-
-const readBytes = 1_048_576;
+import { scanHeaders } from "./header-scan.ts";
 
 /**
  * Searches the headers of a queue's unread records for priorities and expiry times, without creating
@@ -91,68 +87,16 @@ export class BacklogScanner {
   }
 
   async #step(): Promise<void> {
-    const { partition, leadership } = this.#place;
     const from = Math.max(this.#position, this.#readOffset());
     this.#position = from;
     if (this.#expiries.end <= this.#readOffset()) this.#expiries = { end: 0, firstMs: Number.POSITIVE_INFINITY };
-    const tag = this.#tag();
-    if (tag !== undefined && (await this.#stepByTag(from, tag))) return;
-    const reading = partition.readCommitted(leadership, from as Offset, readBytes, "pooled");
-    const read = await Promise.resolve(reading).catch(unreadable);
-    // An outage of the object store must not make the scanner skip the backlog.
-    if ("code" in read && read.code === "KAFKA_STORAGE_ERROR" && from < partition.log.logStart)
-      throw new ClusterError(read.code, read.message);
-    let next = leadership.lastStableOffset as number;
-    // The queue itself reports what cannot be read, when it gets there.
-    if ("kind" in read && read.kind === "damaged") next = read.resumeAt;
-    else if ("chunks" in read && read.chunks.length > 0)
-      next = await runInSteps(this.#context.broker.clock, this.#search(read.chunks));
+    const next = await scanHeaders(this.#context, this.#place, from, this.#tag(), this.#note.bind(this));
     if (this.#position === from) this.#position = next;
-  }
-
-  /**
-   * Reads the next records that have the header value `tag`, which the group's filter selects. Remembers how far the
-   * queue must read to reach those with a priority or an expiry time.
-   * @returns false if that read failed or made no progress.
-   */
-  async #stepByTag(from: number, tag: JobTag): Promise<boolean> {
-    const read = await this.#context.taggedReads.read(this.#place, from, tag).catch((error) => void failureOf(error));
-    if (read === undefined || read.nextOffset <= from) return false;
-    for (const { offset, rules } of read.runs) this.#note(offset, rules);
-    if (this.#position === from) this.#position = read.nextOffset;
-    return true;
   }
 
   #note(offset: number, headers: readonly RecordHeader[]): void {
     const { priority, expiresMs } = traitsOf(headers);
     if (priority > 0) this.priorityEnd = Math.max(this.priorityEnd, offset + 1);
     if (expiresMs > 0) this.#expiries = { end: offset + 1, firstMs: Math.min(this.#expiries.firstMs, expiresMs) };
-  }
-
-  /**
-   * Notes the priorities and expiry times in these batches, and gives their buffers back to the pool.
-   * @returns the offset after the last batch.
-   */
-  *#search(chunks: readonly Uint8Array[]): Steps<number> {
-    const reader = new RecordReader(this.#context.broker.compression);
-    const visit = () => {
-      if (reader.headerCount === 0 || reader.headerCount > jobHeadersMax) return;
-      this.#note(reader.offset, reader.headers(ruleHeaders));
-    };
-    let next = 0;
-    for (const chunk of chunks) {
-      for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
-        next = lastOffsetOf(chunk, at) + 1;
-        try {
-          reader.open(chunk, at, { verify: false });
-          yield* reader.scan(visit);
-        } catch (error) {
-          failureOf(error);
-        }
-      }
-    }
-    reader.close();
-    releaseAll(chunks);
-    return next;
   }
 }

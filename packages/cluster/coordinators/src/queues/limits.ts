@@ -16,7 +16,7 @@ export const queueLimits = {
    * are due. An entry takes several times the memory of a packed job.
    */
   registeredDelayedJobsMax: 100_000,
-  /** The number of blocked and delayed jobs, apart from packed ones, at which a queue partition is full. */
+  /** The number of blocked and delayed jobs, read or not but apart from packed ones, at which a queue partition is full. */
   trackedJobsMax: 2_000_000,
   /**
    * A queue that is ordered by key reads its log slowly when this many jobs wait for earlier jobs, and
@@ -24,6 +24,18 @@ export const queueLimits = {
    * busy, so reading at full speed would mostly cost memory.
    */
   blockedJobsMax: 100_000,
+  /**
+   * The further jobs of a key are packed once this many wait for that key, if the partition has
+   * `blockedJobsMax` blocked jobs or is short of memory.
+   */
+  keyLineMax: 64,
+  /** A leader counts the delayed jobs in its unread records once this many of those records are uncounted. */
+  uncountedRecordsMax: 4_096,
+  /**
+   * A queue with up to this much memory still takes delayed jobs when its node rejects new queues. Every
+   * queue may also grow by this much after its leader or its coordinator has run out of space.
+   */
+  smallQueueBytesMax: 2_097_152,
 } as const;
 
 export const queuesPerShardMax = 10_000;
@@ -31,11 +43,6 @@ export const queuesPerShardMax = 10_000;
 export const queuePartitionsPerShardMax = 50_000;
 /** The multiple of a shard's limit at which it is full for small and new queues too. */
 export const smallQueuesReserve = 1.5;
-/**
- * A queue with up to this much memory still takes delayed jobs when its node rejects new queues, and still
- * reads its log when the node rejects growth.
- */
-export const smallQueueBytesMax = 2_097_152;
 /**
  * What happens to a queue at each ratio of its state to a limit. Its leader acts on the first three. The
  * coordinator enforces the last, against a leader that has not learned the ratio or is of an older release.

@@ -3,36 +3,49 @@
 import type { MemoryGate, MemoryUse } from "@varve/runtime";
 import { unfinishedEntryBytes } from "../ledger/ledger-state.ts";
 import { ledgerLimits } from "../ledger/limits.ts";
-import { queueFills, queueLimits, smallQueueBytesMax, smallQueuesReserve } from "../limits.ts";
+import { queueFills, queueLimits, smallQueuesReserve } from "../limits.ts";
 import { blockOverheadBytes, type ShardState } from "./state.ts";
+import type { Space, UnreadSpace } from "./unread-space.ts";
 
 /** The approximate heap of a group with its settings and its topic, and of each of its partitions. */
 const heapBytesOf = { group: 2_500, partition: 600 };
 
-/** How full the shard is for one group; see `queueFills`. A group is not held back for a larger one. */
-export function shardFillOf({ bytes, groups, ledger }: ShardState, groupId: string): number {
+/**
+ * How full the shard is for one group; see `queueFills`. A group is not held back for a larger one.
+ * @param unread without it, only the stored state counts.
+ */
+export function shardFillOf({ bytes, groups, ledger }: ShardState, groupId: string, unread?: UnreadSpace): number {
+  const own = unread?.of(groupId);
   const unfinishedMax = ledgerLimits.entryBytesMax / unfinishedEntryBytes / queueFills.stopsReading;
-  // The ledger enforces its own limit, and keeps a reserve for the slowest partition.
-  const ledgerFill = fairFill(ledger.unfinished, ledger.groups.get(groupId)?.unfinished ?? 0, unfinishedMax);
-  return Math.max(
-    fairFill(bytes, groups.get(groupId)?.bytes ?? 0, queueLimits.queueShardBytesMax),
-    Math.min(ledgerFill, queueFills.stopsReading),
+  const ledgerFill = fairFill(
+    ledger.unfinished + (unread?.total.entries ?? 0),
+    (ledger.groups.get(groupId)?.unfinished ?? 0) + (own?.entries ?? 0),
+    unfinishedMax,
   );
+  const stateFill = fairFill(
+    bytes + (unread?.total.bytes ?? 0),
+    (groups.get(groupId)?.bytes ?? 0) + (own?.bytes ?? 0),
+    queueLimits.queueShardBytesMax,
+  );
+  // The ledger enforces its own limit, and keeps a reserve for the slowest partition.
+  return Math.max(stateFill, Math.min(ledgerFill, queueFills.stopsReading));
 }
 
 /** How full a node's memory budget is for a queue that takes `bytes` of it; see `queueFills`. */
 export function memoryFillOf(gate: MemoryGate | undefined, bytes: number): number {
-  const isLarge = bytes > smallQueueBytesMax;
+  const isLarge = bytes > queueLimits.smallQueueBytesMax;
   // A small queue reads on, or a few scattered delayed jobs would hold up all of its due ones.
   if (gate?.wouldReject("growth")) return isLarge ? queueFills.stopsReading : queueFills.rejectsDelayed;
   return isLarge && gate?.wouldReject("new") ? queueFills.rejectsDelayed : 0;
 }
 
-export function memoryOfShard({ bytes, blockCount, groups, partitionCount, ledger }: ShardState): MemoryUse {
+export function memoryOfShard(state: ShardState, unread: Readonly<Space>): MemoryUse {
+  const { bytes, blockCount, groups, partitionCount, ledger } = state;
   const overheadBytes = blockCount * blockOverheadBytes + ledger.heapBytes;
+  const unreadBytes = unread.bytes + unread.entries * unfinishedEntryBytes;
   return {
     heapBytes: overheadBytes + groups.size * heapBytesOf.group + partitionCount * heapBytesOf.partition,
-    bufferBytes: bytes + ledger.entryBytes + ledger.noteBytes - overheadBytes,
+    bufferBytes: bytes + ledger.entryBytes + ledger.noteBytes - overheadBytes + unreadBytes,
   };
 }
 

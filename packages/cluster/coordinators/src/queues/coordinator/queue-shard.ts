@@ -50,6 +50,7 @@ import { takePermits } from "./permits.ts";
 import { hasReservation, storedStartOf } from "./progress.ts";
 import type { QueueRecord } from "./records.ts";
 import { queueMachine, type ShardState } from "./state.ts";
+import { UnreadSpace } from "./unread-space.ts";
 import { disagreement, reconciled } from "./worker-options.ts";
 
 export interface QueueShardOptions extends CoordinatorPorts, LedgerOptions {
@@ -82,6 +83,7 @@ export class QueueShard {
   readonly #replicated: ReplicatedState<ShardState, QueueRecord>;
   readonly #options: QueueShardOptions;
   readonly #members = new Members();
+  readonly #unread = new UnreadSpace();
   /** The topics with queue state that `topicsChanged` must still check for deletion. */
   readonly #unchecked: Set<TopicId>;
   #checkedTopics: MetadataImage["topics"];
@@ -115,7 +117,7 @@ export class QueueShard {
   }
 
   get memory(): MemoryUse {
-    return memoryOfShard(this.#replicated.state);
+    return memoryOfShard(this.#replicated.state, this.#unread.total);
   }
 
   get usage(): QueueUsage {
@@ -287,6 +289,7 @@ export class QueueShard {
       return { records, response: true, canSplit: true };
     };
     for (let isDone = false; !isDone; ) isDone = await this.#replicated.execute(step);
+    this.#unread.forgetDeleted(this.#replicated.state);
     this.ledger.wakeAll(groupId);
   }
 
@@ -308,6 +311,7 @@ export class QueueShard {
       .write(write, (ledgerRecords) =>
         this.#replicated.execute((state) => {
           const decision = writeState(state, write);
+          this.#unread.update(write);
           return ledgerRecords.length === 0
             ? decision
             : { ...decision, records: ledgerRecords.concat(decision.records) };
@@ -336,6 +340,7 @@ export class QueueShard {
         for (const groupId of topics.has(topicId) ? [] : [...(readers.get(topicId) ?? [])]) {
           const records = topicTombstones(groupId, groups.get(groupId)!, [topicId]);
           this.#replicated.accept(records, true);
+          this.#unread.forgetDeleted(this.#replicated.state);
           if (records.length >= tombstonesPerStep)
             return void this.#replicated.committed().then(() => this.topicsChanged(), failureOf);
         }
@@ -353,8 +358,8 @@ export class QueueShard {
 
   #fillOf(groupId: string): number {
     const { state } = this.#replicated;
-    const bytes = state.groups.get(groupId)?.bytes ?? 0;
-    return Math.max(shardFillOf(state, groupId), memoryFillOf(this.#options.memory, bytes));
+    const bytes = (state.groups.get(groupId)?.bytes ?? 0) + this.#unread.of(groupId).bytes;
+    return Math.max(shardFillOf(state, groupId, this.#unread), memoryFillOf(this.#options.memory, bytes));
   }
 
   /**

@@ -9,7 +9,7 @@ import type { JobEndings, JobQueueObserver } from "./job-endings.ts";
 import type { JobPacking } from "./job-packing.ts";
 import type { JobRules } from "./job-rules.ts";
 import type { JobStore } from "./job-store.ts";
-import { blockOf, blockOffsets } from "./job-table.ts";
+import { blockOf, blockOffsets, type Job } from "./job-table.ts";
 import type { NewJob } from "./new-job.ts";
 import { isPackable } from "./packed-block.ts";
 import type { RecordRules } from "./record-rules.ts";
@@ -178,7 +178,7 @@ export class Admission {
   }
 
   #add(added: NewJob, admission: JobAdmission, rules: JobRules | undefined): void {
-    const { store } = this.#options;
+    const { store, packing } = this.#options;
     const { index } = store;
     const { offset, count = 1, keyHash, dueMs, isDelayed, cause, priority = 0, expiresMs = 0 } = added;
     const state: JobState = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
@@ -197,10 +197,11 @@ export class Admission {
       keepsKeyPlace: false,
     };
     invariant(count === 1 || (rules === undefined && state === "ready"), "a job with a rule is part of a run");
-    if (store.packsJobs && isPackable(job, rules)) {
-      if (this.#options.packing.add(job, rules, added)) this.#report(added, admission);
+    if (store.packsJobs && state === "delayed" && isPackable(job, rules)) {
+      if (packing.add(job, rules, added)) this.#report(added, admission);
       return;
     }
+    if (state === "ready" && keyHash !== 0 && this.#packBlocked(added, admission, job, rules)) return;
     this.#report(added, admission);
     if (rules !== undefined) index.rules.add(offset, rules);
     for (; job.offset < offset + count; job.offset += 1) {
@@ -216,5 +217,25 @@ export class Admission {
       index.addRepeats(job, repeats);
       job.offset += repeats;
     }
+  }
+
+  /** Adds the ready jobs of `added` to their key's backlog, if it has or needs one. @returns whether it has. */
+  #packBlocked(added: NewJob, admission: JobAdmission, job: Job, rules: JobRules | undefined): boolean {
+    const { store, packing } = this.#options;
+    const { offset, count = 1 } = added;
+    if (this.reserved?.covers(offset)) return false;
+    if (!packing.joinsBacklog(job, rules)) {
+      if (count === 1 || store.index.backlogs.behind(offset) === undefined) return false;
+      // The first job of the run is the front of a new backlog.
+      this.#add({ ...added, count: 1 }, admission, rules);
+      this.#add({ ...added, offset: offset + 1, count: count - 1 }, admission, rules);
+      return true;
+    }
+    for (let at = 0; at < count; at += 1) {
+      const blocked = { ...job, offset: offset + at, state: "blocked" } as const;
+      if (at > 0) store.index.backlogs.add(blocked, store.nowMs);
+      if (packing.add(blocked, rules, added)) this.#report(added, admission);
+    }
+    return true;
   }
 }

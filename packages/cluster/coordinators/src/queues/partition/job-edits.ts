@@ -60,11 +60,14 @@ export class JobEdits {
   purge(states: readonly JobState[], start: number, end: number): { readonly purged: number; readonly next: number } {
     const { index, head } = this.#store;
     const hasDelayed = states.includes("delayed");
+    const hasBlocked = states.includes("blocked") || states.includes("ready");
+    const hasPacked = hasDelayed || (hasBlocked && this.#store.packed.blockedCount > 0);
     const next = stepEnd(
-      hasDelayed ? jobsIn(this.#store, start) : index.table.from(start),
+      hasPacked ? jobsIn(this.#store, start) : index.table.from(start),
       Math.min(end, head.readOffset),
     );
-    if (hasDelayed) this.#packing.unpackToDrop(start, next);
+    if (hasDelayed) this.#packing.unpackToDrop(start, next, "delayed");
+    if (hasPacked && hasBlocked) this.#packing.unpackToDrop(start, next, "blocked");
     let purged = 0;
     for (const job of index.table.from(start)) {
       if (job.offset >= next) break;

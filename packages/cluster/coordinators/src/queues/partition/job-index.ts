@@ -7,6 +7,7 @@ import type { LetterTarget } from "./dead-letter.ts";
 import { EarlyAccepts } from "./early-accepts.ts";
 import { RuleIndex } from "./job-rules.ts";
 import { type Job, JobTable } from "./job-table.ts";
+import { type Backlog, KeyBacklogs } from "./key-backlogs.ts";
 import { KeyGate } from "./key-gate.ts";
 import type { KeyBatching } from "./key-order.ts";
 import type { KeyWindow } from "./key-window.ts";
@@ -50,6 +51,12 @@ export interface Selection {
 }
 
 /**
+ * Adds the next packed jobs of a key's backlog to the index.
+ * @param isOptional whether the backlog's front job still waits, so that nothing needs to be added yet.
+ */
+export type Refill = (backlog: Backlog, isOptional: boolean) => void;
+
+/**
  * The unfinished jobs of a queue partition, indexed by state. A job is in exactly one state:
  * - *ready*: it may be delivered.
  * - *delayed*: it waits for its delivery time, or for a retry backoff.
@@ -69,6 +76,7 @@ export class JobIndex {
    */
   readonly rules: RuleIndex = new RuleIndex();
   readonly keys: KeyGate;
+  readonly backlogs: KeyBacklogs = new KeyBacklogs();
   /**
    * Cancelled or purged jobs that a worker may still be running. Change them only by `addRevoked` and
    * `endRevoked`.
@@ -95,6 +103,7 @@ export class JobIndex {
     return job?.state === "delayed" && job.dueMs === dueMs;
   });
   readonly #expiries = new SweptHeap((offset) => this.table.has(offset));
+  readonly #refill: Refill;
   #delayedCount = 0;
   #blockedCount = 0;
   /** The offset from which blocked jobs must still be made ready, after the rules per key have changed. */
@@ -102,7 +111,8 @@ export class JobIndex {
   #causeCharacters = 0;
   #stackCharacters = 0;
 
-  constructor(keyWindow: KeyWindow) {
+  constructor(keyWindow: KeyWindow, refill: Refill) {
+    this.#refill = refill;
     this.keys = new KeyGate(this.table, this.rules, keyWindow, (job) => this.#makeReady(job));
   }
 
@@ -238,6 +248,7 @@ export class JobIndex {
     if (job.state === "delayed") this.#delayedCount -= 1;
     if (job.state === "blocked") this.#blockedCount -= 1;
     this.#place({ ...job, state: "dead" }, failure);
+    this.#refillBehind(job.offset, 1);
     this.#changed(job, false);
   }
 
@@ -262,6 +273,7 @@ export class JobIndex {
       if (isWanted === undefined || (isWanted && this.keys.admit(job!, keyBatching, ignoresLaterLocks))) return job;
       ready.pop();
       if (isWanted || (job?.state === "ready" && !this.keys.passOver(job))) this.#place({ ...job!, state: "blocked" });
+      else if (job?.state === "ready" && this.backlogs.behind(job.offset) !== undefined) this.#passOverFront(job);
     }
     return undefined;
   }
@@ -297,6 +309,7 @@ export class JobIndex {
    */
   lock(job: Job, count: number, lock: Lock, { view, keyBatching, follows }: Selection, nowMs: number): void {
     this.keys.limits?.delivered(job, nowMs);
+    if (this.backlogs.size > 0) this.backlogs.served(job.keyHash, nowMs);
     if (follows !== undefined) return this.#lockFollower(job, lock);
     invariant(job.state === "ready", "a job was delivered that is locked, delayed, blocked or dead");
     invariant(count === 1 || job.keyHash === 0 || !this.keys.isActive, "jobs with a key were locked as a run");
@@ -309,6 +322,7 @@ export class JobIndex {
     this.table.spread(job.offset, count);
     for (let index = 0; index < count; index += 1) this.locks.add(job.offset + index, lock);
     this.keys.locked(job, keyBatching);
+    this.#refillBehind(job.offset, count);
   }
 
   /** Locks a waiting job without counting a new delivery, as when a worker renews a lock that has expired. */
@@ -319,6 +333,7 @@ export class JobIndex {
     this.table.put({ ...job, state: "locked" });
     this.locks.add(job.offset, lock);
     this.keys.relocked(job);
+    this.#refillBehind(job.offset, 1);
   }
 
   /**
@@ -377,6 +392,7 @@ export class JobIndex {
     for (let index = 0; index < count; index += 1) this.locks.delete(offset + index);
     if (this.rules.size > 0 && this.revoked.get(offset) === undefined)
       for (let index = 0; index < count; index += 1) this.#deleteRules(offset + index);
+    this.#refillBehind(offset, count);
     this.#changed(job, job.state === "locked");
   }
 
@@ -420,9 +436,31 @@ export class JobIndex {
     for (const offset of offsets) {
       const held = this.table.get(offset);
       const job = held !== undefined && isOwn(held) ? this.keys.follower(held.keyHash, owner, isOwn) : undefined;
-      if (job !== undefined) return job;
+      if (job !== undefined && !this.#hasReadyBacklog(job.keyHash)) return job;
     }
     return undefined;
+  }
+
+  /** Whether jobs that were just unpacked have yet to join the key's line, so that its next job is unknown. */
+  #hasReadyBacklog(keyHash: number): boolean {
+    for (const { frontOffset } of this.backlogs.ofKey(keyHash))
+      if (this.table.get(frontOffset)!.state === "ready") return true;
+    return false;
+  }
+
+  /** A worker's filter has rejected the front of a backlog, but may accept the packed jobs behind it. */
+  #passOverFront(job: Job): void {
+    if (this.keys.isFree(job.keyHash)) this.#refillBehind(job.offset, 1, true);
+    // In its key's line, the job is offered to that worker again once the key is free.
+    else if (this.keys.order === undefined && !this.keys.admit(job, undefined, false))
+      this.#place({ ...job, state: "blocked" });
+  }
+
+  #refillBehind(start: number, count: number, isOptional = false): void {
+    for (let offset = start; this.backlogs.size > 0 && offset < start + count; offset += 1) {
+      const backlog = this.backlogs.behind(offset);
+      if (backlog !== undefined) this.#refill(backlog, isOptional);
+    }
   }
 
   #lockFollower(job: Job, lock: Lock): void {

@@ -1,20 +1,26 @@
-// Moves delayed jobs between their packed form and the job index.
+// Moves delayed and blocked jobs between their packed form and the job index.
 
 import { droppedJobsPerStep, queueLimits, stepJobs } from "../limits.ts";
 import type { JobQueueObserver } from "./job-endings.ts";
 import type { JobRules } from "./job-rules.ts";
 import type { JobStore } from "./job-store.ts";
 import { blockOf, type Job } from "./job-table.ts";
+import type { Backlog } from "./key-backlogs.ts";
 import type { NewJob } from "./new-job.ts";
-import type { PackedJob } from "./packed-block.ts";
+import { isPackable, type PackedJob } from "./packed-block.ts";
 
 /**
- * Packs new delayed jobs, and unpacks them when they are due or about to be changed. Invariant: an
- * unfinished job is either packed or in the index, and only a job in the index is changed or finished.
+ * Packs new delayed jobs and the long backlogs of keys, and unpacks them when it is their turn or they are about
+ * to be changed. Invariant: an unfinished job is either packed or in the index, and only a job in the index is
+ * changed or finished.
  */
 export class JobPacking {
-  /** While the index has this many jobs that are not delayed, due jobs stay packed, and count as delayed. */
+  /** While the index has this many jobs that do not wait, due jobs stay packed, and count as delayed. */
   dueJobsMax: number = queueLimits.trackedJobsMax;
+  /** Whether the queue must not grow. Blocked jobs then count against `dueJobsMax` too. */
+  isExhausted = false;
+  /** From this many blocked jobs in the index on, the further jobs of keys with long lines are packed. */
+  blockedJobsMax: number = queueLimits.blockedJobsMax;
   readonly #store: JobStore;
   readonly #observer: JobQueueObserver;
   #added: PackedJob[] = [];
@@ -35,7 +41,40 @@ export class JobPacking {
   }
 
   /**
-   * Takes a new job that passes `isPackable`. Call `flush` after the last job of a read.
+   * Adds a ready job to its key's backlog, if the key has one or needs one.
+   * @returns whether the caller must pack the job as blocked. Otherwise it belongs in the index.
+   */
+  joinsBacklog(job: Job, rules: JobRules | undefined): boolean {
+    const { index, packsJobs, nowMs } = this.#store;
+    const { backlogs, keys, blockedCount } = index;
+    if (!packsJobs || job.keyHash === 0 || (backlogs.size === 0 && blockedCount < this.blockedJobsMax)) return false;
+    const needsBacklog = blockedCount >= this.blockedJobsMax && keys.lineLength(job.keyHash) >= queueLimits.keyLineMax;
+    if (!needsBacklog && !backlogs.has(job.keyHash)) return false;
+    const hasExpired = job.expiresMs > 0 && job.expiresMs <= nowMs;
+    return !hasExpired && isPackable(job, rules) && backlogs.add(job, nowMs);
+  }
+
+  /** Rebuilds the backlogs of the blocked jobs in a block that was just loaded. */
+  restoreBacklogs(block: number): void {
+    const { index, packed, nowMs } = this.#store;
+    for (const { job } of packed.inBlock(block))
+      if (job.state === "blocked" && !index.backlogs.add(job, nowMs)) this.unpack(job.offset);
+  }
+
+  /** See `Refill`. */
+  refill(backlog: Backlog, isOptional: boolean): void {
+    if (isOptional && !this.#hasCapacity) return;
+    const { index, packed } = this.#store;
+    const { backlogs } = index;
+    for (let block = backlogs.takeBlock(backlog); block !== undefined; block = backlogs.takeBlock(backlog)) {
+      const jobs = packed.takeBlocked(block, backlog.keyHash, backlog.priority);
+      for (const job of jobs) this.#index(job);
+      if (jobs.length > 0) return backlogs.moveFront(backlog, jobs.at(-1)!.job.offset);
+    }
+  }
+
+  /**
+   * Takes a new delayed or blocked job that passes `isPackable`. Call `flush` after the last job of a read.
    * @returns whether the caller must register the job at the coordinator now.
    */
   add(job: Job, rules: JobRules | undefined, added: NewJob): boolean {
@@ -59,9 +98,13 @@ export class JobPacking {
   unpackDue(nowMs: number): void {
     if (this.nextDueMs > nowMs) return;
     for (const packed of this.#store.packed.takeDue(nowMs, Math.min(stepJobs, this.dueJobsMax))) {
-      packed.job.state = "ready";
-      this.#index(packed);
+      const { job, rules } = packed;
+      const isBlocked = job.state === "delayed" && this.joinsBacklog(job, rules);
+      job.state = isBlocked ? "blocked" : "ready";
+      if (isBlocked) this.#added.push(packed);
+      else this.#index(packed);
     }
+    this.flush();
   }
 
   /** Moves the job at `offset` to the index, if it is packed. */
@@ -73,21 +116,24 @@ export class JobPacking {
   /**
    * Moves the packed jobs in [start, end) to the index, where the caller must finish them at once. An
    * unregistered job stays so, since the outcomes of millions of dropped jobs would fill the coordinator.
+   * @param state if given, only the jobs with this state are moved.
    */
-  unpackToDrop(start: number, end: number): void {
+  unpackToDrop(start: number, end: number, state?: "delayed" | "blocked"): void {
     const { packed, index } = this.#store;
-    for (const { job, isUnregistered } of packed.takeRange(start, end))
+    for (const { job, isUnregistered } of packed.takeRange(start, end, state))
       index.add(isUnregistered ? { ...job, isTracked: false } : job);
   }
 
   get #hasCapacity(): boolean {
-    const { table, delayedCount } = this.#store.index;
-    return table.size - delayedCount < this.dueJobsMax;
+    const { table, delayedCount, blockedCount } = this.#store.index;
+    return table.size - delayedCount - (this.isExhausted ? 0 : blockedCount) < this.dueJobsMax;
   }
 
   #index({ job, rules, isUnregistered }: PackedJob): void {
     const { index } = this.#store;
     if (rules !== undefined) index.rules.add(job.offset, rules);
+    // The index blocks the job again when it reaches the front, which puts it in its key's line.
+    if (job.state === "blocked") job.state = "ready";
     index.add(job);
     if (!isUnregistered) return;
     this.#observer.admitted(job.offset, { admission: "added", keepsResult: true, rootOffset: undefined });

@@ -43,7 +43,7 @@ export class JobQueue {
   readonly #endings: JobEndings;
   readonly #admission: Admission;
   readonly #observer: JobQueueObserver;
-  readonly #store = new JobStore();
+  readonly #store = new JobStore((backlog, isOptional) => this.packing.refill(backlog, isOptional));
   readonly times: Timekeeper = new Timekeeper(this.#store);
   readonly owners: LockOwners = new LockOwners(this.#store);
   readonly #acks = new Acknowledgements({
@@ -119,6 +119,15 @@ export class JobQueue {
     return this.#index.hasBlocked;
   }
 
+  get hasBacklogs(): boolean {
+    return this.#index.backlogs.size > 0;
+  }
+
+  /** The Unix time since which no job of a key with a packed backlog was locked; Infinity for any other key. */
+  stalledSinceMs(keyHash: number): number {
+    return this.#index.backlogs.stalledSinceMs(keyHash);
+  }
+
   get canLock(): boolean {
     return this.#locksLeft > 0 && !this.#store.keyWindow.isFull;
   }
@@ -154,16 +163,20 @@ export class JobQueue {
     return (view?.hasCandidates ?? this.#index.hasReady) || this.#nextDueMs <= now.wallMs;
   }
 
+  /** The Unix time at which a waiting job may next become ready or expire; Infinity if none will by itself. */
+  get nextWaitEndMs(): number {
+    return Math.min(this.#nextDueMs, this.#index.nextExpiryMs, this.#index.keys.nextPermitMs);
+  }
+
   /**
    * Milliseconds until the queue's next timed event, such as a lock expiring or a job becoming due;
    * Infinity if there is none. Call `advance` then.
    */
   idleMs(now: Instant): number {
-    const { nextExpiryMs, locks, revoked, earlyAccepts, keys } = this.#index;
+    const { locks, revoked, earlyAccepts } = this.#index;
     if (earlyAccepts.hasChanges || this.#isDropping) return 0;
     const nextScanMs = Math.min(locks.nextScanMs, revoked.locks.nextScanMs);
-    const nextWallMs = Math.min(this.#nextDueMs, nextExpiryMs, keys.nextPermitMs);
-    return Math.max(0, Math.min(nextWallMs - now.wallMs, nextScanMs - now.monotonicMs));
+    return Math.max(0, Math.min(this.nextWaitEndMs - now.wallMs, nextScanMs - now.monotonicMs));
   }
 
   /** Starts storing the counters of accepted, cancelled and other finished jobs. Needs `featureLevels.jobs`. */
@@ -200,7 +213,7 @@ export class JobQueue {
     this.#store.storesRuns = true;
   }
 
-  /** Packs the delayed jobs that are read or loaded from now on. Needs `featureLevels.packedJobs`. */
+  /** Packs delayed jobs and the long backlogs of keys from now on. Needs `featureLevels.packedJobs`. */
   packJobs(): void {
     this.#store.packsJobs = true;
   }
@@ -219,7 +232,11 @@ export class JobQueue {
    * @throws {ClusterError} INVALID_RECORD if the block is malformed.
    */
   restore(block: QueueStateBlock, now: Instant): number {
-    return this.#store.restore(block, this.#lockMs, now);
+    const { blockedCount } = this.#store.packed;
+    this.#store.nowMs = now.wallMs;
+    const voided = this.#store.restore(block, this.#lockMs, now);
+    if (this.#store.packed.blockedCount > blockedCount) this.packing.restoreBacklogs(block.index - 1);
+    return voided;
   }
 
   /**
@@ -454,7 +471,8 @@ export class JobQueue {
   /** @param needsDelayed if false, the result may lack delayed jobs, which saves going through them. */
   peek(from: number, limit: number, needsDelayed = true): JobSummary[] {
     const jobs: JobSummary[] = [];
-    for (const job of needsDelayed ? jobsIn(this.#store, from) : this.#index.table.from(from)) {
+    const needsPacked = needsDelayed || this.#store.packed.blockedCount > 0;
+    for (const job of needsPacked ? jobsIn(this.#store, from) : this.#index.table.from(from)) {
       if (jobs.length >= limit) break;
       jobs.push(summaryOf(job));
     }

@@ -19,6 +19,8 @@ export interface JobCounts {
   readonly indexed: number;
   /** The delayed and blocked jobs that are not packed. */
   readonly waiting: number;
+  /** The delayed jobs that are not packed. */
+  readonly delayed: number;
   readonly locked: number;
   readonly dead: number;
   /** An upper bound on the stored blocks that the jobs take. */
@@ -33,6 +35,7 @@ export function countsOf({ index, packed, keyWindow }: JobStore): JobCounts {
     jobs: table.size + packed.size,
     indexed: table.size,
     waiting: index.delayedCount + index.blockedCount,
+    delayed: index.delayedCount,
     locked: index.locks.size,
     dead: index.dead.size,
     blocks: table.blockCount + packed.blockCount,
@@ -41,7 +44,17 @@ export function countsOf({ index, packed, keyWindow }: JobStore): JobCounts {
 }
 
 /** The approximate heap of a loaded queue partition, and of each thing that it can have many of. */
-const heapBytesOf = { queue: 24_000, job: 60, block: 180, rules: 320, key: 450, packedBlock: 350, logEntry: 30 };
+export const heapBytesOf = {
+  queue: 24_000,
+  job: 60,
+  block: 180,
+  rules: 320,
+  key: 450,
+  packedBlock: 350,
+  logEntry: 30,
+  backlog: 700,
+  backlogBlock: 24,
+} as const;
 
 export function memoryOf({ index, packed, keyWindow, finished }: JobStore): Required<MemoryUse> {
   const heapBytes =
@@ -51,6 +64,8 @@ export function memoryOf({ index, packed, keyWindow, finished }: JobStore): Requ
     heapBytesOf.rules * index.rules.size +
     heapBytesOf.key * (index.keys.order?.waitingKeys ?? 0) +
     heapBytesOf.packedBlock * packed.blockCount +
+    heapBytesOf.backlog * index.backlogs.size +
+    heapBytesOf.backlogBlock * index.backlogs.blockEntries +
     heapBytesOf.logEntry * (keyWindow.log.size + finished.log.size);
   return { heapBytes, bufferBytes: packed.bytes };
 }
@@ -58,13 +73,14 @@ export function memoryOf({ index, packed, keyWindow, finished }: JobStore): Requ
 export function statusOf(store: JobStore, times: Timekeeper, end: number, now: Instant): JobsStatus {
   const { idleSinceMs, backoffAtMs, reservedEnd, reservedOwner, lapsed, ...counters } = store.bookkeeping;
   const { table, locks, delayedCount, blockedCount } = store.index;
+  const blocked = blockedCount + store.packed.blockedCount;
   const [first] = jobsIn(store, 0);
   return {
     startOffset: (first?.offset ?? store.head.readOffset) as Offset,
     depth: table.size + store.packed.size + Math.max(0, end - store.head.readOffset),
     locked: locks.size,
-    delayed: delayedCount + store.packed.size,
-    ...(blockedCount > 0 && { blocked: blockedCount }),
+    delayed: delayedCount + store.packed.size - store.packed.blockedCount,
+    ...(blocked > 0 && { blocked }),
     oldestAgeMs: table.size === delayedCount ? 0 : Math.max(0, now.wallMs - table.oldestDueMs()),
     ...counters,
     removedAtMs: Math.floor(counters.removedAtMs),

@@ -7,7 +7,7 @@ import { decodeBlock, encodeJobs, type JobDetails, type StoredJob, withPacked } 
 import { type Bookkeeping, decodeHead, emptyBookkeeping, encodeHead, type Head, headIndex } from "./head-codec.ts";
 import type { Instant } from "./instant.ts";
 import { JobHistory } from "./job-history.ts";
-import { JobIndex } from "./job-index.ts";
+import { JobIndex, type Refill } from "./job-index.ts";
 import { blockOf, type Job } from "./job-table.ts";
 import { KeyWindow } from "./key-window.ts";
 import { type Lock, newLock, orphanedLock, reservedLock, unknownOwner } from "./locks.ts";
@@ -31,8 +31,8 @@ export class JobStore {
   /** The recent deliveries that count against the rate limit per key. They survive a reset of the queue. */
   readonly keyWindow: KeyWindow = new KeyWindow();
   /** The unfinished jobs. After changing a job's stored fields, call `touch`, or the change is never written. */
-  index: JobIndex = new JobIndex(this.keyWindow);
-  /** The delayed jobs that are not in `index`. */
+  index: JobIndex;
+  /** The delayed and blocked jobs that are not in `index`. */
   packed: PackedJobs = new PackedJobs();
   /** The current Unix time, as of the queue's latest clock update. Jobs that finish get it as their end time. */
   nowMs = 0;
@@ -54,6 +54,7 @@ export class JobStore {
    * locks a fixed deadline.
    */
   readonly knownHolders: Set<number> = new Set();
+  readonly #refill: Refill;
   readonly #dirtyBlocks = new Set<number>();
   /**
    * The ranges of offsets (numbered by `blockOf`) in which a parent job has changed. They are stored
@@ -81,6 +82,11 @@ export class JobStore {
     storesWaits: () => this.storesWaits,
     rulesOf: (offset) => this.index.rules.get(offset),
   };
+
+  constructor(refill: Refill) {
+    this.#refill = refill;
+    this.index = new JobIndex(this.keyWindow, refill);
+  }
 
   get isStarted(): boolean {
     return this.head !== unstarted;
@@ -146,7 +152,7 @@ export class JobStore {
         if (revocation === undefined) voided += 1;
         continue;
       }
-      if (this.packsJobs && isPackable(job, rules)) {
+      if (this.packsJobs && job.state === "delayed" && isPackable(job, rules)) {
         packable.push({ job, rules, isUnregistered: false });
         continue;
       }
@@ -188,7 +194,7 @@ export class JobStore {
     for (const block of this.packed.blockNumbers()) this.#dirtyBlocks.add(block);
     this.packed = new PackedJobs();
     const { views } = this.index;
-    this.index = new JobIndex(this.keyWindow);
+    this.index = new JobIndex(this.keyWindow, this.#refill);
     this.finished.forgetDurations();
     for (const view of views) {
       view.restart();

@@ -1,6 +1,7 @@
 // Decides whether a ready job's key lets it run: by the order per key, and then by its limits and its pause.
 
 import type { QueueSettings } from "@varve/model";
+import { queueLimits } from "../limits.ts";
 import type { RuleIndex } from "./job-rules.ts";
 import type { Job, JobTable } from "./job-table.ts";
 import { KeyLimits } from "./key-limits.ts";
@@ -38,6 +39,17 @@ export class KeyGate {
   get nextPermitMs(): number {
     if (!this.limits?.hasWaiting && !this.#window.isFull) return Number.POSITIVE_INFINITY;
     return Math.min(this.#window.nextExpiryMs, this.#pauses.nextEndMs);
+  }
+
+  /** About how many jobs wait for the key. */
+  lineLength(keyHash: number): number {
+    return (this.order?.lineLength(keyHash) ?? 0) + (this.limits?.lineLength(keyHash) ?? 0);
+  }
+
+  /** Whether another job of the key could run now. */
+  isFree(keyHash: number): boolean {
+    const isHeld = this.order?.holderOf(keyHash) !== undefined || this.limits?.hasCapacity(keyHash) === false;
+    return !isHeld && this.lineLength(keyHash) < queueLimits.keyLineMax;
   }
 
   /**

@@ -63,6 +63,12 @@ export class KeyLimits {
     return this.#lines.size > 0;
   }
 
+  /** About how many jobs wait for the key's pause or limits. */
+  lineLength(keyHash: number): number {
+    const line = this.#lines.get(keyHash);
+    return typeof line === "number" ? 1 : (line?.size ?? 0);
+  }
+
   hasCapacity(keyHash: number): boolean {
     if (this.#pauses.has(keyHash)) return false;
     const { concurrency, deliveries } = this.bounds;

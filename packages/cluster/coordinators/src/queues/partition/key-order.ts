@@ -79,6 +79,11 @@ export class KeyOrder {
     return this.#waiting.size;
   }
 
+  /** About how many jobs wait behind the key's first job. */
+  lineLength(keyHash: number): number {
+    return this.#waiting.get(keyHash)?.size ?? 0;
+  }
+
   /** The first unfinished job of the key, if it has been delivered. */
   holderOf(keyHash: number): Job | undefined {
     const offset = this.#holders.get(keyHash);

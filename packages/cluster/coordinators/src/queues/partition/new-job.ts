@@ -78,7 +78,7 @@ export function toJob(source: JobSource, delayMsMax: number, nowMs: number, hasT
     offset,
     count,
     keyHash,
-    dueMs: Math.min(writtenMs, nowMs),
+    dueMs: Math.min(writtenMs, Math.floor(nowMs)),
     isDelayed: false,
     cause,
     priority,

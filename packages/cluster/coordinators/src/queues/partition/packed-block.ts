@@ -1,4 +1,4 @@
-// The packed form of one block's delayed jobs, which is the same in memory and in the stored state. A row
+// The packed form of one block's delayed and blocked jobs, which is the same in memory and in the stored state. A row
 // holds each field as its distance from the block's lowest value, in as few bytes as the block needs.
 // Layout: docs/formats/queue-state.md.
 
@@ -22,6 +22,8 @@ const widthMax = 7;
 /** Added to a retry option, whose lowest value is -1, so that 0 can stand for an absent one. */
 const optionBias = 2;
 const tracking = { none: 0, registered: 1, unregistered: 2 };
+/** Added to the tracking field of a job that is due, and waits in its key's backlog. */
+const blockedFlag = 4;
 
 /** The fields of a row, in their stored order. Each is a safe integer. */
 const fields: readonly ((packed: PackedJob) => number)[] = [
@@ -29,15 +31,16 @@ const fields: readonly ((packed: PackedJob) => number)[] = [
   ({ job }) => job.keyHash,
   ({ job }) => job.priority,
   ({ job }) => job.expiresMs && job.expiresMs - job.dueMs,
-  ({ job, isUnregistered }) => (isUnregistered ? tracking.unregistered : Number(job.isTracked)),
+  ({ job, isUnregistered }) =>
+    (isUnregistered ? tracking.unregistered : Number(job.isTracked)) + (job.state === "blocked" ? blockedFlag : 0),
   ({ rules }) => (rules?.attempts ?? -optionBias) + optionBias,
   ({ rules }) => (rules?.backoffMs ?? -optionBias) + optionBias,
   ({ rules }) => (rules?.backoffMsMax ?? -optionBias) + optionBias,
 ];
 
-/** Whether nothing happens to a job before its due time, and no other job depends on it until then. */
+/** Whether a waiting job was never delivered, does not expire before it is due, and no other job depends on it. */
 export function isPackable(job: Job, rules: JobRules | undefined): boolean {
-  if (job.state !== "delayed" || job.deliveryCount + job.excused > 0 || job.keepsKeyPlace) return false;
+  if (job.deliveryCount + job.excused > 0 || job.keepsKeyPlace) return false;
   if (job.dueMs < 0 || !Number.isSafeInteger(job.dueMs) || !Number.isSafeInteger(job.expiresMs)) return false;
   if (job.expiresMs > 0 && job.expiresMs <= job.dueMs) return false;
   return (rules?.deduplicationKey ?? rules?.origin ?? rules?.parent ?? rules?.children) === undefined;
@@ -45,7 +48,7 @@ export function isPackable(job: Job, rules: JobRules | undefined): boolean {
 
 /**
  * Encodes the jobs of one block into a buffer of their own.
- * @param jobs at least one, in offset order. Each must pass `isPackable`.
+ * @param jobs at least one, in offset order. Each must be delayed or blocked, and pass `isPackable`.
  */
 export function packJobs(jobs: readonly PackedJob[]): Uint8Array {
   let rowsAt = fieldsAt;
@@ -117,32 +120,51 @@ export class PackedBlock {
     if (this.offsets.length === 0 || this.byteLength > bytes.length) throw new RangeError("it lacks packed jobs");
   }
 
-  get firstDueMs(): number {
+  get firstUnpackMs(): number {
     let firstMs = Number.POSITIVE_INFINITY;
-    for (let row = 0; row < this.offsets.length; row += 1) firstMs = Math.min(firstMs, this.dueMs(row));
+    for (let row = 0; row < this.offsets.length; row += 1) firstMs = Math.min(firstMs, this.unpackMs(row));
     return firstMs;
   }
 
-  dueMs(row: number): number {
-    return this.#field(row, 0);
+  get blockedCount(): number {
+    let count = 0;
+    for (let row = 0; row < this.offsets.length; row += 1) if (this.isBlocked(row)) count += 1;
+    return count;
+  }
+
+  /** The Unix time at which a delayed job is due, or a blocked one expires; Infinity if it never does. */
+  unpackMs(row: number): number {
+    return this.#field(row, 0) + (this.isBlocked(row) ? this.#field(row, 3) || Number.POSITIVE_INFINITY : 0);
+  }
+
+  isBlocked(row: number): boolean {
+    return this.#field(row, 4) >= blockedFlag;
+  }
+
+  keyHash(row: number): number {
+    return this.#field(row, 1);
+  }
+
+  priority(row: number): number {
+    return this.#field(row, 2);
   }
 
   job(row: number): PackedJob {
-    const dueMs = this.dueMs(row);
+    const dueMs = this.#field(row, 0);
     const lifetimeMs = this.#field(row, 3);
-    const tracked = this.#field(row, 4);
+    const tracked = this.#field(row, 4) % blockedFlag;
     const attempts = this.#option(row, 5);
     const backoffMs = this.#option(row, 6);
     const backoffMsMax = this.#option(row, 7);
     return {
       job: {
         offset: this.offsets[row]!,
-        state: "delayed",
+        state: this.isBlocked(row) ? "blocked" : "delayed",
         deliveryCount: 0,
         excused: 0,
         dueMs,
-        keyHash: this.#field(row, 1),
-        priority: this.#field(row, 2),
+        keyHash: this.keyHash(row),
+        priority: this.priority(row),
         expiresMs: lifetimeMs && dueMs + lifetimeMs,
         isTracked: tracked !== tracking.none,
         keepsKeyPlace: false,

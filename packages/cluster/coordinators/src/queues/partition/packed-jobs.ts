@@ -1,5 +1,5 @@
-// The delayed jobs of a partition that only wait for their first due time. Each takes a few bytes, and only
-// their blocks are indexed.
+// The jobs of a partition that only wait for their first due time, or in their key's backlog. Each takes a few
+// bytes, and only their blocks are indexed.
 
 import { BlockMap } from "./block-map.ts";
 import { blockOf, blockOffsets } from "./job-table.ts";
@@ -10,18 +10,20 @@ interface Block {
   /** Never changed in place, because a coordinator on the same node keeps the same bytes. */
   readonly bytes: Uint8Array;
   readonly size: number;
-  readonly firstDueMs: number;
+  readonly blockedCount: number;
+  readonly firstUnpackMs: number;
 }
 
 const stepBlocks = 4_096;
 
 export class PackedJobs {
   size = 0;
+  blockedCount = 0;
   /** The size of all blocks' bytes. */
   bytes = 0;
   readonly #blocks = new BlockMap<Block>();
-  /** The blocks that are not in `#due`, by their first due times. */
-  readonly #waiting = new SweptHeap((block, dueMs) => this.#blocks.get(block)?.firstDueMs === dueMs);
+  /** The blocks that are not in `#due`, by when their first jobs must be unpacked. */
+  readonly #waiting = new SweptHeap((block, dueMs) => this.#blocks.get(block)?.firstUnpackMs === dueMs);
   /** The blocks in which a job has been found due. */
   readonly #due = new BlockMap<true>();
 
@@ -74,29 +76,45 @@ export class PackedJobs {
     const wasWaiting = this.#due.get(block) === undefined;
     this.#due.delete(block);
     this.size -= before?.size ?? 0;
+    this.blockedCount -= before?.blockedCount ?? 0;
     this.bytes -= before?.bytes.length ?? 0;
     if (bytes === undefined) this.#blocks.delete(block);
     else {
-      const { offsets, firstDueMs } = new PackedBlock(block, bytes);
-      this.#blocks.set(block, { bytes, size: offsets.length, firstDueMs });
+      const { offsets, blockedCount, firstUnpackMs } = new PackedBlock(block, bytes);
+      this.#blocks.set(block, { bytes, size: offsets.length, blockedCount, firstUnpackMs });
       this.size += offsets.length;
+      this.blockedCount += blockedCount;
       this.bytes += bytes.length;
-      if (!wasWaiting || firstDueMs !== before?.firstDueMs) this.#waiting.push(block, firstDueMs);
+      if (firstUnpackMs < Infinity && (!wasWaiting || firstUnpackMs !== before?.firstUnpackMs))
+        this.#waiting.push(block, firstUnpackMs);
     }
   }
 
-  /** Removes and returns the jobs at the offsets [start, end). */
-  takeRange(start: number, end: number): PackedJob[] {
+  /** Removes and returns the jobs at the offsets [start, end), or only those with the given state. */
+  takeRange(start: number, end: number, state?: "delayed" | "blocked"): PackedJob[] {
     const jobs: PackedJob[] = [];
+    const isTaken = (packed: PackedBlock, row: number) =>
+      start <= packed.offsets[row]! &&
+      packed.offsets[row]! < end &&
+      (state === undefined || packed.isBlocked(row) === (state === "blocked"));
     for (const block of this.#blocks.keysFrom(blockOf(start))) {
       if (block * blockOffsets >= end) break;
-      this.#take(block, ({ offsets }, row) => start <= offsets[row]! && offsets[row]! < end, jobs);
+      this.#take(block, isTaken, jobs);
     }
     return jobs;
   }
 
+  /** Removes and returns a block's blocked jobs that have this key and priority. */
+  takeBlocked(block: number, keyHash: number, priority: number): PackedJob[] {
+    const jobs: PackedJob[] = [];
+    const isTaken = (packed: PackedBlock, row: number) =>
+      packed.keyHash(row) === keyHash && packed.priority(row) === priority && packed.isBlocked(row);
+    if (this.#blocks.get(block)?.blockedCount) this.#take(block, isTaken, jobs);
+    return jobs;
+  }
+
   /**
-   * Removes and returns up to about `limit` jobs that are due. The lowest offsets come first, so that jobs
+   * Removes and returns up to about `limit` jobs that are due or have expired. The lowest offsets come first, so that jobs
    * keep their order even if the caller cannot take all. An empty result does not prove that none is due.
    */
   takeDue(nowMs: number, limit: number): PackedJob[] {
@@ -104,11 +122,11 @@ export class PackedJobs {
     for (let step = 0; this.#waiting.firstRank <= nowMs; step += 1) {
       if (step === stepBlocks) return jobs;
       const block = this.#waiting.pop()!;
-      if ((this.#blocks.get(block)?.firstDueMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#due.set(block, true);
+      if ((this.#blocks.get(block)?.firstUnpackMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#due.set(block, true);
     }
     // Rewriting a block costs about as much as indexing 64 jobs.
     for (let step = 0; this.#due.size > 0 && jobs.length + 64 * step < limit; step += 1)
-      this.#take(this.#due.ceiling(0), (packed, row) => packed.dueMs(row) <= nowMs, jobs);
+      this.#take(this.#due.ceiling(0), (packed, row) => packed.unpackMs(row) <= nowMs, jobs);
     return jobs;
   }
 

@@ -23,6 +23,10 @@ export class ReservedJobs {
     this.#busyKeys = busyKeys;
   }
 
+  covers(offset: number): boolean {
+    return offset < this.#end;
+  }
+
   /**
    * Returns the lock for a newly read job if an earlier leader may have delivered it. Call for each job,
    * in order.

@@ -1,0 +1,84 @@
+// Reads the queue headers of a partition's records, without turning the records into jobs.
+
+import { ruleHeaders } from "@varve/coordinators";
+import { ClusterError, failureOf, type JobPredicate, type JobTag, type Offset, type Steps } from "@varve/model";
+import { batchSize, lastOffsetOf, type RecordHeader, RecordReader } from "@varve/record";
+import { releaseAll, runInSteps } from "@varve/runtime";
+import { unreadable } from "../../handlers/unreadable.ts";
+import { jobHeadersMax } from "../limits.ts";
+import type { QueueContext, QueuePlace } from "../queue-context.ts";
+
+const readBytes = 1_048_576;
+
+/**
+ * Is called for a record that has queue headers (`ruleHeaders`).
+ * @param record decodes the whole record. Neither it nor its result may be used after the call.
+ */
+export type HeaderVisitor = (
+  offset: number,
+  headers: readonly RecordHeader[],
+  hasKey: boolean,
+  record: () => Parameters<JobPredicate>[0],
+) => void;
+
+/**
+ * Visits the records of one log read from the offset `from`. It may also visit some before that offset.
+ * @param tag the header value that the group's filter selects, if any. Such groups share their reads.
+ * @returns the offset at which to continue.
+ * @throws {ClusterError} if the object store is unavailable.
+ */
+export async function scanHeaders(
+  context: QueueContext,
+  place: QueuePlace,
+  from: number,
+  tag: JobTag | undefined,
+  visit: HeaderVisitor,
+): Promise<number> {
+  const tagged = tag && (await context.taggedReads.read(place, from, tag).catch((error) => void failureOf(error)));
+  if (tagged !== undefined && tagged.nextOffset > from) {
+    for (const run of tagged.runs)
+      if (run.rules.length > 0) visit(run.offset, run.rules, run.keyHash !== 0, () => run.record());
+    return tagged.nextOffset;
+  }
+  const { partition, leadership } = place;
+  const reading = partition.readCommitted(leadership, from as Offset, readBytes, "pooled");
+  const read = await Promise.resolve(reading).catch(unreadable);
+  // An outage of the object store must not make the scan skip the backlog.
+  if ("code" in read && read.code === "KAFKA_STORAGE_ERROR" && from < partition.log.logStart)
+    throw new ClusterError(read.code, read.message);
+  // The queue itself reports what cannot be read, when it gets there.
+  if ("kind" in read && read.kind === "damaged") return read.resumeAt;
+  if (!("chunks" in read) || read.chunks.length === 0) return leadership.lastStableOffset;
+  return runInSteps(context.broker.clock, search(new RecordReader(context.broker.compression), read.chunks, visit));
+}
+
+/**
+ * Visits the records of these batches, and gives their buffers back to the pool.
+ * @returns the offset after the last batch.
+ */
+function* search(reader: RecordReader, chunks: readonly Uint8Array[], visit: HeaderVisitor): Steps<number> {
+  const record = () => {
+    const { offset, timestamp, key, value } = reader;
+    return { offset, timestamp, key, value, headers: reader.headers() };
+  };
+  const visitRecord = () => {
+    if (reader.headerCount === 0 || reader.headerCount > jobHeadersMax) return;
+    const headers = reader.headers(ruleHeaders);
+    if (headers.length > 0) visit(reader.offset, headers, reader.key !== null, record);
+  };
+  let next = 0;
+  for (const chunk of chunks) {
+    for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
+      next = lastOffsetOf(chunk, at) + 1;
+      try {
+        reader.open(chunk, at, { verify: false });
+        yield* reader.scan(visitRecord);
+      } catch (error) {
+        failureOf(error);
+      }
+    }
+  }
+  reader.close();
+  releaseAll(chunks);
+  return next;
+}
