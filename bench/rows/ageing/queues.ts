@@ -85,22 +85,19 @@ export const ageingResults: Row = rowOfPairs(
   },
   async ({ directory, isQuick }) => {
     const startSecondsAfter = async (count: number) => {
-      // With small segments, both runs end with a compacted log.
-      await using first = await startQueue({
-        directory,
-        flags: ["--share-coordinator-state-topic-segment-bytes=1048576"],
-      });
+      await using first = await startQueue({ directory });
       await first.work();
       await first.add(count, () => ({}));
       await first.runOne();
-      // The endings of jobs are kept for two minutes, and then compacted.
-      await delay(isQuick ? 0 : 180_000);
+      // Without a deduplication window, the endings of jobs are kept for two minutes. A compaction follows within five.
+      await delay(isQuick ? 0 : 460_000);
       await using second = await first.restart();
       await retry(() => second.varve.admin.queues.describe("q"));
       return second.broker.cpuSeconds();
     };
     const count = isQuick ? 1_000 : 40_000;
-    return { start: { floor: await startSecondsAfter(count), value: await startSecondsAfter(10 * count) } };
+    const [floor, value] = await Promise.all([startSecondsAfter(count), startSecondsAfter(10 * count)]);
+    return { start: { floor, value } };
   },
 );
 
@@ -109,7 +106,7 @@ async function startQueue(options: BrokerOptions) {
   await using stack = new AsyncDisposableStack();
   const broker = stack.use(await spawnProbedBroker(options));
   const varve = stack.use(await connect(broker.address));
-  const queue = varve.queue("q", { resultRetentionMs: 1_000 });
+  const queue = varve.queue("q", { resultRetentionMs: 1_000, deduplicationWindowMs: 0 });
   const owned = stack.move();
   return {
     broker,

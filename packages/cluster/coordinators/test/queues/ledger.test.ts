@@ -307,3 +307,23 @@ test("a large queue is deleted whole, in steps", () =>
     await deleted;
     expect(rig.shard.memory).toEqual({ heapBytes: 0, bufferBytes: 0 });
   }));
+
+test("a partition that keeps storing results deletes the expired ones ahead of the sweep", () =>
+  withLedger(0, async (rig) => {
+    const set = new Map([["share.result.retention.ms", "1000"]]);
+    await rig.shard.alterConfig({ groupId: "g", set, unset: [], validateOnly: false });
+    const entry = { admission: "added", keepsResult: true };
+    const result = { format: "bytes", bytes: Uint8Array.of(1) };
+    const change = { entry, result, ending: "accepted", deliveryCount: 1, cause: "", progress: new Uint8Array(0) };
+    const sizes = new Set();
+    for (const start of [0, 100, 200]) {
+      rig.leaders[0].jobs.append([], start + 100, 0);
+      await rig.write(
+        0,
+        Array.from({ length: 100 }, (_, at) => ({ ...change, offset: start + at })),
+      );
+      await rig.pass(1_100);
+      sizes.add(rig.shard.usage.noteBytes);
+    }
+    expect(sizes.size).toBe(1);
+  }));

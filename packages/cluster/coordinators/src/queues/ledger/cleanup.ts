@@ -40,6 +40,8 @@ export interface Expiry extends LedgerSettings {
 }
 
 const nothing: readonly LedgerRecord[] = [];
+/** How many results one step looks at. With one per step, their deletion would fall behind a busy queue. */
+const resultsPerStep = 64;
 
 /**
  * Deletes the ids, outcomes, results, progress and logs that the coordinator keeps for a partition's jobs
@@ -100,18 +102,28 @@ export function* expireEntries(state: ShardState, partition: LedgerPartition, ex
   }
 }
 
+/** Deletes the jobs' results and errors that are past their retention. */
+export function* expireResults(partition: LedgerPartition, resultRetentionMs: number, nowMs: number): Cleanup {
+  let tombstones: LedgerRecord[] = [];
+  let seen = 0;
+  for (const [offset, { timeMs }] of partition.outcome) {
+    if (timeMs + resultRetentionMs > nowMs) break;
+    if (!isNeeded(partition, entryAt(partition, offset), nowMs))
+      tombstones.push(noteTombstone(partition, "outcome", offset));
+    if (++seen % resultsPerStep > 0) continue;
+    yield tombstones;
+    tombstones = [];
+  }
+  yield tombstones;
+}
+
 /**
- * Deletes jobs' results and errors that are past their retention. Also deletes the old logs and progress
- * of jobs that have finished and whose outcomes are no longer kept.
+ * Deletes the expired results and errors, and the old logs and progress of jobs that have finished and whose
+ * outcomes are no longer kept.
  */
 export function* expireNotes(state: ShardState, partition: LedgerPartition, expiry: Expiry): Cleanup {
   const { resultRetentionMs, nowMs } = expiry;
-  for (const [offset, { timeMs }] of partition.outcome) {
-    if (timeMs + resultRetentionMs > nowMs) break;
-    yield isNeeded(partition, entryAt(partition, offset), nowMs)
-      ? nothing
-      : [noteTombstone(partition, "outcome", offset)];
-  }
+  yield* expireResults(partition, resultRetentionMs, nowMs);
   for (const [offset, { timeMs }] of partition.log) {
     if (timeMs + resultRetentionMs > nowMs) break;
     const entry = entryAt(partition, offset);

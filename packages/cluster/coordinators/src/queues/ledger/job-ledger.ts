@@ -94,6 +94,7 @@ export class JobLedger {
     this.#wakeRange(key, before?.floor ?? 0, heads.at(-1)?.floor ?? 0);
     this.#keeper.changed();
     const response = await stored;
+    if (records.some(({ kind }) => kind === "outcome")) this.#keeper.resultsStored(key);
     if (before !== undefined && heads.length > 0) await this.#clean(key, stateEpoch, this.#follow(key, before, heads));
     return response;
   }

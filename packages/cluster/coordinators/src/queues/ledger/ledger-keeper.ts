@@ -8,8 +8,16 @@ import { type Clock, type Timer, TimeSlicer } from "@varve/runtime";
 import type { ReplicatedState } from "../../shard/index.ts";
 import type { PartitionKey, QueueRecord } from "../coordinator/records.ts";
 import type { ShardState } from "../coordinator/state.ts";
-import { type Cleanup, type Expiry, evictNotes, expireEntries, expireNotes, forgetFrom } from "./cleanup.ts";
-import type { LedgerGroup } from "./ledger-state.ts";
+import {
+  type Cleanup,
+  type Expiry,
+  evictNotes,
+  expireEntries,
+  expireNotes,
+  expireResults,
+  forgetFrom,
+} from "./cleanup.ts";
+import type { LedgerGroup, LedgerPartition } from "./ledger-state.ts";
 import { ledgerBlocksPerStepMax, ledgerLimits, sendTimeSlackMs } from "./limits.ts";
 import { type Period, SendTimes } from "./send-times.ts";
 import { isStarted, settingsOf, storedHead, storedPartition } from "./stored-queue.ts";
@@ -25,6 +33,8 @@ export interface LedgerOptions {
 }
 
 const sweepIntervalMs = 5_000;
+/** How often a partition that stores results deletes its expired ones. */
+const resultExpiryIntervalMs = 1_000;
 /**
  * The fraction of a memory limit at which a coordinator counts as nearly full. Above this fraction of
  * `entryBytesMax`, it deletes finished jobs' ids and outcomes early. When it evicts job results, it goes
@@ -65,6 +75,8 @@ export class LedgerKeeper {
   readonly #options: LedgerOptions;
   /** The estimates of when each partition's records were sent, by group id and then by `partitionKey`. */
   readonly #times = new Map<string, Map<string, SendTimes>>();
+  /** The monotonic time at which each partition last began to delete its expired results. */
+  readonly #resultsExpiredMs = new WeakMap<LedgerPartition, number>();
   #timer: Timer | undefined;
   #isEvicting = false;
   /**
@@ -102,6 +114,21 @@ export class LedgerKeeper {
           this.changed();
         });
     });
+  }
+
+  /**
+   * Deletes a partition's expired results ahead of the sweep. Call after storing results. The most results that
+   * a shard has had at once decide how many tombstones its next load reads; see `NoteSlots`.
+   */
+  resultsStored(key: PartitionKey): void {
+    const { clock } = this.#options;
+    const { state } = this.#replicated;
+    const partition = state.ledger.partition(key);
+    if (partition === undefined) return;
+    if (clock.monotonicMs() - (this.#resultsExpiredMs.get(partition) ?? -Infinity) < resultExpiryIntervalMs) return;
+    this.#resultsExpiredMs.set(partition, clock.monotonicMs());
+    const cleanup = expireResults(partition, settingsOf(state, key.groupId).resultRetentionMs, clock.wallMs());
+    this.run(cleanup, () => isStarted(state, key)).catch(failureOf);
   }
 
   timesOf(key: PartitionKey): SendTimes {
