@@ -11,7 +11,7 @@ import { drawKafkaConfiguration } from "./kafka/configuration.ts";
 import { allEvents } from "./product/events/index.ts";
 import { type Chances, drawPlan, planOf } from "./product/plan.ts";
 import { productSeed } from "./product/run.ts";
-import { allWorkloads } from "./product/workloads/index.ts";
+import { ageingWorkloads, allWorkloads } from "./product/workloads/index.ts";
 import { statefulPipelines } from "./product/workloads/state.ts";
 import { drawSecureConfiguration } from "./security/configuration.ts";
 import type { SeedPlan } from "./seed-plan.ts";
@@ -50,6 +50,7 @@ export const mixedPresets = {
       0.08,
     ),
     ...each(statefulPipelines, 0.01),
+    ...each(ageingWorkloads, 0.15),
     "access-control": 1,
   },
 } as const satisfies Record<string, Chances>;

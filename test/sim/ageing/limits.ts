@@ -1,6 +1,6 @@
 // The limits of an ageing seed. They are scaled down to what a few generations would fill if nothing were forgotten.
 
-import { ledgerLimits } from "@varve/coordinators";
+import { ledgerLimits, queueLimits } from "@varve/coordinators";
 import { scheduleLimits } from "@varve/model";
 import type { EventNeeds } from "../product/product.ts";
 import { scaled } from "../scaled-limits.ts";
@@ -16,6 +16,7 @@ export const smallNodes: EventNeeds = {
 export function scaleLimitsDown(): Disposable {
   const stack = new DisposableStack();
   stack.use(scaled(ledgerLimits, { entryBytesMax: 262_144, noteBytesMax: 262_144 }));
+  stack.use(scaled(queueLimits, { trackedJobsMax: 200, blockedJobsMax: 6, keyLineMax: 4, uncountedRecordsMax: 8 }));
   stack.use(scaled(scheduleLimits, { schedulesMax: 32, bytesMax: 65_536 }));
   return stack;
 }

@@ -4,7 +4,9 @@ import { Random } from "@varve/sim";
 import type { ProductEvent } from "./event.ts";
 import { allEvents } from "./events/index.ts";
 import type { Workload } from "./workload.ts";
-import { allWorkloads } from "./workloads/index.ts";
+import { ageingWorkloads, allWorkloads } from "./workloads/index.ts";
+
+const workloads = [...allWorkloads, ...ageingWorkloads];
 
 export interface Plan {
   readonly workloads: readonly Workload[];
@@ -22,17 +24,17 @@ export function drawPlan(seed: number, chances: Chances): Plan {
     const some = allowed.filter(({ name }) => random.stream(name).chance(chances[name]!));
     return some.length > 0 ? some : [random.pick(allowed)];
   };
-  return { workloads: draw(allWorkloads), events: draw(allEvents) };
+  return { workloads: draw(workloads), events: draw(allEvents) };
 }
 
-export const featureNames: readonly string[] = namesOf({ workloads: allWorkloads, events: allEvents });
+export const featureNames: readonly string[] = namesOf({ workloads, events: allEvents });
 
 /** @param names of `featureNames`. */
 export function planOf(names: readonly string[]): Plan {
   const isNamed = ({ name }: { readonly name: string }) => names.includes(name);
-  return { workloads: allWorkloads.filter(isNamed), events: allEvents.filter(isNamed) };
+  return { workloads: workloads.filter(isNamed), events: allEvents.filter(isNamed) };
 }
 
-export function namesOf({ workloads, events }: Plan): string[] {
-  return [...workloads, ...events].map(({ name }) => name);
+export function namesOf(plan: Plan): string[] {
+  return [...plan.workloads, ...plan.events].map(({ name }) => name);
 }

@@ -7,6 +7,7 @@ import { flows } from "./flows.ts";
 import { groups } from "./groups.ts";
 import { kafka, kafkaTransactions } from "./kafka.ts";
 import { log } from "./log.ts";
+import { piledJobs } from "./piled-jobs.ts";
 import { pipeline } from "./pipeline.ts";
 import { queueGateways } from "./queue-gateways.ts";
 import { queueObject } from "./queue-object.ts";
@@ -50,3 +51,6 @@ export const allWorkloads: readonly Workload[] = [
   longestWait,
   snsFifo,
 ];
+
+/** The workloads that need the scaled-down limits of an ageing seed. */
+export const ageingWorkloads: readonly Workload[] = [piledJobs];
