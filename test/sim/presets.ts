@@ -43,12 +43,8 @@ export const mixedPresets = {
   mirrors: { ...copied, "long-transaction": 0.3, return: 1, "heavy-load": 0.5, faults: 0.7 },
   state: { ...each(statefulPipelines, 0.15), table: 0.3, faults: 1, "heavy-load": 1, "changed-settings": 0.7 },
   gray: { ...each(allWorkloads, 0.04), ...each(statefulPipelines, 0.005), "gray-failure": 1, "rising-level": 0.1 },
-  // The registry keeps the id of each erased schema, so that it never names another.
   ageing: {
-    ...each(
-      allWorkloads.filter(({ name }) => name !== "registry"),
-      0.08,
-    ),
+    ...each(allWorkloads, 0.08),
     ...each(statefulPipelines, 0.01),
     ...each(ageingWorkloads, 0.15),
     "access-control": 1,

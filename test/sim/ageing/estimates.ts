@@ -6,14 +6,19 @@ import type { SupervisedServer } from "../supervised-server.ts";
 
 /** The first use of a feature creates its internal topic, and entries such as a counter of ids. Both stay. */
 const ownersWithFixedState: readonly MemoryOwner[] = ["metadata", "catalog"];
+/** The numbers in the catalog's fixed entries gain digits. The smallest entry costs more than this. */
+const digitBytesMax = 256;
 
 export class Estimates {
   readonly #servers: readonly SupervisedServer[];
   readonly #baselines = new Map<MemoryOwner, number>();
+  /** How many more nodes may begin to copy the catalog's fixed entries, which each does at its first use of a table. */
+  #lateCopies: number;
 
   /** Call it before the first generation. */
   constructor(servers: readonly SupervisedServer[]) {
     this.#servers = servers;
+    this.#lateCopies = servers.length - 1;
     for (const owner of memoryOwners)
       if (!ownersWithFixedState.includes(owner)) this.#baselines.set(owner, estimateOf(owner, servers));
   }
@@ -27,7 +32,9 @@ export class Estimates {
       const bytes = estimateOf(owner, this.#servers);
       const baseline = this.#baselines.get(owner) ?? bytes;
       this.#baselines.set(owner, baseline);
-      if (bytes !== baseline) problems.push(`the estimate for ${owner} is ${bytes} bytes, and began at ${baseline}`);
+      if (Math.abs(bytes - baseline) <= (owner === "catalog" ? digitBytesMax : 0)) continue;
+      if (owner === "catalog" && bytes > baseline && this.#lateCopies-- > 0) this.#baselines.set(owner, bytes);
+      else problems.push(`the estimate for ${owner} is ${bytes} bytes, and began at ${baseline}`);
     }
     return problems;
   }

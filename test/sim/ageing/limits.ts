@@ -1,5 +1,6 @@
 // The limits of an ageing seed. They are scaled down to what a few generations would fill if nothing were forgotten.
 
+import { erasedIdLimits } from "@varve/api";
 import { ledgerLimits, queueLimits } from "@varve/coordinators";
 import { scheduleLimits } from "@varve/model";
 import type { EventNeeds } from "../product/product.ts";
@@ -18,5 +19,6 @@ export function scaleLimitsDown(): Disposable {
   stack.use(scaled(ledgerLimits, { entryBytesMax: 262_144, noteBytesMax: 262_144 }));
   stack.use(scaled(queueLimits, { trackedJobsMax: 200, blockedJobsMax: 6, keyLineMax: 4, uncountedRecordsMax: 8 }));
   stack.use(scaled(scheduleLimits, { schedulesMax: 32, bytesMax: 65_536 }));
+  stack.use(scaled(erasedIdLimits, { idsPerPage: 1, pagesMax: 2 }));
   return stack;
 }

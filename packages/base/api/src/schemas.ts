@@ -300,3 +300,6 @@ export class SchemaError extends ClusterError {
     this.incompatibilities = incompatibilities;
   }
 }
+
+/** Bounds the erased schemas whose fingerprints the registry keeps. Tests scale it down. */
+export const erasedIdLimits = { idsPerPage: 500, pagesMax: 500 } as const;

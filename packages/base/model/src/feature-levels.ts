@@ -159,6 +159,8 @@ export const featureLevels = {
   packedJobs: 8,
   /** The results, progress and logs of jobs are stored under keys that are used again. */
   noteSlots: 8,
+  /** The schema registry packs the ids of erased schemas into pages. */
+  erasedSchemaPages: 8,
 } as const;
 
 /** The run-time settings that a node does not know below a level. */

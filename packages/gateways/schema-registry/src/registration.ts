@@ -96,8 +96,8 @@ export function decideImport(
   candidate: Candidate,
 ): Decision<Registered> {
   const schema = index.findSchema(id);
-  if (schema !== undefined && !isSame(schema, candidate))
-    throw notPermitted(`Id ${id} ${schema.isRemoved ? "belonged" : "belongs"} to another schema.`);
+  if (schema === undefined ? index.erased.mayHaveNamedAnother(id, candidate) : !isSame(schema, candidate))
+    throw notPermitted(`Id ${id} ${schema === undefined ? "belonged" : "belongs"} to another schema.`);
   const versions = index.versionsOf(subject, true);
   const existing = versions.findLast((entry) => (wanted === undefined ? entry.id === id : entry.version === wanted));
   if (existing !== undefined && existing.id !== id)
@@ -114,7 +114,7 @@ function add(index: RegistryIndex, entry: VersionEntry, candidate: Candidate): D
   if (index.versionsOf(subject, true).length >= versionsPerSubjectMax || version > numberMax)
     throw notPermitted(`Subject '${subject}' has too many versions; delete some permanently.`);
   const changes = [put(entry)];
-  if (index.findSchema(id)?.isRemoved !== false) {
+  if (index.findSchema(id) === undefined) {
     const { format, fingerprint, contractFingerprint, references } = candidate;
     const schema: SchemaEntry = {
       kind: "schema",

@@ -1,9 +1,9 @@
 // What all callers of the registry share on one node.
 
 import type { ProtocolContext } from "@varve/gateway";
-import { ClusterError, invariant } from "@varve/model";
+import { invariant } from "@varve/model";
 import type { Clock, Hashing } from "@varve/runtime";
-import { operationMsMax } from "./limits.ts";
+import { withDeadline } from "./deadline.ts";
 import { ParsingQueue } from "./parsing-queue.ts";
 import { SchemaLoader } from "./schema-loader.ts";
 import { Store, type StoreOptions } from "./store/store.ts";
@@ -25,24 +25,9 @@ export class Registry {
     this.loader = new SchemaLoader(this.store, this.queue, options.ports.hashing);
   }
 
-  /** Runs an operation with a signal that also aborts, as REQUEST_TIMED_OUT, after `operationMsMax`. */
-  async withDeadline<Result>(
-    signal: AbortSignal,
-    operation: (signal: AbortSignal) => Promise<Result>,
-  ): Promise<Result> {
-    signal.throwIfAborted();
-    const limited = new AbortController();
-    const abort = (): void => limited.abort(signal.reason);
-    const timer = this.#clock.setTimer(operationMsMax, () =>
-      limited.abort(new ClusterError("REQUEST_TIMED_OUT", `the schema registry took over ${operationMsMax} ms`)),
-    );
-    signal.addEventListener("abort", abort);
-    try {
-      return await operation(limited.signal);
-    } finally {
-      timer.cancel();
-      signal.removeEventListener("abort", abort);
-    }
+  /** Runs an operation with a signal that also aborts at the registry's deadline. */
+  withDeadline<Result>(signal: AbortSignal, operation: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+    return withDeadline(this.#clock, signal, operation);
   }
 }
 

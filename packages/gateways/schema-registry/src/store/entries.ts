@@ -33,8 +33,22 @@ export interface SchemaEntry {
   /** Of the metadata and rules; empty if there are none. */
   readonly contractFingerprint: string;
   readonly references: readonly PinnedReference[];
-  /** No version has the id any more, and its text is gone. The entry keeps the id from naming another schema. */
+  /** No version has the id any more, and its text is gone. The entry stays until `ErasedIds` packs it. */
   readonly isRemoved: boolean;
+}
+
+/** The ids of erased schemas, with the start of their fingerprints. From feature level 8. */
+export interface ErasedPageEntry {
+  readonly kind: "erased";
+  /** The page's key. A later page with the same slot replaces it. */
+  readonly slot: number;
+  /** Counts the pages that were written before. */
+  readonly sequence: number;
+  readonly lowestId: number;
+  readonly highestId: number;
+  /** The highest id in any page that has been replaced, or 0. */
+  readonly forgottenId: number;
+  readonly lines: string;
 }
 
 export interface VersionEntry {
@@ -58,7 +72,7 @@ export interface SettingsEntry {
   readonly importer?: Importer | undefined;
 }
 
-export type IndexEntry = HeadEntry | SchemaEntry | VersionEntry | SettingsEntry;
+export type IndexEntry = HeadEntry | SchemaEntry | ErasedPageEntry | VersionEntry | SettingsEntry;
 
 export interface SchemaBody {
   readonly text: string;
@@ -73,6 +87,8 @@ function keyOf(entry: IndexEntry): string {
       return headKey;
     case "schema":
       return `i/schema/${entry.id}`;
+    case "erased":
+      return `i/erased/${entry.slot}`;
     case "version":
       return `i/version/${entry.version}/${entry.subject}`;
     case "settings":

@@ -10,6 +10,7 @@ import {
   type VersionSummary,
 } from "@varve/api";
 import { decodeEntry, type Importer, type IndexEntry, type SchemaEntry, type VersionEntry } from "./entries.ts";
+import { ErasedIds } from "./erased-ids.ts";
 
 class Multimap<Key, Value> {
   readonly #sets = new Map<Key, Set<Value>>();
@@ -37,6 +38,7 @@ export class RegistryIndex {
   skippedEpoch = 0;
   /** Who set the global mode IMPORT, if that is stored. */
   importer: Importer | undefined;
+  readonly erased: ErasedIds = new ErasedIds();
   readonly #catalog: Pick<Catalog, "promotedEpoch">;
   readonly #entries = new Map<string, IndexEntry>();
   readonly #schemas = new Map<number, SchemaEntry>();
@@ -59,16 +61,18 @@ export class RegistryIndex {
     return this.#catalog.promotedEpoch > this.skippedEpoch;
   }
 
-  apply({ key, entry: stored }: CatalogUpdate): void {
+  /** @returns the entry that the update has put, if any. */
+  apply({ key, entry: stored }: CatalogUpdate): IndexEntry | undefined {
     const before = this.#entries.get(key);
     if (before !== undefined) this.#toggle(before, false);
     this.#entries.delete(key);
-    if (stored === undefined) return;
+    if (stored === undefined) return undefined;
     const entry = decodeEntry(stored.value);
     this.#entries.set(key, entry);
     this.#toggle(entry, true);
     if (entry.kind === "head") [this.revision, this.highestId] = [stored.version, entry.highestId];
     if (entry.kind === "schema") this.skippedEpoch = Math.max(this.skippedEpoch, -entry.id);
+    return entry;
   }
 
   subjects(): Iterable<string> {
@@ -96,7 +100,6 @@ export class RegistryIndex {
     return found;
   }
 
-  /** Includes a removed schema. */
   findSchema(id: number): SchemaEntry | undefined {
     return this.#schemas.get(id);
   }
@@ -104,7 +107,7 @@ export class RegistryIndex {
   /** @throws {SchemaError} */
   schemaOf(id: number): SchemaEntry {
     const schema = this.#schemas.get(id);
-    if (schema === undefined || schema.isRemoved) throw schemaNotFound(id);
+    if (schema === undefined) throw schemaNotFound(id);
     return schema;
   }
 
@@ -164,9 +167,15 @@ export class RegistryIndex {
       if (entry.subject === "") this.importer = isPresent ? entry.importer : undefined;
       if (isPresent) this.#settings.set(entry.subject, entry.settings);
       else this.#settings.delete(entry.subject);
+    } else if (entry.kind === "erased") {
+      this.erased.toggle(entry, isPresent);
+    } else if (entry.kind === "schema" && entry.isRemoved) {
+      // A negative id is a skip mark, which must stay as it is.
+      if (entry.id > 0) this.erased.toggle(entry, isPresent);
     } else if (entry.kind === "schema") {
-      this.#schemas.set(entry.id, entry);
-      if (!entry.isRemoved) this.#schemasOfFingerprint.toggle(entry.fingerprint, entry, isPresent);
+      if (isPresent) this.#schemas.set(entry.id, entry);
+      else this.#schemas.delete(entry.id);
+      this.#schemasOfFingerprint.toggle(entry.fingerprint, entry, isPresent);
       for (const { subject, version } of entry.references)
         this.#referrers.toggle(`${version}/${subject}`, entry, isPresent);
     }

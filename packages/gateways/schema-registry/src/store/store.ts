@@ -3,7 +3,9 @@
 
 import { type Catalog, type CatalogChange, schemaIdMargin } from "@varve/api";
 import { type TableCopy, TableFollower } from "@varve/gateway";
+import { failureOf, featureLevels } from "@varve/model";
 import { Backoff, type Clock, type Entropy, sleep, untilAborted } from "@varve/runtime";
+import { withDeadline } from "../deadline.ts";
 import { cachedCharactersMax, lostRegistryIdMax, numberMax } from "../limits.ts";
 import {
   bodyKeyOf,
@@ -46,6 +48,7 @@ export class Store {
   readonly #follower: TableFollower;
   readonly #copy: TableCopy;
   #lastWrite: Promise<unknown> = Promise.resolve();
+  #packing: Promise<unknown> | undefined;
 
   constructor(options: StoreOptions) {
     this.#options = options;
@@ -70,6 +73,7 @@ export class Store {
     void this.#follower.follow(this.#copy, watchRetryMs);
     const hasHead = () => this.#index.revision >= head.version;
     while (!hasHead()) await this.#follower.until(hasHead, signal);
+    this.#packIfDue();
     return this.#index;
   }
 
@@ -117,6 +121,24 @@ export class Store {
     }
   }
 
+  /** Packs erased ids in the background, one page between other writes. After a failure, the next read tries again. */
+  #packIfDue(): void {
+    const hasPages = this.#options.catalog.featureLevel >= featureLevels.erasedSchemaPages;
+    if (!hasPages || !this.#index.erased.canPack) return;
+    this.#packing ??= this.#pack()
+      .catch(failureOf)
+      .finally(() => {
+        this.#packing = undefined;
+      });
+  }
+
+  async #pack(): Promise<void> {
+    const { ports, closing } = this.#options;
+    const decide = ({ erased }: RegistryIndex) => ({ result: erased.canPack, changes: erased.pack() });
+    for (let hasPacked = true; hasPacked; )
+      hasPacked = await withDeadline(ports.clock, closing, (signal) => this.write(decide, signal));
+  }
+
   /** Builds each snapshot apart, so that readers never see half of one. */
   #newCopy(): TableCopy {
     let index = new RegistryIndex(this.#options.catalog);
@@ -126,7 +148,12 @@ export class Store {
         index = new RegistryIndex(this.#options.catalog);
         return [];
       },
-      apply: (update) => index.apply(update),
+      apply: (update) => {
+        const entry = index.apply(update);
+        if (entry?.kind !== "schema" || !entry.isRemoved) return;
+        this.#evict(entry.id);
+        this.#packIfDue();
+      },
       synced: () => {
         this.#index = index;
         // The catalog's topic may have been lost, and its ids with it.

@@ -1,6 +1,8 @@
 // Confluent's REST API on a simulated node: versions, levels, references, deletes, modes and bad input.
 
+import { erasedIdLimits } from "@varve/api";
 import { describe, expect, test } from "vitest";
+import { scaled } from "../../../../../test/sim/scaled-limits.ts";
 import { Stage } from "../../../../../test/support/protocols/stage.ts";
 import { avro, optional, type RegistryCall, registryClient } from "../driver.ts";
 
@@ -111,6 +113,31 @@ describe("deletes", () => {
     stage.kill(1);
     await stage.run(stage.boot(1));
     expect(await register("d", avro(optional("next")))).toMatchObject({ id: id + 1, version: 1 });
+  });
+
+  test("erased ids take bounded space, and an import never gives one to another schema", async () => {
+    using _limits = scaled(erasedIdLimits, { idsPerPage: 2, pagesMax: 3 });
+    const catalogBytes = () =>
+      stage.world.node("n1").ports.metrics.value("varve_memory_state_bytes", { owner: "catalog" });
+    const erase = async (name: string) => {
+      const { id } = await register("e", avro(optional(name)));
+      for (const query of ["", "?permanent=true"]) await ask(`DELETE /subjects/e${query}`);
+      await stage.settle();
+      return id;
+    };
+    const ids: number[] = [];
+    while (ids.length < 10) ids.push(await erase(`e${ids.length}`));
+    const bytesAfterTen = catalogBytes();
+    while (ids.length < 30) ids.push(await erase(`e${ids.length}`));
+    expect(catalogBytes()).toBeLessThan(bytesAfterTen + 100);
+    expect(new Set(ids).size).toBe(30);
+
+    stage.kill(1);
+    await stage.run(stage.boot(1));
+    await ask("PUT /mode/imported", { mode: "IMPORT" });
+    for (const id of ids)
+      expect(await register("imported", { ...avro(optional("other")), id })).toEqual({ error: 42205 });
+    expect(await register("imported", { ...avro(optional("e26")), id: ids[26] })).toMatchObject({ id: ids[26] });
   });
 
   test("a subject with more versions than one write holds is deleted whole", async () => {
