@@ -3,7 +3,7 @@
 import { amqpConfigTable } from "../../packages/base/model/src/config/amqp-config.ts";
 import * as model from "../../packages/base/model/src/index.ts";
 import * as record from "../../packages/base/record/src/decompressed-size.ts";
-import { limitWarningRatio, stateLimits } from "../../packages/base/runtime/src/state-limits.ts";
+import { limitWarningRatio, type StateLimit, stateLimits } from "../../packages/base/runtime/src/state-limits.ts";
 import { schemaLimits as schemas } from "../../packages/base/schemas/src/limits.ts";
 import * as values from "../../packages/base/schemas/src/values/value.ts";
 import * as jobs from "../../packages/broker/src/queues/limits.ts";
@@ -72,8 +72,11 @@ const socketsUnder = (limit: number): string =>
 
 const batchSize = model.topicConfigTable["max.message.bytes"];
 const header = "| Limit | Value | Beyond it |\n|---|---|---|";
-const warningRows = Object.entries(stateLimits)
-  .map(([name, { counts, effect, remedy }]) => `| \`${name}\` | ${counts} | ${effect} | ${remedy} |`)
+const warningRows = Object.entries<StateLimit>(stateLimits)
+  .map(
+    ([name, { counts, per, effect, remedy }]) =>
+      `| \`${name}\` | ${counts}${per ? ` per ${per}` : ""} | ${effect} | ${remedy} |`,
+  )
   .sort();
 
 process.stdout.write(`# Limits
@@ -403,8 +406,8 @@ ${header}
 Each of these has a series of \`varve_limit_fill_ratio{limit}\`, for the shard, table, user or node where it is fullest. From ${100 * limitWarningRatio}%, health has the
 warning \`limit\`, or for connections \`connection-limit\`. Where holders differ in size, \`largest-holders\` names the largest.
 
-The catalog's tables hold the resources of SQS, SNS, Pub/Sub, Pulsar and the schema registry, and the manifests of tiered topics. A broker reports a table, and
-MQTT's retained messages, from the first write that it handles.
+The catalog's tables hold the resources of SQS, SNS, Pub/Sub, Pulsar and the schema registry, and the manifests of tiered topics. A table's
+limits are stored by its first write at feature level 8. Until then, a broker reports the table from the first write that it handles.
 
 | Name | Counts | At the limit | Remedy |
 |---|---|---|---|

@@ -27,5 +27,5 @@ test("each row of the limits page names the limits that warn of it, or why it ha
     "limit-rows.txt must list the page's rows",
   ).toEqual(rows);
   const names = new Set(classified.flatMap(([, kinds]) => kinds!.split(" ")));
-  expect([...names].sort()).toEqual([...Object.keys(stateLimits), "per-entity", "own-finding", "transient"].sort());
+  expect([...names].sort()).toEqual([...Object.keys(stateLimits), "transient"].sort());
 });

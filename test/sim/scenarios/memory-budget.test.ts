@@ -15,7 +15,7 @@ const config = {
   "catalog.topic.num.partitions": 1,
   "mqtt.retained.messages": 10,
 } as const;
-const stage = await Stage.start(3, config, ["mqtt", "amqp"]);
+const stage = await Stage.start(3, config, ["mqtt", "amqp", "sqs"]);
 const { varve, world } = stage;
 const { admin } = varve;
 const mqtt = drivers.find(({ protocol }) => protocol === "mqtt")!;

@@ -12,6 +12,7 @@ export * from "./connections.ts";
 export * from "./controller-api.ts";
 export * from "./coordinator-api.ts";
 export * from "./data.ts";
+export * from "./entity-limits.ts";
 export * from "./exchanges.ts";
 export * from "./groups.ts";
 export * from "./inspection-api.ts";

@@ -161,6 +161,8 @@ export const featureLevels = {
   noteSlots: 8,
   /** The schema registry packs the ids of erased schemas into pages. */
   erasedSchemaPages: 8,
+  /** The catalog stores the limits that its tables declare. */
+  tableLimits: 8,
 } as const;
 
 /** The run-time settings that a node does not know below a level. */

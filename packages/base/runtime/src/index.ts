@@ -7,6 +7,7 @@ export * from "./bulk-copy.ts";
 export * from "./clock.ts";
 export * from "./dial-failure.ts";
 export * from "./disk.ts";
+export * from "./entity-amounts.ts";
 export * from "./entropy.ts";
 export * from "./fifo.ts";
 export * from "./file-names.ts";

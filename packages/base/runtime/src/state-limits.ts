@@ -9,6 +9,8 @@ export const limitWarningRatio = 0.8;
 export interface StateLimit {
   /** What the limit counts, in the plural. */
   readonly counts: string;
+  /** The kind of entity that has this limit to itself, if there can be many: "topic". */
+  readonly per?: string;
   /** What happens at the limit. */
   readonly effect: string;
   readonly remedy: string;
@@ -192,9 +194,89 @@ export const stateLimits = {
     effect: "its jobs wait",
     remedy: "shorten share.key.rate.limit.interval.ms, and lower share.key.rate.limit.jobs to match",
   },
+  "topic-partitions": {
+    counts: "partitions",
+    per: "topic",
+    effect: "no more can be added",
+    remedy: "spread the records over several topics",
+  },
+  "user-access-keys": {
+    counts: "access keys",
+    per: "user",
+    effect: "new ones are rejected",
+    remedy: "delete the user's unused access keys",
+  },
+  "group-topics": {
+    counts: "subscribed topics",
+    per: "group",
+    effect: "further subscriptions are rejected, and a pattern adds no more topics",
+    remedy: "split the group, narrow its pattern, or delete unused topics",
+  },
+  "group-member-bytes": {
+    counts: "bytes of member metadata",
+    per: "classic group",
+    effect: "members that join are rejected",
+    remedy: "split the group, or subscribe its members to fewer topics",
+  },
+  "shared-subscriptions": {
+    counts: "shared subscriptions",
+    per: "user",
+    effect: "new ones are rejected",
+    remedy: "close the user's unused shared subscriptions, and end the sessions that hold them",
+  },
+  "amqp-policies": {
+    counts: "policies",
+    per: "virtual host",
+    effect: "new ones are rejected",
+    remedy: "delete unused policies, or replace many with one for a pattern",
+  },
+  "pubsub-schema-revisions": {
+    counts: "revisions",
+    per: "Pub/Sub schema",
+    effect: "new ones are rejected",
+    remedy: "delete old revisions of the schema",
+  },
+  "pubsub-schema-bytes": {
+    counts: "bytes of revisions",
+    per: "Pub/Sub schema",
+    effect: "new ones are rejected",
+    remedy: "delete old revisions of the schema",
+  },
+  "pulsar-schema-versions": {
+    counts: "schema versions",
+    per: "Pulsar topic",
+    effect: "a producer with a new schema is rejected",
+    remedy: "delete the topic's schema through the admin API, or move to a new topic",
+  },
+  "pulsar-schema-bytes": {
+    counts: "bytes of schemas",
+    per: "Pulsar topic",
+    effect: "a producer with a new schema is rejected",
+    remedy: "delete the topic's schema through the admin API, or move to a new topic",
+  },
+  "subject-versions": {
+    counts: "schema versions",
+    per: "subject",
+    effect: "new ones are rejected",
+    remedy: "erase old versions with `varve schema rm --permanent`",
+  },
+  "sns-subscriptions": {
+    counts: "subscriptions",
+    per: "SNS topic",
+    effect: "new ones are rejected",
+    remedy: "unsubscribe unused queues, or split the topic",
+  },
+  "sns-delayed-copies": {
+    counts: "delayed SNS copies",
+    effect: "the newest ones of the subscribers with the most are dead-lettered or dropped",
+    remedy: "restore the queues of those subscriptions, or unsubscribe them",
+  },
 } as const;
 
 export type StateLimitName = keyof typeof stateLimits;
+export type PerEntityLimitName = {
+  [Name in StateLimitName]: (typeof stateLimits)[Name] extends { readonly per: string } ? Name : never;
+}[StateLimitName];
 
 /** The use of a limit in one of the places to which it applies, such as a shard. */
 export interface LimitUse {

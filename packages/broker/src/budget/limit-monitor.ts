@@ -44,12 +44,12 @@ export class LimitMonitor implements LimitWatcher {
     const findings: LocalFinding[] = [];
     for (const { limit, ratio, fullest } of this.#fills()) {
       if (fullest === undefined || ratio < limitWarningRatio) break;
-      const { counts, effect, remedy, hasOwnFinding }: StateLimit = stateLimits[limit];
+      const { counts, per, effect, remedy, hasOwnFinding }: StateLimit = stateLimits[limit];
       if (hasOwnFinding) continue;
       const { place, used, max, resources = [] } = fullest;
       const what = `${place} has ${used} of at most ${max} ${counts} (${Math.floor(100 * ratio)}%); at the limit, ${effect}`;
       findings.push({ kind: "limit", severity: "warning", what, next: remedy, resources });
-      const subject = { text: `${counts} in ${place}`, remedy, resources };
+      const subject = { text: per === undefined ? `${counts} in ${place}` : `${counts} per ${per}`, remedy, resources };
       findings.push(...(await search.findings(subject, fullest.holders?.() ?? [], String)));
     }
     return findings;

@@ -1,7 +1,7 @@
 // Reports the catalog to the memory budget and the limits: its shards, and the copies that watchers keep.
 
 import type { CatalogTable, CatalogWatchEvent } from "@varve/api";
-import { type CatalogShard, tableCopyMemory } from "@varve/coordinators";
+import { type CatalogShard, catalogEntityLimitNames, tableCopyMemory } from "@varve/coordinators";
 import { type Holder, type LimitUse, type MemoryUse, totalUse } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import type { ShardHost } from "../coordinators/shard-host.ts";
@@ -66,9 +66,11 @@ export class CatalogBudget {
     });
     limits.watch("catalog-entries", () => this.#uses("entries"));
     limits.watch("catalog-bytes", () => this.#uses("bytes"));
+    for (const limit of catalogEntityLimitNames)
+      limits.watch(limit, () => host.shards().flatMap((shard) => [...shard.entityUses(limit)]));
   }
 
-  /** A table's limits are not stored: each write declares them. */
+  /** Below feature level 8 a table's limits are not stored, so only a write reveals them. */
   declare(table: CatalogTable): void {
     this.#declared.set(table.name, table);
   }
@@ -90,7 +92,7 @@ export class CatalogBudget {
   *#uses(unit: "entries" | "bytes"): Iterable<LimitUse> {
     for (const [partition, shard] of this.#host.loaded()) {
       for (const usage of shard.usage()) {
-        const max = this.#declared.get(usage.table)?.[`${unit}Max`];
+        const max = (usage.limits ?? this.#declared.get(usage.table))?.[`${unit}Max`];
         if (max !== undefined) yield { place: `shard ${partition} of table ${usage.table}`, used: usage[unit], max };
       }
     }

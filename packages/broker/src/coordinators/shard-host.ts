@@ -170,7 +170,7 @@ export class ShardHost<Shard extends HostedShard> {
     });
   }
 
-  /** Watches a limit that applies to each shard. */
+  /** Watches a limit in each shard, which is the place unless `use` names another. */
   watchLimit(limit: StateLimitName, use: (shard: Shard) => Omit<LimitUse, "place">): void {
     this.#context.limits.watch(limit, () =>
       this.loaded().map(([partition, shard]) => ({ place: `${this.#source.topic.name}-${partition}`, ...use(shard) })),

@@ -34,6 +34,8 @@ export function groupCoordinator(
     (shard) => shard.holders(),
   );
   host.watchLimit("groups", (shard) => ({ used: shard.groupCount, max: groupsPerShardMax }));
+  for (const limit of ["group-topics", "group-member-bytes"] as const)
+    host.watchLimit(limit, (shard) => shard.limitUse(limit));
   const rebalances = metrics.counter({
     name: "varve_group_rebalances_total",
     help: "Consumer group rebalances, by cause.",

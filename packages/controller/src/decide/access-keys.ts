@@ -11,6 +11,7 @@ import {
   featureLevels,
   requireFeature,
 } from "@varve/model";
+import { stateLimits } from "@varve/runtime";
 
 /** @returns the user's keys after the change. @throws {ClusterError} */
 export function changedAccessKeys(image: MetadataImage, change: UserChange, nowMs: number): readonly AccessKey[] {
@@ -25,7 +26,7 @@ export function changedAccessKeys(image: MetadataImage, change: UserChange, nowM
   const problem = accessKeyProblem(addAccessKey);
   if (problem !== undefined) throw new ClusterError("UNACCEPTABLE_CREDENTIAL", problem);
   if (kept.length >= accessKeysPerUserMax) {
-    const message = `user ${JSON.stringify(name)} has ${accessKeysPerUserMax} access keys, which is the limit`;
+    const message = `user ${JSON.stringify(name)} has ${accessKeysPerUserMax} access keys, which is the limit; ${stateLimits["user-access-keys"].remedy}`;
     throw new ClusterError("POLICY_VIOLATION", message);
   }
   checkClusterKeys(image, addAccessKey.id);

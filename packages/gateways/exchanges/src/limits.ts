@@ -1,5 +1,7 @@
 // The bounds and times of the declarations. docs/reference/limits.md lists the bounds.
 
+import { catalogEntityLimits } from "@varve/api";
+
 /** Of a virtual host, an exchange, a queue or a routing key, as UTF-8. AMQP 0-9-1 can carry no more. */
 export const nameBytesMax = 255;
 /** The largest `amqp.message.bytes`, and space for the properties and headers. A dead letter needs still more. */
@@ -32,7 +34,7 @@ export const copyKeyStepsMax = 500_000;
 /** Of one message's headers, counted each time that the selector of a binding names one. */
 export const selectorCharactersMax = 8_000_000;
 
-export const policiesPerHostMax = 2_000;
+export const policiesPerHostMax: number = catalogEntityLimits.policiesPerHost;
 /** Of a policy's or a listing's regular expression, with its repeats written out. */
 export const patternSizeMax = 1_024;
 

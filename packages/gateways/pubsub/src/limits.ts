@@ -1,6 +1,8 @@
 // Limits of the Google Pub/Sub gateway. Most are Google's (cloud.google.com/pubsub/quotas).
 // docs/reference/limits.md lists those that a user can reach.
 
+import { catalogEntityLimits } from "@varve/api";
+
 /** An encoded Publish request, and so a message. */
 export const publishBytesMax = 10_485_760;
 export const publishMessagesMax = 1_000;
@@ -14,9 +16,9 @@ export const labelsMax = 64;
 export const filterBytesMax = 256;
 
 export const schemaBytesMax = 307_200;
-export const schemaRevisionsMax = 20;
+export const schemaRevisionsMax: number = catalogEntityLimits.pubsubSchemaRevisions;
 /** A schema's revisions are one value of the catalog. */
-export const schemaTotalBytesMax = 1_048_576;
+export const schemaTotalBytesMax: number = catalogEntityLimits.pubsubSchemaBytes;
 /** Bindings of an IAM policy, and members of a binding. */
 export const policyEntriesMax = 1_500;
 /** Of a policy's bindings, as JSON. */

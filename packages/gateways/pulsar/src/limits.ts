@@ -1,6 +1,8 @@
 // The limits of the Pulsar gateway.
 // docs/reference/limits.md lists those that a user can reach.
 
+import { catalogEntityLimits } from "@varve/api";
+
 /** What clients are told, and where they start to chunk. Source: Pulsar's maxMessageSize. */
 export const pulsarMessageBytesMax = 5_242_880;
 /** Clients add this to the size of a frame, in both directions. */
@@ -38,11 +40,11 @@ export const pulsarLookAheadBytesMax = 4_194_304;
 /** In the cluster. */
 export const pulsarSubscriptionsMax = 100_000;
 /** Of a topic. */
-export const pulsarSchemaVersionsMax = 1_000;
+export const pulsarSchemaVersionsMax: number = catalogEntityLimits.pulsarSchemaVersions;
 /** A schema's definition and properties. */
 export const pulsarSchemaBytesMax = 262_144;
 /** All schema versions of a topic, as stored. */
-export const pulsarTopicSchemasBytesMax = 2_097_152;
+export const pulsarTopicSchemasBytesMax: number = catalogEntityLimits.pulsarTopicSchemasBytes;
 /** A connection gets a ping this often, and is closed after two intervals without input. */
 export const pulsarKeepAliveMs = 30_000;
 /** The body of a request to the admin API. */

@@ -3,7 +3,7 @@
 import { type CatalogTable, catalogKeySeparator, SchemaError } from "@varve/api";
 import type { JsonTable } from "@varve/gateway";
 import { bytesOfSubject, readInt64, subjectOfBytes, type TopicConfig, writeInt64 } from "@varve/model";
-import { type Clock, turn } from "@varve/runtime";
+import { type Clock, stateLimits, turn } from "@varve/runtime";
 import { type AvroType, compareAvro, parseSchema } from "@varve/schemas";
 import { notAllowed, PulsarError } from "./errors.ts";
 import { pulsarSchemaBytesMax, pulsarSchemaVersionsMax, pulsarTopicSchemasBytesMax } from "./limits.ts";
@@ -67,10 +67,12 @@ export class Schemas {
       const known = await this.#findOrCheck(place, stored, versions, false);
       if (known !== undefined) return encodeVersion(known);
       if (versions.length >= pulsarSchemaVersionsMax)
-        throw notAllowed(`topic ${place.topic} has ${versions.length} schema versions, which is the limit`);
+        throw notAllowed(
+          `topic ${place.topic} has ${versions.length} schema versions, which is the limit; ${stateLimits["pulsar-schema-versions"].remedy}`,
+        );
       if ([...versions, stored].reduce((sum, one) => sum + JSON.stringify(one).length, 0) > pulsarTopicSchemasBytesMax)
         throw notAllowed(
-          `the schema versions of topic ${place.topic} would exceed ${pulsarTopicSchemasBytesMax} bytes`,
+          `the schema versions of topic ${place.topic} would exceed ${pulsarTopicSchemasBytesMax} bytes; ${stateLimits["pulsar-schema-bytes"].remedy}`,
         );
       if (versions.length === 0) await this.#removePredecessors(place, signal);
       if (await this.#table.put(keyOf(place, versions.length), stored, 0, signal))

@@ -1,8 +1,10 @@
 // Limits of the registry. Those of one schema are `schemaLimits` in @varve/schemas.
 
+import { catalogEntityLimits } from "@varve/api";
+
 export const subjectBytesMax = 512;
 /** Including soft-deleted ones. */
-export const versionsPerSubjectMax = 10_000;
+export const versionsPerSubjectMax: number = catalogEntityLimits.versionsPerSubject;
 /** Of a schema's `metadata` and `ruleSet`. */
 export const contractCharactersMax = 65_536;
 /** The wire format has four bytes for an id, and Confluent's clients hold versions in an int. */

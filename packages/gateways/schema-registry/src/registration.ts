@@ -112,7 +112,9 @@ export function decideImport(
 function add(index: RegistryIndex, entry: VersionEntry, candidate: Candidate): Decision<Registered> {
   const { id, subject, version } = entry;
   if (index.versionsOf(subject, true).length >= versionsPerSubjectMax || version > numberMax)
-    throw notPermitted(`Subject '${subject}' has too many versions; delete some permanently.`);
+    throw notPermitted(
+      `Subject '${subject}' has too many versions, with a limit of ${versionsPerSubjectMax}; delete some permanently.`,
+    );
   const changes = [put(entry)];
   if (index.findSchema(id) === undefined) {
     const { format, fingerprint, contractFingerprint, references } = candidate;

@@ -1,5 +1,7 @@
 // The limits of the SQS gateway. Those without a comment are the ones that AWS publishes.
 
+import { catalogEntityLimits } from "@varve/api";
+
 export const sqsMessageBytesMax = 1_048_576;
 export const sqsBatchEntriesMax = 10;
 export const sqsMessageAttributesMax = 10;
@@ -38,7 +40,7 @@ export const sqsDeduplicationIdsMax = 250_000;
 /** A response waits this long for a catalog write that only saves work on a retry. */
 export const sqsOptionalWriteMsMax = 1_000;
 /** The subscriptions of one topic. */
-export const snsSubscriptionsMax = 100;
+export const snsSubscriptionsMax: number = catalogEntityLimits.snsSubscriptionsPerTopic;
 export const snsClusterSubscriptionsMax = 200_000;
 /** The queues that one publish writes to at a time. Each gets a copy of the message. */
 export const snsParallelDeliveriesMax = 10;

@@ -7,11 +7,12 @@ import {
   partitionsMax,
   removedTopicsMax,
   replicasMax,
+  topicPartitionsMax,
   topicsMax,
 } from "@varve/controller";
-import type { MetadataImage, TopicImage } from "@varve/metadata";
-import { accessKeysMax, aclsMax, quotasMax, usersMax } from "@varve/model";
-import { type Holder, resourceHolder, type StateLimitName } from "@varve/runtime";
+import { emptyImage, type MetadataImage, type TopicImage } from "@varve/metadata";
+import { accessKeysMax, accessKeysPerUserMax, aclsMax, quotasMax, usersMax } from "@varve/model";
+import { EntityAmounts, type Holder, resourceHolder, type StateLimitName } from "@varve/runtime";
 
 export function watchMetadataLimits(broker: Pick<Broker, "image" | "limits">): void {
   function* holdersBy(amountOf: (topic: TopicImage) => number): Iterable<Holder> {
@@ -37,15 +38,40 @@ export function watchMetadataLimits(broker: Pick<Broker, "image" | "limits">): v
   watch("users", usersMax, (image) => image.users.size);
   watch("acls", aclsMax, (image) => image.acls.size);
   watch("quotas", quotasMax, (image) => image.quotas.size);
-  watch("access-keys", accessKeysMax, accessKeyCount);
+  const entities = new MetadataEntities();
+  const current = () => entities.updatedTo(broker.image);
+  watch("access-keys", accessKeysMax, () => current().accessKeyCount);
+  const topicOf = (name: string, amount: number) => resourceHolder("topic", name, amount);
+  const userOf = (name: string, amount: number) => ({ name: `user ${JSON.stringify(name)}`, amount });
+  broker.limits.watch("topic-partitions", () => [
+    current().partitions.limitUse("topic-partitions", topicPartitionsMax, topicOf),
+  ]);
+  broker.limits.watch("user-access-keys", () => [
+    current().accessKeys.limitUse("user-access-keys", accessKeysPerUserMax, userOf),
+  ]);
 }
 
-/** Cached for each version of the users. */
-const accessKeyCounts = new WeakMap<MetadataImage["users"], number>();
+/** Counts the parts of each topic and user. An update takes time in proportion to the changes since the last. */
+class MetadataEntities {
+  readonly partitions = new EntityAmounts();
+  readonly accessKeys = new EntityAmounts();
+  accessKeyCount = 0;
+  #topics = emptyImage.topics;
+  #users = emptyImage.users;
 
-function accessKeyCount({ users }: MetadataImage): number {
-  const count =
-    accessKeyCounts.get(users) ?? [...users.values()].reduce((sum, { accessKeys = [] }) => sum + accessKeys.length, 0);
-  accessKeyCounts.set(users, count);
-  return count;
+  updatedTo({ topics, users }: MetadataImage): this {
+    // Amounts are added, since a recreated topic is both removed and added under one name, in either order.
+    for (const change of topics.changesSince(this.#topics)) {
+      if (change.kind !== "added") this.partitions.add(change.before.name, -change.before.partitions.size);
+      if (change.kind !== "removed") this.partitions.add(change.after.name, change.after.partitions.size);
+    }
+    for (const change of users.changesSince(this.#users)) {
+      const before = change.kind === "added" ? 0 : (change.before.accessKeys?.length ?? 0);
+      const after = change.kind === "removed" ? 0 : (change.after.accessKeys?.length ?? 0);
+      this.accessKeys.set(change.key, after);
+      this.accessKeyCount += after - before;
+    }
+    [this.#topics, this.#users] = [topics, users];
+    return this;
+  }
 }

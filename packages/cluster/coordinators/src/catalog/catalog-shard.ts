@@ -1,24 +1,26 @@
 // One shard of the catalog, during one leader epoch: reads, writes, watches and hosted services.
 
-import type {
-  CatalogAttempt,
-  CatalogChange,
-  CatalogPoll,
-  CatalogRead,
-  CatalogService,
-  CatalogShardPage,
-  CatalogTable,
-  CatalogUpdates,
-  CatalogWriteResult,
-  HostedTable,
+import {
+  type CatalogAttempt,
+  type CatalogChange,
+  type CatalogPoll,
+  type CatalogRead,
+  type CatalogService,
+  type CatalogShardPage,
+  type CatalogTable,
+  type CatalogUpdates,
+  type CatalogWriteResult,
+  catalogEntityLimits,
+  type HostedTable,
 } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, failureOf, invariant } from "@varve/model";
-import { type MemoryGate, type MemoryUse, sleep } from "@varve/runtime";
+import { type LimitUse, type MemoryGate, type MemoryUse, type PerEntityLimitName, sleep } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../shard/index.ts";
 import {
   type DecisionContext,
   decideAttempt,
+  decideLimits,
   decideSweep,
   decideWrite,
   recordsOf,
@@ -29,7 +31,7 @@ import { catalogShardOf, checkCatalogQuery, checkCatalogWrite } from "./keys.ts"
 import { tableUncommittedBytesMax } from "./limits.ts";
 import { tableMemory } from "./memory.ts";
 import { isLive } from "./owners.ts";
-import type { CatalogRecord } from "./records.ts";
+import type { CatalogRecord, TableLimits } from "./records.ts";
 import { type CatalogState, catalogMachine, tableOf } from "./state.ts";
 import { Sweeper } from "./sweeper.ts";
 
@@ -52,6 +54,14 @@ export interface CatalogShardOptions extends CoordinatorPorts {
    * deposed leader. @throws {ClusterError} COORDINATOR_NOT_AVAILABLE
    */
   readBarrier(): Promise<void>;
+}
+
+export interface TableUsage {
+  readonly table: string;
+  readonly entries: number;
+  readonly bytes: number;
+  /** Undefined until a write at feature level 8 or above has declared them. */
+  readonly limits: TableLimits | undefined;
 }
 
 const pollWaitMs = 5_000;
@@ -88,8 +98,16 @@ export class CatalogShard {
   }
 
   /** Includes uncommitted changes; for monitoring. */
-  usage(): { readonly table: string; readonly entries: number; readonly bytes: number }[] {
-    return [...this.#replicated.state.tables].map(([table, { size, bytes }]) => ({ table, entries: size, bytes }));
+  usage(): TableUsage[] {
+    const { tables } = this.#replicated.state;
+    return Array.from(tables, ([table, { size, bytes, limits }]) => ({ table, entries: size, bytes, limits }));
+  }
+
+  /** The fullest entity's use of one of `catalogEntityLimitNames`, if its table is in this shard. */
+  *entityUses(name: PerEntityLimitName): Iterable<LimitUse> {
+    for (const { entityUses } of this.#replicated.state.tables.values())
+      for (const [{ limit, max, holderOf }, amounts] of entityUses)
+        if (limit === name) yield amounts.limitUse(limit, catalogEntityLimits[max], holderOf);
   }
 
   /** The estimate for each table. */
@@ -127,10 +145,13 @@ export class CatalogShard {
     if ((this.#uncommittedBytes.get(table.name) ?? 0) >= tableUncommittedBytesMax)
       throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${table.name}: too many writes are uncommitted`);
     const decide = () => decideWrite(state, table, changes, this.#context());
-    const { write, receipt, response } = attempt === undefined ? decide() : decideAttempt(state, attempt, decide);
-    const receipts = receipt === undefined ? [] : [receipt];
-    if (write === undefined) this.#replicated.accept(receipts);
-    else this.#accept(write, receipts);
+    const decision = attempt === undefined ? decide() : decideAttempt(state, attempt, decide);
+    const { write, receipt, response } = decision;
+    // A caller that only deletes need not know the limits that follow from a setting.
+    const others = changes.some(({ kind }) => kind === "put") ? decideLimits(state, table, decision, image()) : [];
+    if (receipt !== undefined) others.push(receipt);
+    if (write === undefined) this.#replicated.accept(others);
+    else this.#accept(write, others);
     // A commit proves leadership. Without one, a deposed leader would judge by stale entries.
     await (write === undefined && receipt === undefined ? this.#confirm() : this.#replicated.committed());
     if (response instanceof ClusterError) throw response;
@@ -176,10 +197,10 @@ export class CatalogShard {
   }
 
   /** @throws as `ReplicatedState.accept` */
-  #accept(write: TableWrite, receipts: readonly CatalogRecord[]): void {
+  #accept(write: TableWrite, others: readonly CatalogRecord[]): void {
     const { table, updates } = write;
     invariant(write.version > this.#replicated.state.revision, "a catalog write reuses a version");
-    this.#replicated.accept([...recordsOf(write), ...receipts]);
+    this.#replicated.accept([...recordsOf(write), ...others]);
     this.#histories.get(table)?.add(write);
     for (const { entry } of updates) if (entry?.expiresAtMs !== undefined) this.#sweeper.runBy(entry.expiresAtMs);
     const bytes = writeBytes(write);

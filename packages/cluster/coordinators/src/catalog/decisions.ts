@@ -9,7 +9,7 @@ import type {
   CatalogWriteResult,
 } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
-import { ClusterError } from "@varve/model";
+import { ClusterError, featureLevels } from "@varve/model";
 import type { MemoryGate } from "@varve/runtime";
 import { entryBytes } from "./keys.ts";
 import { sweepBytesTarget, sweepEntriesMax, tablesMax } from "./limits.ts";
@@ -73,6 +73,20 @@ export function decideWrite(
   const rejection = memory && memoryRejection(memory, table.name, stored, updates);
   if (rejection !== undefined) return { response: new ClusterError(rejection.code, rejection.message) };
   return { write: { table: table.name, version, updates }, response: { kind: "written", version } };
+}
+
+/** Stores the limits that a write declares, if they have changed. A full table gets only writes that it rejects. */
+export function decideLimits(
+  state: CatalogState,
+  { name, entriesMax, bytesMax }: CatalogTable,
+  { write }: WriteDecision,
+  image: MetadataImage,
+): CatalogRecord[] {
+  const { limits } = tableOf(state, name);
+  const isStored = limits?.entriesMax === entriesMax && limits.bytesMax === bytesMax;
+  const exists = write !== undefined || state.tables.has(name);
+  if (isStored || !exists || image.featureLevel < featureLevels.tableLimits) return [];
+  return [{ kind: "limits", key: { table: name }, value: { entriesMax, bytesMax } }];
 }
 
 /** A table that is above a lowered limit still accepts the writes that do not grow it. */

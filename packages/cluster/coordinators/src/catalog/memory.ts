@@ -48,6 +48,8 @@ const profiles = new Map<string, TableProfile>([
 
 /** The entry, its typed array and its places in the indexes. */
 const entryHeapBytes = 380;
+/** An entity's name and amount in `EntityAmounts`. */
+const countedEntityBytes = 80;
 const copiedEntryHeapBytes = { bytes: 1_400, none: 280, parsed: 400 };
 /** An entity may always grow by this much in one write, so that it can be marked as paused or deleted. */
 const statusBytesMax = 256;
@@ -59,9 +61,12 @@ export interface TableTotals {
   readonly valueBytes: number;
 }
 
-export function tableMemory(name: string, { size, bytes, valueBytes }: TableTotals): Required<MemoryUse> {
+export function tableMemory(name: string, { size, bytes, valueBytes, entityCount }: TableState): Required<MemoryUse> {
   const perEntry = entryHeapBytes + (profiles.get(name)?.serviceBytes ?? 0);
-  return { heapBytes: size * perEntry + bytes - valueBytes, bufferBytes: valueBytes };
+  return {
+    heapBytes: size * perEntry + entityCount * countedEntityBytes + bytes - valueBytes,
+    bufferBytes: valueBytes,
+  };
 }
 
 /** The memory of the copy that a watcher keeps of these entries. */

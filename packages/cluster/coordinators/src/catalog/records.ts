@@ -1,6 +1,6 @@
 // The records of the catalog's topic and their encoding. Layout: docs/formats/catalog.md.
 
-import type { CatalogEntry, CatalogOwnership } from "@varve/api";
+import type { CatalogEntry, CatalogOwnership, CatalogTable } from "@varve/api";
 import { type RecordCodec, type RecordOf, recordCodec, schema } from "../shard/index.ts";
 
 /** The last attempt in a broker's slot that was applied, or that was rejected after one with an unknown outcome. */
@@ -16,11 +16,15 @@ export interface Slot {
   readonly slot: number;
 }
 
+export type TableLimits = Pick<CatalogTable, "entriesMax" | "bytesMax">;
+
 interface Layouts {
   entry: [{ readonly table: string; readonly key: string }, Omit<CatalogEntry, "key">];
   /** The version of a write that puts nothing, which compaction would otherwise forget. */
   revision: [{ readonly table: string }, { readonly version: number }];
   receipt: [Slot, Receipt];
+  /** Lets the next leader report a full table before any write declares it. */
+  limits: [{ readonly table: string }, TableLimits];
 }
 
 export type CatalogRecord = RecordOf<Layouts>;
@@ -50,4 +54,5 @@ export const catalogCodec: RecordCodec<CatalogRecord> = recordCodec<Layouts>("ca
     key: keyStruct({ nodeId: int32, slot: int32 }),
     value: struct({ brokerEpoch: long, sequence: long, version: long }),
   },
+  limits: { type: 3, key: keyStruct({ table: keyString }), value: struct({ entriesMax: long, bytesMax: long }) },
 });

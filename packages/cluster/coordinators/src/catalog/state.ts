@@ -14,7 +14,7 @@ export interface CatalogState {
   readonly receipts: Map<string, Receipt>;
 }
 
-const emptyTable = new TableState();
+const emptyTable = new TableState("");
 
 /** For reading only. */
 export function tableOf({ tables }: CatalogState, name: string): TableState {
@@ -34,8 +34,12 @@ export const catalogMachine: StateMachine<CatalogState, CatalogRecord> = {
       else state.receipts.set(slotKey(record.key), record.value);
       return;
     }
-    const table = state.tables.get(record.key.table) ?? new TableState();
+    const table = state.tables.get(record.key.table) ?? new TableState(record.key.table);
     state.tables.set(record.key.table, table);
+    if (record.kind === "limits") {
+      table.limits = record.value ?? undefined;
+      return;
+    }
     if (record.kind === "entry") {
       table.set(record.key.key, record.value === null ? undefined : entryOf(record.key.key, record.value));
     }

@@ -2,8 +2,11 @@
 
 import type { CatalogEntry, CatalogOwner, CatalogPage } from "@varve/api";
 import { SortedList } from "@varve/model";
+import { EntityAmounts } from "@varve/runtime";
+import { type EntityLimit, entityLimitsOf } from "./entity-limits.ts";
 import { entryBytes } from "./keys.ts";
 import { responseBytesTarget } from "./limits.ts";
+import type { TableLimits } from "./records.ts";
 
 interface Owned {
   readonly owner: CatalogOwner;
@@ -16,10 +19,22 @@ export class TableState {
   /** The total size of the entries' keys and values. */
   bytes = 0;
   valueBytes = 0;
+  /** As the last write that put an entry declared them. They are stored from feature level 8. */
+  limits: TableLimits | undefined;
+  readonly entityUses: readonly (readonly [EntityLimit, EntityAmounts])[];
   readonly #entries = new Map<string, CatalogEntry>();
   readonly #keys = new SortedList<string>((a, b) => a < b);
   readonly #byExpiry = new SortedList<CatalogEntry>(expiresBefore);
   readonly #byOwner = new Map<string, Owned>();
+
+  constructor(name: string) {
+    this.entityUses = entityLimitsOf(name).map((limit) => [limit, new EntityAmounts()]);
+  }
+
+  /** The entities whose use of a limit is counted. */
+  get entityCount(): number {
+    return this.entityUses.reduce((sum, [, { size }]) => sum + size, 0);
+  }
 
   get size(): number {
     return this.#entries.size;
@@ -76,10 +91,18 @@ export class TableState {
     for (const { owner, entries } of this.#byOwner.values()) if (matches(owner)) yield* entries;
   }
 
+  #countUses(entry: CatalogEntry, sign: 1 | -1): void {
+    for (const [{ keys, amountOf }, amounts] of this.entityUses) {
+      const entity = keys.exec(entry.key)?.[1];
+      if (entity !== undefined) amounts.add(entity, sign * (amountOf?.(entry) ?? 1));
+    }
+  }
+
   #index(entry: CatalogEntry): void {
     const { owner } = entry;
     this.bytes += entryBytes(entry);
     this.valueBytes += entry.value.length;
+    this.#countUses(entry, 1);
     if (entry.expiresAtMs !== undefined) this.#byExpiry.add(entry);
     if (owner === undefined) return;
     const owned = this.#byOwner.get(ownerKey(owner)) ?? { owner, entries: new Set() };
@@ -91,6 +114,7 @@ export class TableState {
     const { owner } = entry;
     this.bytes -= entryBytes(entry);
     this.valueBytes -= entry.value.length;
+    this.#countUses(entry, -1);
     if (entry.expiresAtMs !== undefined) this.#byExpiry.delete(entry);
     if (owner === undefined) return;
     const { entries } = this.#byOwner.get(ownerKey(owner))!;

@@ -27,7 +27,7 @@ import type {
   TopicPartitions,
 } from "@varve/api";
 import { ClusterError } from "@varve/model";
-import { forEachInSlices, type Holder } from "@varve/runtime";
+import { forEachInSlices, type Holder, type LimitUse, resourceHolder } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, type Decision, ReplicatedState } from "../shard/index.ts";
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic/classic-membership.ts";
 import { describeAsClassic, describeAsConsumer, listingOf, summaryOf } from "./classic/views.ts";
@@ -41,7 +41,13 @@ import { superseding } from "./decide/pending-offsets.ts";
 import { evictIfFull } from "./group-admission.ts";
 import { type GroupPositions, groupPositions } from "./group-positions.ts";
 import { GroupSweeps } from "./group-sweeps.ts";
-import { groupsPerShardMax, leavingMembersMax, pendingOffsetsWaitMsMax } from "./limits.ts";
+import {
+  classicGroupBytesMax,
+  groupsPerShardMax,
+  groupTopicsMax,
+  leavingMembersMax,
+  pendingOffsetsWaitMsMax,
+} from "./limits.ts";
 import { Membership, type MembershipOptions } from "./membership.ts";
 import { MixedGroups } from "./migration/mixed-groups.ts";
 import { MirrorCommits } from "./mirror-commits.ts";
@@ -124,6 +130,14 @@ export class GroupShard {
   /** An estimate of the memory that all groups retain. */
   get heapBytes(): number {
     return this.#store.state.heapBytes + this.#classic.sizeBytes;
+  }
+
+  /** The use of a limit on one group. */
+  limitUse(limit: "group-topics" | "group-member-bytes"): LimitUse {
+    const holderOf = (groupId: string, amount: number) => resourceHolder("group", groupId, amount);
+    return limit === "group-topics"
+      ? this.#store.state.topicCounts.limitUse(limit, groupTopicsMax, holderOf)
+      : this.#classic.limitedBytes.limitUse(limit, classicGroupBytesMax, holderOf);
   }
 
   /** Each group's part of `heapBytes`. */

@@ -5,7 +5,7 @@
 
 import type { MemberSettings } from "@varve/api";
 import { ClusterError, type PartitionId, partitionKey, type TopicId } from "@varve/model";
-import { limitMessage } from "@varve/runtime";
+import { EntityAmounts, limitMessage } from "@varve/runtime";
 import {
   classicBytes,
   currentBytes,
@@ -60,6 +60,8 @@ export class Groups extends Map<string, Group> {
   idleVersion = 0;
   /** The sum over all groups. */
   heapBytes = 0;
+  /** How many topics each group subscribes to. */
+  readonly topicCounts: EntityAmounts = new EntityAmounts();
 
   idle(): Group[] {
     return [...this.values()].filter((group) => !this.active.has(group));
@@ -157,6 +159,11 @@ export function replay(groups: Groups, record: GroupRecord): void {
   const bytesBefore = stored?.heapBytes ?? 0;
   const wasActive = isActive(group);
   apply(group, record);
+  if (record.kind === "topics")
+    groups.topicCounts.set(
+      group.groupId,
+      record.value?.filter((topic) => topic.unsubscribedAtMs === undefined).length ?? 0,
+    );
   const hasMembers = isActive(group);
   const entries = group.offsets.size + group.pending.size + group.topics.size;
   const exists = hasMembers || entries > 0 || (group.metadata ?? group.classic) !== undefined;

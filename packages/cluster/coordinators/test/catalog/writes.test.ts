@@ -85,8 +85,8 @@ test(
     await rig.shard.write(small, [remove("a"), put("d", bytes(5))]);
     await rig.shard.write({ ...small, name: "others" }, [put("a")]);
     expect(rig.shard.usage()).toEqual([
-      { table: "things", entries: 3, bytes: 20 },
-      { table: "others", entries: 1, bytes: 2 },
+      { table: "things", entries: 3, bytes: 20, limits: { entriesMax: 2, bytesMax: 20 } },
+      { table: "others", entries: 1, bytes: 2, limits: { entriesMax: 2, bytesMax: 20 } },
     ]);
   }),
 );

@@ -51,3 +51,21 @@ test(
     ]);
   }),
 );
+
+test(
+  "a shard reports the group that is closest to each limit on one group, also after a failover",
+  withShard(async (rig) => {
+    await rig.setTopic("second", 1);
+    await rig.setTopic("third", 1);
+    await rig.join("m", {}, "narrow");
+    const wide = await rig.join("m", { topicNames: ["second", "third"] }, "wide");
+    await new ClassicClient(rig, "m", { groupId: "large", ...offering(["range"], new Uint8Array(50_000)) }).join();
+    const metadata = rig.shard.limitUse("group-member-bytes");
+    expect(metadata.used).toBeGreaterThan(50_000);
+    expect([...metadata.holders()]).toMatchObject([{ name: 'group "large"' }]);
+    await rig.failOver();
+    expect(rig.shard.limitUse("group-topics")).toMatchObject({ used: 2, max: 5_000 });
+    await wide.heartbeat({ memberEpoch: -1 });
+    expect(rig.shard.limitUse("group-topics").used).toBe(1);
+  }),
+);

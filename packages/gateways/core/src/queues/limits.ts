@@ -1,8 +1,10 @@
 // The limits of the queues that MQTT and ZeroMQ clients consume.
 // docs/reference/limits.md lists those that a user can reach.
 
+import { catalogEntityLimits } from "@varve/api";
+
 /** The most temporary queues that one user may have in the cluster. Without logins, all clients are one user. */
-export const temporaryQueuesPerUserMax = 1_000;
+export const temporaryQueuesPerUserMax: number = catalogEntityLimits.temporaryQueuesPerUser;
 /** The most characters in a temporary queue's protocol, topic, name and filter together, encoded as JSON. */
 export const queueIdentityLengthMax = 1_000;
 /**

@@ -2,7 +2,7 @@
 
 import { type Catalog, type CatalogChange, temporaryQueuesTable } from "@varve/api";
 import { ClusterError, uuidToText } from "@varve/model";
-import { retryUntilAborted } from "@varve/runtime";
+import { retryUntilAborted, stateLimits } from "@varve/runtime";
 import type { BusCaller } from "../bus/contract.ts";
 import type { GatewayPorts } from "../options.ts";
 import type { QueueKeeper, QueueSpec } from "./contract.ts";
@@ -169,7 +169,7 @@ export class QueueRegistry {
     const query = { prefix: registryKeys.created(holder, ""), limit: temporaryQueuesPerUserMax };
     const { entries } = await this.#catalog.list(temporaryQueuesTable, query, this.#closing);
     if (entries.length >= temporaryQueuesPerUserMax) {
-      const message = `user ${holder} has created ${entries.length} shared subscriptions, which is the limit`;
+      const message = `user ${holder} has created ${entries.length} shared subscriptions, which is the limit; ${stateLimits["shared-subscriptions"].remedy}`;
       throw new ClusterError("POLICY_VIOLATION", message);
     }
     const groupId = `${protocol}.${name.slice(0, 64).replace(/[^\w-]/g, "_")}.${this.#randomId().slice(0, 11)}`;

@@ -2,7 +2,7 @@
 
 import type { BusCaller } from "@varve/gateway";
 import { clusterResource, featureLevels, policyArguments, policyKeysWithoutEffect } from "@varve/model";
-import { TimeSlicer } from "@varve/runtime";
+import { stateLimits, TimeSlicer } from "@varve/runtime";
 import { ExchangeError } from "../errors.ts";
 import { policiesPerHostMax } from "../limits.ts";
 import { exchangeRulesOf, queueRulesOf } from "../topology/arguments.ts";
@@ -52,7 +52,10 @@ export class Policies {
     const isNew = !state.entries.has(key);
     await this.#change("put-policy", virtualHost, name, (draft) => {
       if (!state.entries.has(key) && state.policiesOf(virtualHost).size >= policiesPerHostMax)
-        throw new ExchangeError("limit", `a virtual host may have ${policiesPerHostMax} policies`);
+        throw new ExchangeError(
+          "limit",
+          `a virtual host may have ${policiesPerHostMax} policies; ${stateLimits["amqp-policies"].remedy}`,
+        );
       draft.add(key, { ...spec, user: this.#caller.session.principal.user });
     });
     return isNew;

@@ -10,7 +10,16 @@ import {
   type TableCopy,
   TableFollower,
 } from "@varve/gateway";
-import { bytesOfSubject, ClusterError, messageHeaders, type Subject, type TopicId, toFailure } from "@varve/model";
+import {
+  bytesOfSubject,
+  ClusterError,
+  failureOf,
+  messageHeaders,
+  type Subject,
+  type TopicId,
+  toFailure,
+} from "@varve/model";
+import { sleep } from "@varve/runtime";
 import { type Message, toOutgoing } from "../mapping/index.ts";
 import { RecordOrder, type RecordTurn } from "./record-order.ts";
 import { RetainedSweeper } from "./sweeper.ts";
@@ -55,6 +64,7 @@ interface PreparedWrite extends Write {
 const batchBytesTarget = 524_288;
 /** Each write also has its fence and the version marker. */
 const batchMessagesMax = catalogLimits.changesPerWriteMax - 2;
+const resumeMs = 5_000;
 
 export class RetainedWriter {
   readonly #catalog: Catalog;
@@ -64,10 +74,11 @@ export class RetainedWriter {
   readonly #order: RecordOrder;
   readonly #sweeper: RetainedSweeper;
   readonly #batches: BatchWriter<Write, ClusterError>;
-  /** Follows the table from the first write on. */
+  /** Follows the table once any node has written to it. */
   #usage: Promise<RetainedUsage> | undefined;
   /** What `#usage` has resolved to. */
   #syncedUsage: RetainedUsage | undefined;
+  #isResuming = false;
 
   constructor({ catalog, gateway }: RetainedContext, limits: RetainedLimits, signal: AbortSignal) {
     this.#catalog = catalog;
@@ -88,6 +99,7 @@ export class RetainedWriter {
       send: (batch) => this.#send(batch),
       abandon: ({ stored }, outage) => stored(unavailableError(outage)),
     });
+    void this.#resumeFollowing();
   }
 
   /** Undefined while this node is starting or fenced. */
@@ -104,8 +116,7 @@ export class RetainedWriter {
 
   async #send(batch: readonly Write[]): Promise<BatchOutcome<Write, ClusterError>> {
     const writes = await this.#prepare(batch);
-    this.#usage ??= new Promise((resolve, reject) => this.#follow(resolve).catch(reject));
-    const usage = await this.#usage.catch(clusterErrorOf);
+    const usage = await this.#followedUsage().catch(clusterErrorOf);
     const { owner } = this.#catalog;
     if (!(usage instanceof ClusterError) && owner !== undefined) return this.#commit(writes, usage, owner);
     const outage = usage instanceof ClusterError ? usage : fencedError();
@@ -173,6 +184,29 @@ export class RetainedWriter {
     return error?.retriable ? { outage: error } : { unsettled: [] };
   }
 
+  #followedUsage(): Promise<RetainedUsage> {
+    this.#usage ??= new Promise((resolve, reject) => this.#follow(resolve).catch(reject));
+    return this.#usage;
+  }
+
+  /** Follows a table that has been written, so that neither a restart nor an outage hides a full one from health. */
+  async #resumeFollowing(): Promise<void> {
+    if (this.#isResuming) return;
+    this.#isResuming = true;
+    for (let isDone = false; !isDone && !this.#signal.aborted; ) {
+      try {
+        await sleep(this.#gateway.ports.clock, resumeMs, this.#signal);
+        if ((await this.#catalog.get(retainedTable, versionMarker.key, this.#signal)) !== undefined)
+          await this.#followedUsage();
+        isDone = true;
+      } catch (error) {
+        // Health reports an unavailable catalog.
+        failureOf(error);
+      }
+    }
+    this.#isResuming = false;
+  }
+
   async #follow(synced: (usage: RetainedUsage) => void): Promise<void> {
     const { clock } = this.#gateway.ports;
     let usage = new RetainedUsage(this.#limits);
@@ -198,6 +232,7 @@ export class RetainedWriter {
     } finally {
       this.#usage = undefined;
       this.#syncedUsage = undefined;
+      void this.#resumeFollowing();
     }
   }
 }

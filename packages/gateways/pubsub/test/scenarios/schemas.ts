@@ -52,6 +52,17 @@ export function schemaScenarios(scene: Scene): void {
       expect(await scene.outcome("ValidateSchema", { parent, schema })).toMatch(/^INVALID_ARGUMENT/);
   });
 
+  test("health names a schema that has nearly all its revisions", async () => {
+    const { name } = await create(avro());
+    for (let count = 1; count < 16; count += 1) await scene.call("CommitSchema", { name, schema: avro(note) });
+    const findings = async () => (await scene.stage.run(scene.stage.varve.admin.describeHealth())).findings;
+    expect(await findings()).toContainEqual(
+      expect.objectContaining({ what: expect.stringContaining(`"${name}" (16)`) }),
+    );
+    await scene.call("DeleteSchema", { name });
+    expect(await findings()).not.toContainEqual(expect.objectContaining({ kind: "limit" }));
+  });
+
   test("a topic takes the revisions in its range at once on every node, and stores nothing of a bad call", async () => {
     const { name, revisionId: firstId } = await create(avro());
     const topic = await scene.topic({ schemaSettings: { schema: name, encoding: "JSON" } });

@@ -1,6 +1,8 @@
 // Pulsar's admin API and HTTP lookups, on three simulated nodes with access control.
 
+import { catalogEntityLimits } from "@varve/api";
 import { afterEach, describe, expect, test } from "vitest";
+import { scaled } from "../../../../../test/sim/scaled-limits.ts";
 import { superUser } from "../../../../../test/sim/security/plan.ts";
 import { password, Stage } from "../../../../../test/support/protocols/stage.ts";
 import { registryClient as httpClient } from "../../../schema-registry/test/driver.ts";
@@ -209,6 +211,15 @@ describe("schemas", () => {
     const { type, data } = await jsonOf(`GET ${path}`);
     expect(JSON.parse(data)).toEqual({ key: "", value: { type: "int" } });
     expect(await jsonOf(`POST ${path}`, { type, schema: data })).toEqual({ version: { version: 0 } });
+  });
+
+  test("health names a topic that has nearly all its schema versions and bytes", async () => {
+    const topic = await newTopic();
+    await call(`POST /admin/v2/schemas/public/default/${topic}/schema`, { type: "STRING", schema: "x".repeat(20_000) });
+    using _limits = scaled(catalogEntityLimits, { pulsarSchemaVersions: 1, pulsarTopicSchemasBytes: 30_000 });
+    const findings = (await stage.run(stage.varve.admin.describeHealth())).findings!.map(({ what }) => what);
+    expect(findings).toContainEqual(expect.stringContaining("holders of schema versions per Pulsar topic"));
+    expect(findings).toContainEqual(expect.stringMatching(`bytes of schemas per Pulsar topic.*: topic "${topic}"`));
   });
 });
 

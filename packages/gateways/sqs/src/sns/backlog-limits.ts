@@ -2,6 +2,7 @@
 // dead-letter queue, if it has one.
 
 import type { Gateway } from "@varve/gateway";
+import type { Holder, LimitUse } from "@varve/runtime";
 import { sqsErrorOf } from "../errors.ts";
 import { snsBacklogMax, snsRetentionMs } from "../limits.ts";
 import { deadLetterQueueOf } from "./attributes.ts";
@@ -29,12 +30,20 @@ export class BacklogLimits {
   readonly #outbox: Outbox;
   readonly #deliveryOf: DeliveryOf;
   readonly #signal: AbortSignal;
+  /** Each subscription's copies at the last `trim`. */
+  #holders: readonly Holder[] = [];
+  #copies = 0;
 
   constructor(gateway: Gateway, outbox: Outbox, deliveryOf: DeliveryOf, signal: AbortSignal) {
     this.#gateway = gateway;
     this.#outbox = outbox;
     this.#deliveryOf = deliveryOf;
     this.#signal = signal;
+  }
+
+  /** As the last `trim` has counted it. */
+  limitUse(): LimitUse {
+    return { place: "the cluster", used: this.#copies, max: snsBacklogMax, holders: () => this.#holders };
   }
 
   /**
@@ -69,7 +78,13 @@ export class BacklogLimits {
     const sizes = new Map<Pending, number>();
     for (const first of firsts)
       for await (const page of this.#pagesOf(first)) sizes.set(first, (sizes.get(first) ?? 0) + copiesIn(page));
-    if ([...sizes.values()].reduce((sum, size) => sum + size, 0) <= snsBacklogMax) return;
+    this.#holders = Array.from(sizes, ([{ subscription, log }, amount]) => ({
+      name: `subscription ${subscription}`,
+      amount,
+      resource: { type: "topic", name: log },
+    }));
+    this.#copies = this.#holders.reduce((sum, { amount }) => sum + amount, 0);
+    if (this.#copies <= snsBacklogMax) return;
     const backlogs = [];
     for (const [first, copies] of sizes) {
       const delivery = await this.#deliveryOf(first);

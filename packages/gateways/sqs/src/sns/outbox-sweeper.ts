@@ -48,6 +48,7 @@ export class OutboxSweeper {
     void this.#repeat(sweepMs, () => this.#sweep());
     const { signal } = this.#closing;
     const limits = new BacklogLimits(gateway, node.outbox, (entry) => this.#deliveryOf(entry), signal);
+    gateway.limits.watch("sns-delayed-copies", () => (this.#isSweeper ? [limits.limitUse()] : []));
     // Each task has its own loop, since an unavailable dead-letter queue must not delay the others.
     for (const task of [
       () => holdRetention(context, this.#firsts, signal),

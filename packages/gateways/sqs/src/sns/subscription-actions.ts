@@ -1,6 +1,7 @@
 // Subscribes SQS queues to SNS topics, and lists, changes and ends those subscriptions.
 
 import { entryNameOf, homeTopicOf, type NamedAccess, type Row } from "@varve/gateway";
+import { stateLimits } from "@varve/runtime";
 import { nameOfToken, tokenOfName } from "../actions/lists.ts";
 import type { Action, Call } from "../call.ts";
 import { invalidValue, quoted, SqsError } from "../errors.ts";
@@ -42,7 +43,10 @@ const subscribe: Action = async (call) => {
     const rows = await subscriptionsOf(call, topic);
     const existing = rows.find((row) => row.key === key);
     if (existing === undefined && rows.length >= snsSubscriptionsMax)
-      throw new SqsError("SubscriptionLimitExceeded", `a topic may have ${snsSubscriptionsMax} subscriptions`);
+      throw new SqsError(
+        "SubscriptionLimitExceeded",
+        `a topic may have ${snsSubscriptionsMax} subscriptions; ${stateLimits["sns-subscriptions"].remedy}`,
+      );
     if (existing !== undefined && differs(withScope(existing.value.attributes), given))
       throw invalidValue("the queue is subscribed already, with different attributes");
     // A repeat makes its caller the owner, which is how a successor takes over.

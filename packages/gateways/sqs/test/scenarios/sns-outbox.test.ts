@@ -188,6 +188,9 @@ test("a crowded outbox dead-letters the newest copies, or reports them as droppe
     await stage.world.runFor(10_000);
     for (let count = 1; count < 14; count++) await root.sns("Publish", inputOf(TopicArn, String(count)));
     await stage.world.runFor(35_000);
+    expect(await findingsOn(log)).toContainEqual(
+      expect.objectContaining({ kind: "largest-holders", what: expect.stringContaining("delayed SNS copies") }),
+    );
   });
   expect(await bodiesIn(letters)).toEqual(["12", "13"]);
   for (const queue of [plain, redriven])

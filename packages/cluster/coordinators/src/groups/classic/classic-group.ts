@@ -17,7 +17,7 @@ import type {
   SyncGroupResponse,
 } from "@varve/api";
 import { ClusterError } from "@varve/model";
-import type { Clock, MemoryGate } from "@varve/runtime";
+import { type Clock, type MemoryGate, stateLimits } from "@varve/runtime";
 import { requireMemoryForMember, requireMemoryToGrow } from "../decide/growth.ts";
 import { memberLabel } from "../decide/leave.ts";
 import { epochOf } from "../decide/rebalance.ts";
@@ -106,6 +106,11 @@ export class ClassicGroup {
 
   get sizeBytes(): number {
     return this.#members.sizeBytes + this.#assignmentBytes;
+  }
+
+  /** What counts against `classicGroupBytesMax`, which bounds the metadata and the assignments each. */
+  get limitedBytes(): number {
+    return Math.max(this.#members.sizeBytes, this.#assignmentBytes);
   }
 
   /** A monotonic time no later than the next timeout. Heartbeats only postpone it. */
@@ -274,7 +279,7 @@ export class ClassicGroup {
     if (growth > Math.min(classicGroupBytesMax - this.#members.sizeBytes, this.#options.freeBytes(this.sizeBytes))) {
       throw new ClusterError(
         "GROUP_MAX_SIZE_REACHED",
-        `${name} has no capacity for ${growth} more bytes of member metadata`,
+        `${name} has no capacity for ${growth} more bytes of member metadata; ${stateLimits["group-member-bytes"].remedy}`,
       );
     }
     const { memory, partitionCount } = this.#options;

@@ -14,7 +14,7 @@ import type {
   SyncGroupResponse,
 } from "@varve/api";
 import { failureOf } from "@varve/model";
-import { type Clock, sleep, type Timer } from "@varve/runtime";
+import { type Clock, EntityAmounts, sleep, type Timer } from "@varve/runtime";
 import { type ReplicatedState, StepQueue } from "../../shard/index.ts";
 import { storableClientId, validateJoin } from "../decide/validate.ts";
 import { admitGroup } from "../group-admission.ts";
@@ -66,6 +66,8 @@ export class ClassicMembership {
   /** Group ids by the member ids that were issued but have not joined yet, oldest first. */
   readonly #pending = new Map<string, string>();
   #sizeBytes = 0;
+  /** Each group's `limitedBytes`. */
+  readonly limitedBytes: EntityAmounts = new EntityAmounts();
 
   constructor(options: ClassicMembershipOptions) {
     const freeBytes = (groupBytes: number) => {
@@ -110,6 +112,7 @@ export class ClassicMembership {
     const { group, timer, sizeBytes } = this.#hosted.get(groupId)!;
     this.#hosted.delete(groupId);
     this.#sizeBytes -= sizeBytes;
+    this.limitedBytes.set(groupId, 0);
     timer.cancel();
     // A shared write may still be due, and must find nothing to store.
     group.takeRecords();
@@ -242,6 +245,7 @@ export class ClassicMembership {
     before?.timer.cancel();
     this.#sizeBytes += sizeBytes - (before?.sizeBytes ?? 0);
     this.#hosted.delete(groupId);
+    this.limitedBytes.set(groupId, group.state === "Empty" ? 0 : group.limitedBytes);
     if (group.state === "Empty") return;
     const timer = clock.setTimer(Math.max(delayMsMin, Math.ceil(group.deadlineMs - clock.monotonicMs())), () =>
       this.#expire(group),

@@ -3,6 +3,7 @@
 
 import { type GroupHeartbeatRequest, joinEpoch, type MemberSettings, staticLeaveEpoch } from "@varve/api";
 import { ClusterError } from "@varve/model";
+import { stateLimits } from "@varve/runtime";
 import { groupTopicsMax } from "../limits.ts";
 import type { GroupRecord } from "../records/record.ts";
 import { type Group, type Groups, groupOfMember, groupOrNew, isClassic, unknownMember } from "../state.ts";
@@ -165,7 +166,7 @@ function withMember(
   if (size > groupTopicsMax) {
     throw new ClusterError(
       "POLICY_VIOLATION",
-      `the group would subscribe to ${size} topics, the limit is ${groupTopicsMax}`,
+      `the group would subscribe to ${size} topics, the limit is ${groupTopicsMax}; ${stateLimits["group-topics"].remedy}`,
     );
   }
   return members;

@@ -1,0 +1,50 @@
+// Tracks how much of a limit each entity uses, so that a scrape finds the fullest one without a walk.
+
+import { SortedList } from "@varve/model";
+import { type LimitUse, type PerEntityLimitName, stateLimits } from "./state-limits.ts";
+import type { Holder } from "./state-memory.ts";
+
+export class EntityAmounts {
+  /** Without the entities whose amount is 0. */
+  readonly #amounts = new Map<string, number>();
+  /** How many entities have each amount. */
+  readonly #counts = new Map<number, number>();
+  /** The keys of `#counts`, largest first. */
+  readonly #distinct = new SortedList<number>((one, other) => one > other);
+
+  get size(): number {
+    return this.#amounts.size;
+  }
+
+  /** An amount of 0 forgets the entity. */
+  set(entity: string, amount: number): void {
+    const before = this.#amounts.get(entity) ?? 0;
+    if (amount === before) return;
+    if (before !== 0) this.#count(before, -1);
+    if (amount === 0) return void this.#amounts.delete(entity);
+    this.#amounts.set(entity, amount);
+    this.#count(amount, 1);
+  }
+
+  add(entity: string, amount: number): void {
+    this.set(entity, (this.#amounts.get(entity) ?? 0) + amount);
+  }
+
+  /** The use of the fullest entity. Only the holders name it, since a caller may lack the right to see that name. */
+  limitUse(limit: PerEntityLimitName, max: number, holderOf: (entity: string, amount: number) => Holder): LimitUse {
+    const holders = () => this.#holders(holderOf);
+    return { place: `the fullest ${stateLimits[limit].per}`, used: this.#distinct.first ?? 0, max, holders };
+  }
+
+  *#holders(holderOf: (entity: string, amount: number) => Holder): Iterable<Holder> {
+    for (const [entity, amount] of this.#amounts) yield holderOf(entity, amount);
+  }
+
+  #count(amount: number, change: 1 | -1): void {
+    const before = this.#counts.get(amount) ?? 0;
+    if (before === 0) this.#distinct.add(amount);
+    if (before + change > 0) return void this.#counts.set(amount, before + change);
+    this.#counts.delete(amount);
+    this.#distinct.delete(amount);
+  }
+}
