@@ -21,6 +21,8 @@ test("each row of the limits page names the limits that warn of it, or why it ha
   const rows = sections.flatMap((section) =>
     Array.from(section.matchAll(/^\| (?!Limit \|)(.+?) \|/gm), ([, row]) => `${section.split("\n")[0]}: ${row}`),
   );
+  const silent = sections.flatMap((section) => section.match(/^\| .+ \| +\|$/gm) ?? []);
+  expect(silent, "each row must say what a caller gets beyond the limit").toEqual([]);
   const classified = [...read("limit-rows.txt").matchAll(/^([\w -]+) \| (.+)/gm)];
   expect(
     classified.map(([, , row]) => row),

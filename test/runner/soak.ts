@@ -4,6 +4,7 @@
 import { patchNames } from "../sim/bugs/run.ts";
 import type { Preset } from "../sim/presets.ts";
 import { countOf, parseFlags } from "../support/flags.ts";
+import { churnProgram } from "../system/ageing/churn/program.ts";
 import { whyNoLibrdkafka } from "../system/cycles/librdkafka.ts";
 import { whyNoNamespaces } from "../system/cycles/network.ts";
 import { finish, type Program, runProgram, vitestProgram } from "./run-program.ts";
@@ -75,6 +76,7 @@ const steps: Readonly<Record<string, Step>> = {
   ),
   frames: (pass) => [command(`test/system/kafka-fuzz/main.ts --frames 200000 --seed ${firstSeed + pass}`)],
   kills: () => [command("test/system/kills/kill-cycles.ts --cycles 50")],
+  churn: () => [churnProgram(20)],
   "state-kills": () => [
     vitestProgram("state kills", { VARVE_TEST_TIER: "system", VARVE_TEST_KILLS: "50" }, ["kills/state-kills"]),
   ],

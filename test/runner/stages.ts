@@ -1,6 +1,7 @@
 // The stages of a test run: which files and programs each holds, and how long it may take.
 
 import { packageDirectories } from "../../scripts/workspace.mjs";
+import { churnProgram } from "../system/ageing/churn/program.ts";
 import { whyNoEngine } from "../system/compose/compose-engine.ts";
 import { grayFailurePrograms, moreGrayFailurePrograms } from "../system/gray-failures/programs.ts";
 import { fileSystemPrograms } from "./file-systems.ts";
@@ -299,6 +300,14 @@ export const parts: readonly Part[] = [
       "packages/transports/grpc/src/",
       "packages/transports/security/src/",
     ],
+  },
+  {
+    name: "churn",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 420,
+    programs: [churnProgram(4)],
+    paths: ["test/system/ageing/churn"],
   },
   {
     name: "gray-failures",

@@ -1,7 +1,7 @@
 // The connections of a Kafka client that has fixed API versions, and treats every error code as a failure.
 
 import { ClusterError, errorName } from "@varve/model";
-import type { Clock, TcpNetwork } from "@varve/runtime";
+import type { Clock, Hashing, TcpNetwork } from "@varve/runtime";
 import { saslClient } from "@varve/security";
 import { type Decoded, schemas } from "@varve/transport-kafka";
 import { connectWire, type WireClient } from "../../support/clients/wire-client.ts";
@@ -28,6 +28,8 @@ const versions = {
 interface KafkaPorts {
   readonly tcp: TcpNetwork;
   readonly clock: Clock;
+  /** For a real node. */
+  readonly hashing?: Hashing | undefined;
 }
 
 export class KafkaConnections implements Disposable {
@@ -88,7 +90,7 @@ export class KafkaConnections implements Disposable {
   async #logIn(address: string, { username, password }: Login): Promise<void> {
     const mechanism = "SCRAM-SHA-256";
     await this.call(address, "SaslHandshake", { mechanism });
-    const exchange = saslClient(simulatedHashing, { mechanism, username, password }, "nonce");
+    const exchange = saslClient(this.#ports.hashing ?? simulatedHashing, { mechanism, username, password }, "nonce");
     for (let next = await exchange.next(); !next.done; ) {
       const { authBytes } = await this.call(address, "SaslAuthenticate", { authBytes: next.value });
       next = await exchange.next(authBytes);

@@ -17,7 +17,7 @@ export interface Client {
   /** Undefined without access control. */
   readonly login: (Login & { readonly accessKey: { readonly id: string; readonly secret: string } }) | undefined;
   /** The listener of a random node. "varve" is the client listener. */
-  address(protocol: ProtocolName | "kafka" | "varve"): string;
+  address(protocol: ProtocolName | "gateway" | "kafka" | "varve"): string;
 }
 
 export interface RunContext {

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@varve/client";
-import { type ServerConfig, supportedFeatureLevels } from "@varve/model";
+import { supportedFeatureLevels } from "@varve/model";
 import { nodeTcp } from "@varve/runtime/node";
 import { Random } from "@varve/sim";
 import { expect, onTestFinished, test } from "vitest";
@@ -13,7 +13,8 @@ import { Costs } from "../../sim/product/costs.ts";
 import type { Client, Workload } from "../../sim/product/workload.ts";
 import { allWorkloads } from "../../sim/product/workloads/index.ts";
 import { varve as currentCli } from "../../support/processes/server-process.ts";
-import { freeAddresses, VersionedNode } from "../../support/processes/versioned-node.ts";
+import { VersionedNode } from "../../support/processes/versioned-node.ts";
+import { addressesOf, type NodeSettings, settingsOf } from "../workload-settings.ts";
 import {
   extractRelease,
   hasRelease,
@@ -27,34 +28,14 @@ import {
 const patiently = { timeout: 90_000, interval: 500 };
 const random = new Random(1);
 
-/** The settings of the three nodes, with a free port for each listener. */
-async function settingsOf(workloads: readonly Workload[]): Promise<Record<string, string>[]> {
-  const parts: Partial<ServerConfig>[] = workloads.map((workload) => workload.config?.("", random) ?? {});
-  const keys = new Set(parts.flatMap((part) => Object.keys(part)).filter((key) => key.endsWith(".listener")));
-  const listeners = ["listener", "cluster.listener", "http.listener", ...keys];
-  const addresses = await freeAddresses(3 * listeners.length);
-  const nodes = [1, 2, 3].map(() => Object.fromEntries(listeners.map((key) => [key, addresses.pop()!])));
-  const routes = parts.flatMap((part) => part["gateway.routes"] ?? []).join();
-  const voters = nodes.map((node, at) => `${at + 1}@${node["cluster.listener"]}`).join();
-  return nodes.map((node, at) => ({
-    ...node,
-    ...(routes !== "" && { "gateway.routes": routes }),
-    "node.id": String(at + 1),
-    "cluster.id": "AAAAAAAAAAAAAAAAAAAAAQ",
-    "controller.quorum.voters": voters,
-    "journal.file.bytes": "1048576",
-  }));
-}
-
 /** A client that starts at these nodes, and reaches the gateways of only these. */
-async function clientOf(nodes: readonly Record<string, string>[], signal: AbortSignal): Promise<Client> {
+async function clientOf(nodes: readonly NodeSettings[], signal: AbortSignal): Promise<Client> {
   const varve = await connect(
     nodes.map(({ listener }) => listener!),
     { onWarning() {} },
   );
   onTestFinished(() => varve.close({ signal: AbortSignal.abort() }).catch(() => {}));
-  const address: Client["address"] = (protocol) =>
-    random.pick(nodes)[protocol === "varve" ? "listener" : (`${protocol}.listener` as const)]!;
+  const address = addressesOf(nodes, random);
   return { varve, ports: { ...varve.raw.ports, tcp: nodeTcp }, random, signal, login: undefined, address };
 }
 

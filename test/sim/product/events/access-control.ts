@@ -19,20 +19,20 @@ async function createUser(product: Product, { security }: Admin, name: string): 
   if (!product.site.image.users.has(name)) await security.createUser(name, passwordOf(name));
 }
 
+/** What the workloads need: every topic, group and transactional id, and a view of the cluster. */
+export function applicationAcls(username: string): AclSpec[] {
+  const principal = `User:${username}`;
+  const owned = (["topic", "group", "transactional-id"] as const).map(
+    (resourceType): AclSpec => ({ principal, operation: "all", resourceType, resourceName: "*" }),
+  );
+  return [...owned, { principal, operation: "describe", resourceType: "cluster" }];
+}
+
 /** Creates the user as which the applications connect from now on. */
 export async function admitApplications(product: Product, username: string): Promise<void> {
-  const principal = `User:${username}`;
   const accessKey = await product.administer("admitting the applications", async (admin) => {
     await createUser(product, admin, username);
-    await admin.security.createAcls(
-      (["topic", "group", "transactional-id"] as const).map((resourceType) => ({
-        principal,
-        operation: "all",
-        resourceType,
-        resourceName: "*",
-      })),
-    );
-    await admin.security.createAcls([{ principal, operation: "describe", resourceType: "cluster" }]);
+    await admin.security.createAcls(applicationAcls(username));
     return admin.security.createAccessKey(username);
   });
   product.login = { username, password: passwordOf(username), accessKey };

@@ -83,10 +83,10 @@ function call<Response>(
 ): Promise<void> {
   const { ports, login } = client;
   const { path, requestSerialize, responseDeserialize } = service[method]!;
-  const { clock, entropy } = ports;
+  const { clock, entropy, hashing = simulatedHashing } = ports;
   // Without TLS, the client listener takes only SCRAM logins.
   const credentials = login && (async () => ({ ...login, mechanism: "SCRAM-SHA-256" as const }));
-  const scram = credentials && { clock, entropy, hashing: simulatedHashing, credentials };
+  const scram = credentials && { clock, entropy, hashing, credentials };
   const network = secureNetwork(ports.network, { clock, tls: undefined, login: scram });
   return visit(client, (_, signal) => {
     const connection = network.connect(client.address("varve"), { messageBytesMax: 4_194_304, isData: true });
