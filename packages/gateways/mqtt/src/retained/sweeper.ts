@@ -1,10 +1,10 @@
 // Deletes the retained messages of deleted topics. Readers skip them anyway, so this only frees their capacity.
 
-import type { Catalog, CatalogChange } from "@varve/api";
+import type { Catalog, CatalogChange, CatalogTable } from "@varve/api";
 import type { Gateway } from "@varve/gateway";
 import { failureOf, type TopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import { fenceOf, homeOf, keysStart, retainedTable } from "./table.ts";
+import { fenceOf, homeOf, keysStart } from "./table.ts";
 
 const intervalMs = 30_000;
 /** A node's metadata may lack a new topic for a while, so a topic must be missing in this many passes in a row. */
@@ -14,13 +14,16 @@ const pageEntries = 500;
 export class RetainedSweeper {
   readonly #gateway: Pick<Gateway, "ports" | "topicOf">;
   readonly #catalog: Catalog;
+  readonly #table: CatalogTable;
   readonly #signal: AbortSignal;
   readonly #homes = new Map<TopicId, { readonly name: string; misses: number }>();
   #isRunning = false;
 
-  constructor(gateway: Pick<Gateway, "ports" | "topicOf">, catalog: Catalog, signal: AbortSignal) {
+  /** @param table with the limits that the writer declares, since the catalog stores those of the last write. */
+  constructor(gateway: Pick<Gateway, "ports" | "topicOf">, catalog: Catalog, table: CatalogTable, signal: AbortSignal) {
     this.#gateway = gateway;
     this.#catalog = catalog;
+    this.#table = table;
     this.#signal = signal;
   }
 
@@ -51,13 +54,13 @@ export class RetainedSweeper {
   async #sweep(topicId: TopicId): Promise<boolean> {
     const catalog = this.#catalog;
     for (let after = keysStart; ; ) {
-      const { entries, more } = await catalog.list(retainedTable, { after, limit: pageEntries }, this.#signal);
+      const { entries, more } = await catalog.list(this.#table, { after, limit: pageEntries }, this.#signal);
       const deletions = entries
         .filter(({ value }) => homeOf(value)?.topicId === topicId)
         .map(({ key, version }): CatalogChange => ({ kind: "delete", key, ifVersion: version }));
       if (deletions.length > 0) {
         if (catalog.owner === undefined) return false;
-        const result = await catalog.write(retainedTable, [fenceOf(catalog.owner), ...deletions], this.#signal);
+        const result = await catalog.write(this.#table, [fenceOf(catalog.owner), ...deletions], this.#signal);
         if (result.kind === "conflict") return false;
       }
       if (!more) return true;

@@ -90,7 +90,7 @@ export class RetainedWriter {
         this.#syncedUsage ? [this.#syncedUsage.limitUse(unit)] : [],
       );
     this.#order = new RecordOrder(gateway, signal);
-    this.#sweeper = new RetainedSweeper(gateway, catalog, signal);
+    this.#sweeper = new RetainedSweeper(gateway, catalog, tableFor(limits), signal);
     this.#batches = new BatchWriter({
       clock: gateway.ports.clock,
       writesMax: batchMessagesMax,
