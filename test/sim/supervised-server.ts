@@ -31,7 +31,7 @@ export interface SupervisedServerOptions {
   readonly node: SimNode;
   readonly config: ServerConfig;
   readonly writeFilesMax?: number | undefined;
-  /** The heap's part of the memory budget. Without it, the broker has no budget. */
+  /** Both bounds of the memory budget, so that its metrics always include buffers. Without it, there is no budget. */
   readonly budgetBytes?: number | undefined;
   readonly history: History;
   readonly random: Random;
@@ -225,7 +225,7 @@ export class SupervisedServer {
       fatal: (reason: ExitReason, error: Error) => this.#fatal(reason, error),
       writeFilesMax: this.#options.writeFilesMax,
       memoryCapacity:
-        budgetBytes === undefined ? undefined : () => ({ heapBytes: budgetBytes, totalBytes: 2 * budgetBytes }),
+        budgetBytes === undefined ? undefined : () => ({ heapBytes: budgetBytes, totalBytes: budgetBytes }),
       journalTuning: {
         directBytesPerPartitionMin: this.#options.random.stream("journal").pick(directBytesChoices),
         ...(this.#options.writeFilesMax === undefined ? undefined : earlyPacing),

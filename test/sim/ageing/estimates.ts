@@ -1,5 +1,6 @@
 // Checks that the memory budget's estimates are back where they began, once a generation has expired.
 
+import type { MetadataImage } from "@varve/metadata";
 import { type MemoryOwner, memoryOwners } from "@varve/runtime";
 import { estimateOf, invalidEstimates } from "../product/memory.ts";
 import type { SupervisedServer } from "../supervised-server.ts";
@@ -14,6 +15,7 @@ export class Estimates {
   readonly #baselines = new Map<MemoryOwner, number>();
   /** How many more nodes may begin to copy the catalog's fixed entries, which each does at its first use of a table. */
   #lateCopies: number;
+  #internalTopicCount = 0;
 
   /** Call it before the first generation. */
   constructor(servers: readonly SupervisedServer[]) {
@@ -24,7 +26,12 @@ export class Estimates {
   }
 
   /** Call it after each generation. The first call sets the baselines of the owners with fixed state. */
-  check(): readonly string[] {
+  check({ topicIds }: MetadataImage): readonly string[] {
+    // A workload may use a feature only by chance, and so for the first time in any generation.
+    const internalTopicCount = [...topicIds.keys()].filter((name) => name.startsWith("__")).length;
+    if (internalTopicCount > this.#internalTopicCount)
+      for (const owner of ownersWithFixedState) this.#baselines.delete(owner);
+    this.#internalTopicCount = internalTopicCount;
     const problems = invalidEstimates(this.#servers);
     for (const owner of memoryOwners) {
       // This estimate counts the connections and streams that are open, and the seed's client never closes.

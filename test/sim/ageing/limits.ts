@@ -9,7 +9,7 @@ import { scaled } from "../scaled-limits.ts";
 /** The limits that are settings, and the memory budget. */
 export const smallNodes: EventNeeds = {
   name: "small-nodes",
-  budgetBytes: 2_097_152,
+  budgetBytes: 4_194_304,
   config: { "mqtt.sessions.bytes": 1_000_000, "mqtt.retained.messages": 100, "mqtt.retained.bytes": 65_536 },
 };
 

@@ -69,7 +69,7 @@ async function runYear(product: Product, resident: SimNode, tracker: CollectionT
     if (product.violations.length > 0) return;
     for (let skip = 0; skip < skipsPerGeneration; skip += 1) await skipIdleTime(product);
     censuses.push(await takeCensus([resident, ...site.servers.map(({ node }) => node)], tracker));
-    for (const problem of estimates.check()) product.report(`after generation ${generation}, ${problem}`);
+    for (const problem of estimates.check(site.image)) product.report(`after generation ${generation}, ${problem}`);
   }
   // A cache may drop its old entries only when it gets new ones, so the last two generations may be left.
   const isForgotten = (name: string) => generations.slice(0, -2).some((old) => name.includes(nameIn(old, "")));

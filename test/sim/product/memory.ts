@@ -5,7 +5,7 @@ import { scaled } from "../scaled-limits.ts";
 import type { SupervisedServer } from "../supervised-server.ts";
 
 /** The workloads stay well below it, so a rejection or a finding is a failure. */
-export const usualBudgetBytes = 33_554_432;
+export const usualBudgetBytes = 67_108_864;
 
 /** Makes a broker report to its successors whenever it leads any state, until the result is disposed. */
 export function reportAllState(): Disposable {
