@@ -37,7 +37,7 @@ interface Connection {
 }
 
 /** An idle connection with its parser. */
-const connectionBytes = { heap: 6_000, native: 4_000 };
+const connectionBytes = { heap: 7_000, native: 4_000 };
 
 export class Connections {
   readonly #options: Pick<HttpGatewayOptions, "gatekeeper" | "tls">;

@@ -58,7 +58,8 @@ export interface KafkaListener {
   drain(graceMs: number): Promise<void>;
 }
 
-const connectionBytes = { heap: 8_000, native: 4_000 };
+/** A connection with its session, whose guarded API is most of it. */
+const connectionBytes = { heap: 24_000, native: 4_000 };
 const deadlineCheckIntervalMs = 10_000;
 const memoryRetryMs = 5;
 const reclaimIntervalMs = 100;

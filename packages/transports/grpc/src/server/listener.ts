@@ -139,7 +139,8 @@ export function requestPool(poolBytesMax: number): MemoryPool {
   return new MemoryPool({ poolBytesMax, windowBytesMax: produceWindowBytesMax, windowBytesMin: initialCreditBytes });
 }
 
-const connectionBytes = { heap: 10_000, native: 20_000 };
+/** A connection with its session, whose guarded API is most of it. */
+const connectionBytes = { heap: 28_000, native: 20_000 };
 const streamHeapBytes = 5_000;
 const resetsLogIntervalMs = 10_000;
 /** How long a connection over the limit stays open, so that its first calls learn the cause. */
