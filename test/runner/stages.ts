@@ -310,6 +310,18 @@ export const parts: readonly Part[] = [
     paths: ["test/system/ageing/churn"],
   },
   {
+    name: "full-memory",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 3000,
+    files: /^test\/system\/ageing\/memory\//,
+    paths: [
+      "packages/base/runtime/src/node/memory-capacity.ts",
+      "packages/base/runtime/src/state-memory.ts",
+      "packages/broker/src/budget/",
+    ],
+  },
+  {
     name: "gray-failures",
     tier: "system",
     load: "processes",

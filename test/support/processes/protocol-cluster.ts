@@ -21,6 +21,10 @@ export interface ProtocolClusterOptions<Name extends ProtocolName> {
   readonly hasKafka?: boolean;
   /** As `varve up --secure`. */
   readonly isSecure?: boolean;
+  /** Flags for each node's `node` process. */
+  readonly nodeFlags?: readonly string[];
+  /** Runs the controllers as processes of their own. */
+  readonly areRolesApart?: boolean;
 }
 
 /** Lists have node 1 first. Addresses stay the same when a node restarts. */
@@ -33,9 +37,12 @@ export interface ProtocolCluster<Name extends ProtocolName> extends AsyncDisposa
   readonly protocolAddresses: { readonly [Enabled in Name]: readonly string[] };
   readonly ports: { readonly [Enabled in Name]: readonly number[] };
   readonly gatewayUrls: readonly string[];
+  readonly layout: LocalCluster["layout"];
   readonly security: LocalSecurity | undefined;
   /** Also pauses and resumes nodes, and knows their pids. */
   readonly supervisor: LocalCluster["supervisor"];
+  /** The nodes that have exited without being told to, in order. The supervisor restarts them. */
+  readonly crashes: readonly NodeId[];
   /** The latest warnings and errors of all nodes, each after its node's id. */
   readonly log: readonly string[];
   /** Sends SIGKILL. The node stays down until `restart`. */
@@ -66,20 +73,22 @@ export async function startProtocolCluster<Name extends ProtocolName>(
     VARVE_PROFILES_FILE: join(directory, "profiles.json"),
   };
   const log: string[] = [];
+  const crashes: NodeId[] = [];
   const cluster = await LocalCluster.open({
     folder: join(directory, "data"),
     brokers: options.nodes ?? 3,
-    areRolesApart: false,
+    areRolesApart: options.areRolesApart ?? false,
     port: 0,
     kafkaPort: options.hasKafka ? 0 : "off",
     gatewayPort: options.hasHttp ? 0 : "off",
     protocols: Object.fromEntries(options.enable.map((name) => [name, 0])),
     isSecure: options.isSecure ?? false,
     openSecurity,
-    program: { file: process.execPath, args: [program], environment },
+    program: { file: process.execPath, args: [...(options.nodeFlags ?? []), program], environment },
     isPretty: false,
     tell(nodeId, event) {
       if (event.kind === "line" && log.push(`${nodeId} ${event.text}`) > logLinesMax) log.shift();
+      if (event.kind === "ended" && event.next !== undefined) crashes.push(nodeId);
     },
     say() {},
   });
@@ -107,8 +116,10 @@ export async function startProtocolCluster<Name extends ProtocolName>(
     protocolAddresses: protocolAddressesOf(layout) as ProtocolCluster<Name>["protocolAddresses"],
     ports: Object.fromEntries(ports),
     gatewayUrls: layout.nodes.flatMap((node) => gatewayUrlOf(layout, node) ?? []),
+    layout,
     security,
     supervisor,
+    crashes,
     log,
     kill: (nodeId) => supervisor.kill(nodeId),
     async restart(nodeId) {

@@ -1,0 +1,58 @@
+// Compares the budget's estimate for each kind of state with the growth of a real node's memory, and prints both.
+
+import { setTimeout as delay } from "node:timers/promises";
+import { expect, test } from "vitest";
+import { grpcConnections, grpcStreams, httpConnections, kafkaConnections } from "./client-kinds.ts";
+import { groups, producers, transactionalIds } from "./coordinator-kinds.ts";
+import { fill, type Kind } from "./kind.ts";
+import { acls, partitions, schedules, topicSettings, topics, users } from "./metadata-kinds.ts";
+import { connections, retainedMessages, subscriptions } from "./mqtt-kinds.ts";
+import { jobs, queues } from "./queue-kinds.ts";
+import { startSmallCluster } from "./small-cluster.ts";
+
+/** Each kind with a number of additions that takes about 10 MiB, when they are small and when they are large. */
+const samples: [Kind, number, number?][] = [
+  [groups, 3_000, 100],
+  [transactionalIds, 10_000, 8_000],
+  [producers, 1_000],
+  [queues, 400, 20],
+  [jobs, 60, 20],
+  [schedules, 4_000],
+  [retainedMessages, 100, 50],
+  [partitions, 8],
+  [topics, 400],
+  [topicSettings, 100],
+  [users, 50, 40],
+  [acls, 150, 80],
+  [connections, 1_000],
+  [subscriptions, 100, 100],
+  [grpcConnections, 500],
+  [grpcStreams, 40],
+  [kafkaConnections, 1_000],
+  [httpConnections, 1_000],
+];
+const cases = samples.flatMap(([kind, small, large]) => [
+  { kind, title: kind.name, count: small, isLarge: false },
+  ...(large === undefined ? [] : [{ kind, title: `large ${kind.name}`, count: large, isLarge: true }]),
+]);
+
+test.for(cases)("the estimate covers the heap of $title", async ({ kind, title, count, isLarge }) => {
+  await using cluster = await startSmallCluster({ nodes: 1 });
+  const state = await kind.open(cluster, isLarge);
+  async function measureAfter(additions: number) {
+    expect(await fill(cluster, state, [], additions)).toBeUndefined();
+    // The budget hears of some state once a second.
+    await delay(2_000);
+    const { heapUsed, arrayBuffers } = await cluster.memory(1);
+    return { heapUsed, arrayBuffers, estimate: await cluster.metric(1, "varve_memory_state_bytes") };
+  }
+  // The first additions load and compile code.
+  const before = await measureAfter(Math.ceil(count / 4));
+  const after = await measureAfter(count);
+  const [heap, buffers, estimate] = (["heapUsed", "arrayBuffers", "estimate"] as const).map((key) =>
+    Math.round((after[key] - before[key]) / (count * state.entities)),
+  );
+  console.log(`${title}: ${heap} B of heap and ${buffers} B of buffers each; the estimate is ${estimate} B`);
+  await state.free([]);
+  expect(estimate).toBeGreaterThan(0.8 * heap);
+});

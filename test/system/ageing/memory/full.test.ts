@@ -1,0 +1,140 @@
+// Three real nodes with small heaps are filled with state until they reject it, and then killed in turn.
+// `-t NAME` selects one kind of state. VARVE_TEST_HEAP_MIB sets another heap, and VARVE_TEST_KILLS fewer kills.
+
+import { expect, test } from "vitest";
+import { grpcConnections } from "./client-kinds.ts";
+import { groups, producers, transactionalIds } from "./coordinator-kinds.ts";
+import { each, fill, type Kind, type State } from "./kind.ts";
+import { acls, partitions, schedules, topicSettings, users } from "./metadata-kinds.ts";
+import { retainedMessages, subscriptions } from "./mqtt-kinds.ts";
+import { jobs, queues } from "./queue-kinds.ts";
+import { mebibyte, patiently, type SmallCluster, startSmallCluster } from "./small-cluster.ts";
+
+const heapMebibytes = Number(process.env.VARVE_TEST_HEAP_MIB ?? 256);
+const kills = Number(process.env.VARVE_TEST_KILLS ?? 3);
+const testMsMax = 3_600_000;
+/** V8 gives up on a heap that stays above this share of its limit. */
+const heapShareMax = 0.8;
+/** An empty node takes about 40 MiB. */
+const freedHeapBytesMax = 64 * mebibyte;
+
+/** A kind, and the most additions of it at a heap of 256 MiB. Without a number, it is added until it is rejected. */
+type Step = readonly [Kind, number?];
+
+const plans: Record<string, readonly Step[]> = {
+  groups: [[groups]],
+  "transactional ids": [[transactionalIds]],
+  // Producers are evicted instead of rejected, and this many exceed their limit.
+  producers: [[producers, 5_500]],
+  queues: [[queues]],
+  jobs: [[jobs]],
+  schedules: [[schedules]],
+  "retained messages": [[retainedMessages]],
+  "users, ACLs and partitions": [[users, 200], [acls, 150], [partitions]],
+  "topic settings": [[topicSettings]],
+  "MQTT subscriptions": [[subscriptions]],
+  "gRPC connections": [[grpcConnections]],
+  "all kinds": [
+    [transactionalIds, 12_000],
+    [producers, 500],
+    [queues, 20],
+    [jobs, 60],
+    [schedules, 3_000],
+    [retainedMessages, 40],
+    [users, 30],
+    [acls, 40],
+    [partitions, 6],
+    [subscriptions, 300],
+    [grpcConnections, 100],
+    [groups],
+  ],
+};
+
+interface Filled {
+  readonly kind: Kind;
+  readonly state: State;
+  readonly names: string[];
+}
+
+test.for(Object.keys(plans))("nodes that are full of %s survive a kill", { timeout: testMsMax }, async (title) => {
+  await using cluster = await startSmallCluster({ heapMebibytes });
+  const steps = plans[title]!;
+  const filled: Filled[] = [];
+  for (const [kind] of steps) filled.push({ kind, state: await kind.open(cluster, true), names: [] });
+  for (const [at, { state, names }] of filled.entries()) {
+    const count = steps[at]![1];
+    const rejection = await fill(cluster, state, names, count && Math.ceil((count * heapMebibytes) / 256));
+    console.log(
+      `${title}: ${names.length * state.entities} ${steps[at]![0].name}; ${rejection?.message ?? "no error"}`,
+    );
+  }
+  const { kind: last, state: lastState } = filled.at(-1)!;
+  await lastState.makeWay?.();
+  await checkHeaps(cluster, "full");
+  const next = expect.stringContaining(last.remedy);
+  await expect.poll(() => warnings(cluster), patiently).toContainEqual(expect.objectContaining({ next }));
+
+  const verify = () => each(filled, 1, ({ state, names }) => state.verify(names));
+  for (const nodeId of cluster.nodeIds.slice(0, kills)) {
+    await cluster.kill(nodeId);
+    await verify();
+    await checkHeaps(cluster, `without node ${nodeId}`);
+    await restart(cluster, nodeId);
+  }
+  await verify();
+  await checkHeaps(cluster, "after the kills");
+
+  for (const { state, names } of filled) await state.free(names);
+  const settings = Object.assign({}, ...filled.map(({ state }) => state.settings));
+  if (Object.keys(settings).length > 0) {
+    cluster.changeSettings(settings);
+    for (const nodeId of cluster.nodeIds) await restart(cluster, nodeId);
+  }
+  await expect.poll(() => warnings(cluster), patiently).toEqual([]);
+  for (const nodeId of cluster.nodeIds)
+    await expect
+      .poll(async () => (await cluster.memory(nodeId)).heapUsed, { ...patiently, interval: 3_000 })
+      .toBeLessThan(freedHeapBytesMax);
+  expect(await fill(cluster, lastState, [], 3)).toBeUndefined();
+  await checkHeaps(cluster, "after the remedy");
+  await lastState.free([]);
+});
+
+test("a node that is only a controller rejects metadata that it has no memory for", async () => {
+  await using cluster = await startSmallCluster({ nodes: 1, areRolesApart: true, controllerMebibytes: 64 });
+  const state = await topicSettings.open(cluster, true);
+  const names: string[] = [];
+  expect((await fill(cluster, state, names))?.message).toMatch(/controller \d+ uses 9\d% of its memory budget/);
+  await state.free(names);
+  expect(await fill(cluster, state, [], 3)).toBeUndefined();
+});
+
+async function warnings({ varve, retry }: SmallCluster) {
+  const { findings = [] } = await retry(() => varve.admin.describeHealth());
+  return findings.filter(({ kind }) => ["memory-budget", "deferred-load", "limit"].includes(kind));
+}
+
+/** Resolves once the node is in every ISR again, so that the next one may fail. */
+async function restart(cluster: SmallCluster, nodeId: number): Promise<void> {
+  await cluster.supervisor.stop([nodeId], patiently.timeout);
+  cluster.supervisor.start([nodeId]);
+  await cluster.supervisor.whenServing(AbortSignal.timeout(patiently.timeout), [nodeId]);
+  await cluster.retry(async () => {
+    for (const other of cluster.nodeIds)
+      expect(await cluster.metric(other, "varve_under_replicated_partitions")).toBe(0);
+  });
+}
+
+/** Prints each running node's memory beside its estimate. */
+async function checkHeaps(cluster: SmallCluster, when: string): Promise<void> {
+  const text = (bytes: number) => Math.round(bytes / mebibyte);
+  for (const nodeId of cluster.nodeIds.filter((id) => cluster.supervisor.stateOf(id).kind === "serving")) {
+    const { heapUsed, arrayBuffers, rss } = await cluster.memory(nodeId);
+    const estimate = await cluster.metric(nodeId, "varve_memory_state_bytes");
+    const percent = Math.round(100 * (await cluster.metric(nodeId, "varve_memory_fill_ratio")));
+    const real = `heap ${text(heapUsed)}, buffers ${text(arrayBuffers)}, resident ${text(rss)}`;
+    console.log(`${when}: node ${nodeId} in MiB: ${real}, estimate ${text(estimate)}; ${percent}% full`);
+    expect(heapUsed).toBeLessThan(heapShareMax * heapMebibytes * mebibyte);
+  }
+  expect(cluster.crashes).toEqual([]);
+}
