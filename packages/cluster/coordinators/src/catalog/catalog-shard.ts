@@ -167,6 +167,7 @@ export class CatalogShard {
     if (after === undefined) return this.#replicated.read(() => ({ updates: [], revision: stored().revision }));
 
     let found = history.since(after, prefix);
+    history.trim(this.#options.clock.monotonicMs());
     const isOver = () => found.updates.length > 0 || found.revision === undefined;
     if (mayWait && !isOver()) {
       const over = new AbortController();
@@ -201,7 +202,7 @@ export class CatalogShard {
     const { table, updates } = write;
     invariant(write.version > this.#replicated.state.revision, "a catalog write reuses a version");
     this.#replicated.accept([...recordsOf(write), ...others]);
-    this.#histories.get(table)?.add(write);
+    this.#histories.get(table)?.add(write, this.#options.clock.monotonicMs());
     for (const { entry } of updates) if (entry?.expiresAtMs !== undefined) this.#sweeper.runBy(entry.expiresAtMs);
     const bytes = writeBytes(write);
     this.#uncommittedBytes.set(table, (this.#uncommittedBytes.get(table) ?? 0) + bytes);

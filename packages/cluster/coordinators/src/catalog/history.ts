@@ -4,7 +4,7 @@ import type { CatalogUpdate, CatalogUpdates } from "@varve/api";
 import { SortedMap } from "@varve/metadata";
 import type { TableWrite } from "./decisions.ts";
 import { entryBytes } from "./keys.ts";
-import { historyBytesMax, responseBytesTarget, updateOverheadBytes } from "./limits.ts";
+import { historyBytesMax, historyMsMax, responseBytesTarget, updateOverheadBytes } from "./limits.ts";
 
 export function writeBytes({ updates }: TableWrite): number {
   return updates.reduce((sum, update) => sum + updateBytes(update), updateOverheadBytes);
@@ -18,7 +18,7 @@ export class History {
   /** The table's revision before the oldest write that is kept. */
   #base: number;
   /** By version. */
-  #writes = SortedMap.empty<number, TableWrite>();
+  #writes = SortedMap.empty<number, TableWrite & { readonly atMs: number }>();
   #bytes = 0;
   /** Called after each write. */
   readonly listeners: Set<() => void> = new Set();
@@ -27,16 +27,22 @@ export class History {
     this.#base = revision;
   }
 
-  add(write: TableWrite): void {
-    this.#writes = this.#writes.set(write.version, write);
+  /** @param nowMs monotonic. */
+  add(write: TableWrite, nowMs: number): void {
+    this.#writes = this.#writes.set(write.version, { ...write, atMs: nowMs });
     this.#bytes += writeBytes(write);
+    this.trim(nowMs);
+    for (const listener of this.listeners) listener();
+  }
+
+  /** Drops the oldest writes that exceed the limit on size or on age. */
+  trim(nowMs: number): void {
     for (const oldest of this.#writes.values()) {
-      if (this.#bytes <= historyBytesMax) break;
+      if (this.#bytes <= historyBytesMax && nowMs - oldest.atMs <= historyMsMax) break;
       this.#writes = this.#writes.delete(oldest.version);
       this.#bytes -= writeBytes(oldest);
       this.#base = oldest.version;
     }
-    for (const listener of this.listeners) listener();
   }
 
   /** `after` must match a revision exactly, so a watcher also notices writes that the log has lost. */

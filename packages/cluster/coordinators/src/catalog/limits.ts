@@ -8,6 +8,8 @@ export const tableBytesMax = 4_000_000_000;
 export const responseBytesTarget = 1_048_576;
 /** The recent writes that a watched table keeps. A watcher that is further behind takes a new snapshot. */
 export const historyBytesMax = 4_194_304;
+/** A watcher polls every few seconds, so only one that was cut off needs an older write. It takes a new snapshot. */
+export const historyMsMax = 120_000;
 /** Counted for each update and each write in the history, so that tiny ones are bounded too. */
 export const updateOverheadBytes = 128;
 /** A table's writes are rejected while this much of them is uncommitted, which leaves capacity for the others. */

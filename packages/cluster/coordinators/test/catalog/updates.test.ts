@@ -68,6 +68,19 @@ test(
 );
 
 test(
+  "an idle table forgets its writes after two minutes, and a current watcher goes on",
+  withShard(async (rig) => {
+    const { revision } = await rig.poll(undefined);
+    const version = await rig.version(put("a"));
+    await rig.pass(121_000);
+    expect(await rig.poll(version)).toEqual({ updates: [], revision: version });
+    expect((await rig.poll(revision)).revision).toBeUndefined();
+    const next = await rig.version(put("b"));
+    expect((await rig.poll(version)).revision).toBe(next);
+  }),
+);
+
+test(
   "a service starts with its table's first entry and with each load, and is fenced by the next",
   withShard(async (rig) => {
     const { starts, writes } = host(rig);
