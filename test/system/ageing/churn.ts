@@ -93,9 +93,11 @@ async function churn(cluster: ChurnCluster, nodes: readonly ProbedNode[]): Promi
 async function main(): Promise<number> {
   await using stack = new AsyncDisposableStack();
   const directory = mkdtempSync(join(tmpdir(), "varve-churn-"));
-  stack.defer(() => rmSync(directory, { recursive: true, force: true }));
+  const remove = () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
+  stack.defer(remove);
   const settings = await settingsOf(known);
   const nodes = settings.map((own) => stack.use(new ProbedNode(directory, own)));
+  process.once("exit", remove);
   await Promise.all(nodes.map(({ started }) => started));
   console.log(`${workloads.length} workloads; nodes ${nodes.map(({ pid }) => pid).join(", ")} in ${directory}`);
   const bootstrap = settings.map(({ listener }) => listener!);

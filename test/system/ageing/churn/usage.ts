@@ -11,8 +11,8 @@ export interface Usage {
   readonly descriptors: number;
 }
 
-/** Leaders, pooled buffers and connections differ by this much between two quiet moments. */
-const tolerances: Usage = { heapBytes: 1_572_864, bufferBytes: 4_194_304, descriptors: 10 };
+/** V8 drops and rebuilds this much of a node's 40 MiB between two rounds. Pooled buffers and connections vary too. */
+const tolerances: Usage = { heapBytes: 4_194_304, bufferBytes: 4_194_304, descriptors: 10 };
 /** With fewer, a quarter of the series is empty. */
 export const samplesMin = 4;
 
