@@ -19,6 +19,7 @@ export const boundedCaches: Readonly<Record<string, string>> = {
   "entries of #common in gateways/exchanges/src/sending/copies.ts": perRoute,
   "entries of #states in gateways/exchanges/src/stores/group/per-queue.ts": perQueue,
   "collections of #loops in gateways/exchanges/src/stores/group-store.ts": perQueue,
+  "entries of #doubtful in gateways/exchanges/src/topology/holds.ts": "the oldest go above `doubtfulQueuesMax`",
   "entries of #noted in gateways/sqs/src/recent-findings.ts": "the oldest go above `sqsFindingsMax`",
   "entries of #drains in gateways/sqs/src/sns/group-sequencer.ts": "cleared at `snsTopicsMax`",
   "entries of topicIds in transports/grpc/src/client/caller.ts": topicIdCache,

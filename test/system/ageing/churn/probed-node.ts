@@ -25,6 +25,7 @@ const churnSettings: NodeSettings = {
   "log.retention.check.interval.ms": "10000",
   // Caches and internal topics reach their full size early.
   "tail.bytes": "1048576",
+  "log.cleaner.dedupe.buffer.size": "1048576",
   "offsets.topic.num.partitions": "3",
   "offsets.topic.segment.bytes": "65536",
   "transaction.state.log.num.partitions": "3",
