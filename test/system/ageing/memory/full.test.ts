@@ -18,34 +18,37 @@ const heapShareMax = 0.8;
 /** An empty node takes about 40 MiB. */
 const freedHeapBytesMax = 64 * mebibyte;
 
-/** A kind, and the most additions of it at a heap of 256 MiB. Without a number, it is added until it is rejected. */
+/** A kind, and the most additions of it. Without a number, it is added until it is rejected. */
 type Step = readonly [Kind, number?];
+
+/** Scales a number of additions that suits a heap of 256 MiB. */
+const part = (count: number) => Math.ceil((count * heapMebibytes) / 256);
 
 const plans: Record<string, readonly Step[]> = {
   groups: [[groups]],
   "transactional ids": [[transactionalIds]],
   // Producers are evicted instead of rejected, and this many exceed their limit.
-  producers: [[producers, 5_500]],
+  producers: [[producers, 5_200]],
   queues: [[queues]],
   jobs: [[jobs]],
   schedules: [[schedules]],
   "retained messages": [[retainedMessages]],
-  "users, ACLs and partitions": [[users, 200], [acls, 150], [partitions]],
+  "users, ACLs and partitions": [[users, part(200)], [acls, part(150)], [partitions]],
   "topic settings": [[topicSettings]],
   "MQTT subscriptions": [[subscriptions]],
   "gRPC connections": [[grpcConnections]],
   "all kinds": [
-    [transactionalIds, 12_000],
-    [producers, 500],
-    [queues, 20],
-    [jobs, 60],
-    [schedules, 3_000],
-    [retainedMessages, 40],
-    [users, 30],
-    [acls, 40],
-    [partitions, 6],
-    [subscriptions, 300],
-    [grpcConnections, 100],
+    [transactionalIds, part(12_000)],
+    [producers, part(500)],
+    [queues, part(20)],
+    [jobs, part(60)],
+    [schedules, part(3_000)],
+    [retainedMessages, part(40)],
+    [users, part(30)],
+    [acls, part(40)],
+    [partitions, part(6)],
+    [subscriptions, part(300)],
+    [grpcConnections, part(100)],
     [groups],
   ],
 };
@@ -62,8 +65,7 @@ test.for(Object.keys(plans))("nodes that are full of %s survive a kill", { timeo
   const filled: Filled[] = [];
   for (const [kind] of steps) filled.push({ kind, state: await kind.open(cluster, true), names: [] });
   for (const [at, { state, names }] of filled.entries()) {
-    const count = steps[at]![1];
-    const rejection = await fill(cluster, state, names, count && Math.ceil((count * heapMebibytes) / 256));
+    const rejection = await fill(cluster, state, names, steps[at]![1]);
     console.log(
       `${title}: ${names.length * state.entities} ${steps[at]![0].name}; ${rejection?.message ?? "no error"}`,
     );
