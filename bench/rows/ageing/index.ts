@@ -3,6 +3,7 @@
 import type { Row } from "../../row.ts";
 import { ageingCompaction } from "./compaction.ts";
 import { ageingGroups } from "./groups.ts";
+import { ageingNames, ageingQueueDeletion } from "./names.ts";
 import { ageingPasses } from "./passes.ts";
 import { ageingProducers } from "./producers.ts";
 import { ageingDelayedJobs, ageingResults, ageingScatteredJobs } from "./queues.ts";
@@ -15,4 +16,6 @@ export const ageingRows: readonly Row[] = [
   ageingScatteredJobs,
   ageingResults,
   ageingPasses,
+  ageingNames,
+  ageingQueueDeletion,
 ];
