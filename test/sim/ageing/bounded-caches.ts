@@ -9,6 +9,7 @@ const perRoute = "one entry for each topic of `gateway.routes`";
 export const boundedCaches: Readonly<Record<string, string>> = {
   "entries of #sequences in broker/src/schedules/outbox.ts": "a new producer id above `sequencesMax`",
   "entries of #addresses in client/src/connection/brokers/coordinator-calls.ts": "cleared at `cachedIdsMax`",
+  "entries of #statusAtMs in client/src/connection/brokers/broker-order.ts": "one entry for each current broker",
   "entries of #topics in client/src/connection/metadata/metadata-cache.ts": "the oldest go above `topicsMax`",
   "entries of #last in client/src/connection/metadata/topic-ids.ts": "the oldest go above `topicIdsMax`",
   "entries of #retired in client/src/connection/metadata/topic-ids.ts": "the oldest go above `topicIdsMax`",
