@@ -5,7 +5,6 @@ import { brokerIdOf, type ServerConfig, supportedFeatureLevels, type TopicId, uu
 import type { Random, World } from "@varve/sim";
 import { History } from "../../support/workload/history.ts";
 import { ClusterObserver } from "../cluster-observer.ts";
-import type { Client } from "./workload.ts";
 import type { ServerPlan } from "../configuration.ts";
 import { differenceBetweenReplicas, whyUnhealthy } from "../health.ts";
 import { bucketHolds } from "../invariants/bucket-contents.ts";
@@ -14,6 +13,7 @@ import { LossTracker } from "../loss-tracker.ts";
 import { settings } from "../scenarios/small-world.ts";
 import { bootstrapOf, bothRoles, planServers } from "../server-plans.ts";
 import { SupervisedServer } from "../supervised-server.ts";
+import type { Client } from "./workload.ts";
 
 export interface SiteOptions {
   readonly world: World;
