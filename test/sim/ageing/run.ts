@@ -17,10 +17,12 @@ import { CollectionTracker } from "./collections.ts";
 import { Estimates } from "./estimates.ts";
 import { scaleLimitsDown, smallNodes } from "./limits.ts";
 
-const generations = [1, 2, 3, 4, 5, 6];
+const generationsPerYear = 6;
+/** The last three run only while something still grows. Connections and metric labels can take a year to level off. */
+const generations = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 /** An expiry takes several timers in a row: one deletes, and later ones compact and drop the tombstone. */
 const skipsPerGeneration = 3;
-const skipMs = (365 * 86_400_000) / generations.length / skipsPerGeneration;
+const skipMs = (365 * 86_400_000) / generationsPerYear / skipsPerGeneration;
 const awakeMs = 3_000;
 
 const nameIn = (generation: number, name: string) => `${name}-gen${generation}`;
@@ -63,6 +65,7 @@ async function runYear(product: Product, resident: SimNode, tracker: CollectionT
   const censuses: Census[] = [];
   const estimates = new Estimates(site.servers);
   for (const generation of generations) {
+    if (generation > generationsPerYear && findLeaks(censuses, () => false).length === 0) break;
     product.note(`generation ${generation} begins`);
     const applications = product.applications.filter(({ workload }) => workload.name.endsWith(nameIn(generation, "")));
     await world.run(runGeneration(product, applications, client, nameIn(generation, "user")));
@@ -72,7 +75,8 @@ async function runYear(product: Product, resident: SimNode, tracker: CollectionT
     for (const problem of estimates.check(site.image)) product.report(`after generation ${generation}, ${problem}`);
   }
   // A cache may drop its old entries only when it gets new ones, so the last two generations may be left.
-  const isForgotten = (name: string) => generations.slice(0, -2).some((old) => name.includes(nameIn(old, "")));
+  const forgotten = generations.slice(0, censuses.length - 2);
+  const isForgotten = (name: string) => forgotten.some((old) => name.includes(nameIn(old, "")));
   for (const leak of findLeaks(censuses, isForgotten)) product.report(leak);
   const health = await world.run(product.administer("reading the health", (admin) => admin.describeHealth()));
   for (const { what } of healthProblems(health)) product.report(`after a year: ${what}`);
