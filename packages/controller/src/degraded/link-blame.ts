@@ -3,15 +3,23 @@
 
 import { type NodeId, nodeOfBroker, roundedDuration } from "@varve/model";
 import { namedNodes } from "./evidence-text.ts";
+import { linkHistoryMs } from "./link-history.ts";
 import type { ObservedBroker } from "./observed-broker.ts";
 
 /** A single blocked link waits this much longer, since a second one would show which end is at fault. */
 const loneLinkMs = 2_000;
 
-/** A failing link between two nodes. The brokers of a node share its network. */
-interface Link {
+/** A node with unsteady links has at least this many times the outages of all other links together. */
+const unsteadyFactor = 5;
+
+/** Two nodes, of which the first probes the second. The brokers of a node share its network. */
+interface Ends {
   readonly from: NodeId;
   readonly to: NodeId;
+}
+
+/** A link that is failing. */
+interface Link extends Ends {
   readonly failingMs: number;
   /** How long the link has been failing beyond its timeout; negative before that. */
   readonly overdueMs: number;
@@ -27,13 +35,46 @@ export function blameLinks(
 ): ReadonlyMap<NodeId, string | undefined> {
   const blamed = new Map<NodeId, string | undefined>();
   const demoted = new Set(brokers.filter(({ demotedFor }) => demotedFor).map(({ id }) => nodeOfBroker(id)));
+  const outages = recentOutages(brokers);
   for (let links = failingLinks(brokers); links.length > 0; ) {
-    const [node, own] = likeliestCause(links, demoted, controllerId);
+    const [node, own] = likeliestCause(links, outages, demoted, controllerId);
     const evidence = evidenceOf(node, own);
     for (const { id } of brokers) if (nodeOfBroker(id) === node) blamed.set(id, evidence);
     links = links.filter(({ from, to }) => from !== node && to !== node);
   }
   return blamed;
+}
+
+/** The evidence against each broker whose links to several peers keep failing briefly, while other links hold. */
+export function unsteadyLinkEvidence(brokers: readonly ObservedBroker[]): ReadonlyMap<NodeId, string> {
+  const found = new Map<NodeId, string>();
+  const outages = recentOutages(brokers);
+  // One outage of a node fails each of its links once.
+  const repeated = brokers.flatMap(({ id, linkOutages = [] }) =>
+    [...Map.groupBy(linkOutages, ({ brokerId }) => brokerId)].flatMap(([peer, { length }]) =>
+      length > 1 ? [nodeOfBroker(id), nodeOfBroker(peer)] : [],
+    ),
+  );
+  for (const node of new Set(repeated)) {
+    const own = outages.filter(touches(node));
+    if (peerCount(node, own) < 2 || own.length < unsteadyFactor * (outages.length - own.length)) continue;
+    const peers = namedNodes(own.map(({ from, to }) => (from === node ? to : from)));
+    const evidence = `probes between it and ${peers} have stalled ${own.length} times within ${roundedDuration(linkHistoryMs)}`;
+    for (const { id } of brokers) if (nodeOfBroker(id) === node) found.set(id, evidence);
+  }
+  return found;
+}
+
+function recentOutages(brokers: readonly ObservedBroker[]): readonly Ends[] {
+  return brokers
+    .flatMap(({ id, linkOutages = [] }) =>
+      linkOutages.map(({ brokerId }) => ({ from: nodeOfBroker(id), to: nodeOfBroker(brokerId) })),
+    )
+    .filter(({ from, to }) => from !== to);
+}
+
+function touches(node: NodeId): (ends: Ends) => boolean {
+  return ({ from, to }) => from === node || to === node;
 }
 
 function failingLinks(brokers: readonly ObservedBroker[]): readonly Link[] {
@@ -52,11 +93,12 @@ function failingLinks(brokers: readonly ObservedBroker[]): readonly Link[] {
 
 /**
  * The node with failing links to the most peers, and those links. A tie goes to a node that is
- * demoted already, then to the end that cannot be dialled, which no follower could copy from, and
- * then away from the active controller.
+ * demoted already, then to one with recent outages towards more peers, then to the end that cannot be
+ * dialled, which no follower could copy from, and then away from the active controller.
  */
 function likeliestCause(
   links: readonly Link[],
+  outages: readonly Ends[],
   demoted: ReadonlySet<NodeId>,
   controllerId: NodeId,
 ): readonly [NodeId, readonly Link[]] {
@@ -64,7 +106,15 @@ function likeliestCause(
   const incoming = Map.groupBy(links, ({ to }) => to);
   const candidates = [...new Set([...outgoing.keys(), ...incoming.keys()])].map((node) => {
     const own = [...(outgoing.get(node) ?? []), ...(incoming.get(node) ?? [])];
-    const rank = [peerCount(node, own), demoted.has(node), incoming.has(node), node !== controllerId, node];
+    const recentPeers = peerCount(node, [...own, ...outages.filter(touches(node))]);
+    const rank = [
+      peerCount(node, own),
+      demoted.has(node),
+      recentPeers,
+      incoming.has(node),
+      node !== controllerId,
+      node,
+    ];
     return { node, own, rank: rank.map(Number) };
   });
   const [first] = candidates.sort((one, other) => other.rank.map((at, i) => at - one.rank[i]!).find(Boolean) ?? 0);
@@ -84,6 +134,6 @@ function evidenceOf(node: NodeId, links: readonly Link[]): string | undefined {
   return `probes ${directions.join(" and ")} have failed for ${roundedDuration(failingMs)}`;
 }
 
-function peerCount(node: NodeId, links: readonly Link[]): number {
+function peerCount(node: NodeId, links: readonly Ends[]): number {
   return new Set(links.map(({ from, to }) => (from === node ? to : from))).size;
 }

@@ -3,6 +3,12 @@
 import type { NodeObservations } from "@varve/api";
 import type { DemotionCause, NodeId } from "@varve/model";
 
+/** One period in which a broker's probes of a peer went unanswered for at least a silence timeout. */
+export interface LinkOutage {
+  /** The peer. */
+  readonly brokerId: NodeId;
+}
+
 /** What the controller knows of one unfenced broker. */
 export interface ObservedBroker {
   readonly id: NodeId;
@@ -12,5 +18,7 @@ export interface ObservedBroker {
   readonly silentPeers: readonly NodeId[];
   /** Whether the controller's own probes find this broker silent. */
   readonly isSilentToController: boolean;
+  /** The recent outages of its links, including those that last. Neither end is demoted. */
+  readonly linkOutages?: readonly LinkOutage[];
   readonly demotedFor: DemotionCause | undefined;
 }

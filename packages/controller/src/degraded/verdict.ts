@@ -11,7 +11,7 @@ import {
   roundedDuration,
 } from "@varve/model";
 import { namedNodes } from "./evidence-text.ts";
-import { blameLinks } from "./link-blame.ts";
+import { blameLinks, unsteadyLinkEvidence } from "./link-blame.ts";
 import type { ObservedBroker } from "./observed-broker.ts";
 import { delayEvidence, slowFollowerEvidence, slownessEvidence } from "./slowness.ts";
 
@@ -49,8 +49,8 @@ export function judgeBrokers(brokers: readonly ObservedBroker[], controllerId: N
   name("clock", ({ observations }) => clockEvidence(observations?.clockErrorMs));
   for (const cause of ["cpu", "disk"] as const)
     name(cause, (broker) => delayEvidence(cause, broker, brokers), { obstacle: "inconclusive" });
-  const slowFollowers = slowFollowerEvidence(brokers);
-  name("link", ({ id }) => slowFollowers.get(id), { obstacle: "inconclusive" });
+  for (const evidence of [slowFollowerEvidence(brokers), unsteadyLinkEvidence(brokers)])
+    name("link", ({ id }) => evidence.get(id), { obstacle: "inconclusive" });
 
   const doubtful = brokers
     .filter(({ id, observations }) => links.has(id) || (observations?.pendingCommitMs ?? 0) >= doubtfulCommitMs)
