@@ -89,7 +89,7 @@ export const ageingResults: Row = rowOfPairs(
       await first.work();
       await first.add(count, () => ({}));
       await first.runOne();
-      // Without a deduplication window, the endings of jobs are kept for two minutes. A compaction follows within five.
+      // Without a deduplication window, the endings of jobs are kept for two minutes. A compaction may follow.
       await delay(isQuick ? 0 : 460_000);
       await using second = await first.restart();
       await retry(() => second.varve.admin.queues.describe("q"));

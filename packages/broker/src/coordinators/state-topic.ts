@@ -16,8 +16,6 @@ export interface StateTopic extends StateTopicOptions {
   readonly name: string;
   /** What needs the topic, as a plural: "transactions". */
   readonly feature: string;
-  /** The topic's `max.compaction.lag.ms`, if it needs one. */
-  readonly compactionLagMs?: number;
 }
 
 /** @throws {ClusterError} COORDINATOR_NOT_AVAILABLE if a retry can help, else the cause. */
@@ -36,7 +34,6 @@ export async function createStateTopic(
     ["cleanup.policy", "compact"],
     ["segment.bytes", String(options.segmentBytes)],
   ]);
-  if (options.compactionLagMs !== undefined) config.set("max.compaction.lag.ms", String(options.compactionLagMs));
   const nodeCount = countNodes(brokers.keys());
   const replicationFactor = Math.min(options.replicationFactor, nodeCount);
   const topic = { name, partitionCount: options.partitionCount, replicationFactor, config };

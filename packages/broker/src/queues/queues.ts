@@ -29,8 +29,6 @@ import { RetentionGates } from "./retention/retention-gates.ts";
 import { StateWrites } from "./state/state-writes.ts";
 
 const drainMsMax = 1_000;
-/** The tombstones that end a burst of jobs are too small to trigger a compaction, so every load would read the burst. */
-const compactionLagMs = 300_000;
 
 export interface Queues {
   readonly api: LocalQueueApi;
@@ -69,7 +67,6 @@ export function createQueues(
       partitionCount: settings["share.coordinator.state.topic.num.partitions"],
       replicationFactor: settings["share.coordinator.state.topic.replication.factor"],
       segmentBytes: settings["share.coordinator.state.topic.segment.bytes"],
-      compactionLagMs,
     },
     entries: "queues",
     count: (shard) => shard.groupCount,
