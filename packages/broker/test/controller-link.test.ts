@@ -1,6 +1,6 @@
 // Finding the active controller, retries, and at-most-once changes.
 
-import type { BrokerHeartbeatResult, ControllerApi } from "@varve/api";
+import { type BrokerHeartbeatResult, type ControllerApi, lostLeadershipMessage } from "@varve/api";
 import type { KnownController } from "@varve/broker";
 import { emptyImage } from "@varve/metadata";
 import { ClusterError, type ErrorCode, type TopicId } from "@varve/model";
@@ -293,5 +293,43 @@ describe("under random controller and network faults", () => {
     }
     expect(total.made).toBeGreaterThan(100);
     expect(total.unknown).toBeGreaterThan(10);
+  });
+});
+
+describe("a topic's creation whose controller is deposed", () => {
+  const withTopic = { ...emptyImage, topicIds: emptyImage.topicIds.set("t", "id" as TopicId) };
+  const topic = { name: "t", partitionCount: 1, replicationFactor: 1, config: new Map() };
+
+  /** @param images those of the entries 1, 2, … up to the barrier. Undefined is one that the broker misses. */
+  async function create(images: readonly (typeof emptyImage | undefined)[], message = lostLeadershipMessage) {
+    let applied: AppliedMetadata;
+    let [sends, code] = [0, undefined as string | undefined];
+    const active = controller(1, {
+      committedIndex: async () => images.length,
+      async createTopics() {
+        if (++sends > 1) return [];
+        for (const [at, image] of images.entries()) if (image !== undefined) applied.commit(image, at + 1);
+        throw new ClusterError("REQUEST_TIMED_OUT", `c1:7071: ${message}`);
+      },
+    });
+    await withLink([active], async ({ link, metadata }) => {
+      applied = metadata;
+      await link.createTopics([topic], false, signal).catch((error) => (code = error.code));
+    });
+    return { sends, code };
+  }
+
+  test("is sent again if no entry up to the barrier has created the topic", async () => {
+    expect(await create([emptyImage, emptyImage])).toEqual({ sends: 2, code: undefined });
+  });
+
+  test.each([
+    ["the topic exists, since another client may have created it", [emptyImage, withTopic], undefined],
+    ["the topic was created and deleted", [withTopic, emptyImage], undefined],
+    ["the broker has skipped an entry", [undefined, emptyImage], undefined],
+    ["the broker does not reach the barrier", [emptyImage, undefined], undefined],
+    ["the request may still be in flight", [emptyImage], "no response within 30000 ms"],
+  ])("keeps its unknown outcome if %s", async (_, images, message) => {
+    expect(await create(images, message)).toEqual({ sends: 1, code: "REQUEST_TIMED_OUT" });
   });
 });

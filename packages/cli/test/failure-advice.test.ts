@@ -1,5 +1,6 @@
 // The advice that the CLI prints with a cluster's error.
 
+import { ChangeError } from "@varve/client";
 import { ClusterError } from "@varve/model";
 import { expect, test } from "vitest";
 import { failureOf } from "../src/process/failure.ts";
@@ -10,3 +11,14 @@ test.each(["NOT_CONTROLLER", "REQUEST_TIMED_OUT", "LEADER_NOT_AVAILABLE", "OFFSE
     expect(failureOf(new ClusterError(code, "failed"), "topic create")?.help).toContain("`varve cluster health`");
   },
 );
+
+test("only a change with an unknown outcome says how to check it, and that a repeat is safe", () => {
+  const failure = (outcome: "unknown" | "refused") =>
+    failureOf(new ChangeError("REQUEST_TIMED_OUT", "failed", outcome), "topic create");
+  expect(failure("unknown")).toMatchObject({
+    exitCode: 5,
+    code: "REQUEST_TIMED_OUT",
+    help: expect.stringMatching(/`varve topic describe <topic>`.* Repeating the command is safe/),
+  });
+  expect(failure("refused")?.help).not.toContain("varve topic describe");
+});

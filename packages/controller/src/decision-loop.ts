@@ -2,6 +2,7 @@
 // (uncommitted) state, appended as one batch, and completed on commit. A batch without records
 // waits for a majority to confirm leadership instead.
 
+import { lostLeadershipMessage } from "@varve/api";
 import { isSlowToReplay, type MetadataRecord } from "@varve/metadata";
 import { ClusterError, InvariantError, type Steps } from "@varve/model";
 import { type Clock, stepBudgetMs, TimeSlicer, turn } from "@varve/runtime";
@@ -276,10 +277,7 @@ function notController(why: string): ClusterError {
 }
 
 function outcomeUnknown(): ClusterError {
-  return new ClusterError(
-    "REQUEST_TIMED_OUT",
-    "this controller lost leadership before it could respond; whether the request took effect is unknown",
-  );
+  return new ClusterError("REQUEST_TIMED_OUT", lostLeadershipMessage);
 }
 
 function describe(leadership: Leadership): string {

@@ -123,6 +123,14 @@ export interface ProducerIdBlock {
 }
 
 /**
+ * The message of the REQUEST_TIMED_OUT with which a deposed controller fails a request that it has
+ * proposed. Unlike after a real timeout, the next read barrier is past the request's entry, if that
+ * is ever committed. Brokers match the text, which older releases send too, so it must not change.
+ */
+export const lostLeadershipMessage =
+  "this controller lost leadership before it could respond; whether the request took effect is unknown";
+
+/**
  * Each call resolves once its result is committed.
  * @throws {ClusterError} NOT_CONTROLLER if this node is not the quorum leader (nothing was
  * written); REQUEST_TIMED_OUT if it lost leadership during the call (the outcome is unknown).

@@ -1,7 +1,7 @@
 // Finds the active controller by trying each in turn, and remembers it. Idempotent requests are
 // retried; others are retried only if they definitely did not run.
 
-import type { ControllerApi } from "@varve/api";
+import { type ControllerApi, lostLeadershipMessage } from "@varve/api";
 import { ClusterError, type ErrorCode, type NodeId } from "@varve/model";
 import { Backoff, type Clock, type Entropy, shorteningJitter, sleep } from "@varve/runtime";
 import { type AttemptWatcher, attempt } from "../attempt.ts";
@@ -51,6 +51,11 @@ const retriableCodes: readonly ErrorCode[] = [
 /** Whether the failed request did not run and never will. */
 export function wasNotExecuted(error: unknown): boolean {
   return isOneOf(error, notExecutedCodes);
+}
+
+/** Whether a controller proposed the failed request and was then deposed. Transports prefix the message. */
+export function lostLeadership(error: unknown): boolean {
+  return isOneOf(error, ["REQUEST_TIMED_OUT"]) && error.message.endsWith(lostLeadershipMessage);
 }
 
 export class ActiveController {

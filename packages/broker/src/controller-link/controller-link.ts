@@ -7,17 +7,33 @@ import { ClusterError, type Failure, failureOf, featureLevels, type NodeId, requ
 import { attempt } from "../attempt.ts";
 import type { KnownController } from "../cluster.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
+import type { ImageHistory } from "../metadata/image-history.ts";
 import type { QuorumWatch } from "../metadata/quorum-watch.ts";
 import {
   ActiveController,
   type ActiveControllerOptions,
   type ControllerCall,
+  type ControllerResponse,
+  lostLeadership,
   wasNotExecuted,
 } from "./active-controller.ts";
+import {
+  demotionFootprint,
+  type Footprint,
+  isUntouched,
+  movesFootprint,
+  securityFootprint,
+  settingsFootprint,
+  topicSettingsFootprint,
+  topicsFootprint,
+} from "./footprints.ts";
 import { alterConfigs, alterSettings, assignmentFailure, createTopics, securityChange } from "./older-controller.ts";
 
 /** How long to wait for a change to apply locally. It is committed, so a timeout still succeeds. */
 export const applyTimeoutMs = 20_000;
+
+/** How long to wait for the metadata that shows the outcome of a deposed controller's change. */
+const outcomeTimeoutMs = 5_000;
 
 /** The timeout of a controller health probe. */
 export const probeTimeoutMs = 1_000;
@@ -84,15 +100,58 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
     return (await active.sendIdempotent(call, signal)).response;
   }
 
-  async function sendChange<Result>(call: ControllerCall<Result>, signal: AbortSignal): Promise<Result> {
+  /** @param footprint lets the change survive a handover. Without one, its outcome is then unknown. */
+  async function sendChange<Result>(
+    call: ControllerCall<Result>,
+    signal: AbortSignal,
+    footprint?: Footprint,
+  ): Promise<Result> {
     throwIfOrphaned();
-    const { response, by } = await active.sendAtMostOnce(call, signal);
+    const { response, by } = await (footprint === undefined
+      ? active.sendAtMostOnce(call, signal)
+      : sendAcrossHandover(call, footprint, signal));
     await waitUntilApplied(by, signal);
     return response;
   }
 
+  /** Sends a change a second time if its controller was deposed, and the log proves that it had no effect. */
+  function sendAcrossHandover<Result>(
+    call: ControllerCall<Result>,
+    footprint: Footprint,
+    signal: AbortSignal,
+  ): Promise<ControllerResponse<Result>> {
+    return metadata.withHistory(async (history) => {
+      try {
+        return await active.sendAtMostOnce(call, signal);
+      } catch (error) {
+        if (!lostLeadership(error) || !(await hadNoEffect(footprint, history, signal))) throw error;
+        return active.sendAtMostOnce(call, signal);
+      }
+    });
+  }
+
+  /**
+   * A successor serves a read barrier only once it has committed an entry of its own term, so the
+   * deposed controller's entry is either before the barrier or lost for good. Every image up to the
+   * barrier counts, because the last alone would hide a change that another client has undone.
+   */
+  async function hadNoEffect(footprint: Footprint, history: ImageHistory, signal: AbortSignal): Promise<boolean> {
+    try {
+      return await attempt(clock, outcomeTimeoutMs, signal, async (within) => {
+        const index = await committedIndex(within);
+        throwIfOrphaned();
+        await metadata.waitImage(index, within);
+        const images = history.through(index);
+        return images !== undefined && isUntouched(footprint, images);
+      });
+    } catch (error) {
+      if (signal.aborted || !(error instanceof ClusterError)) throw error;
+      return false;
+    }
+  }
+
   function sendSecurityChange<Result>(call: ControllerCall<Result>, signal: AbortSignal): Promise<Result> {
-    return sendChange(securityChange(call, metadata.image.featureLevel), signal);
+    return sendChange(securityChange(call, metadata.image.featureLevel), signal, securityFootprint);
   }
 
   async function sendBalanceChange<Result>(call: ControllerCall<Result>, signal: AbortSignal): Promise<Result> {
@@ -175,18 +234,28 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
     committedIndex,
     describeQuorum: (signal) => sendIdempotent((api, within) => api.describeQuorum(within), signal),
     createTopics: (topics, validateOnly, signal) =>
-      sendChange(createTopics(topics, validateOnly, metadata.image.featureLevel), signal),
-    deleteTopics: (topics, signal) => sendChange((api, within) => api.deleteTopics(topics, within), signal),
+      sendChange(createTopics(topics, validateOnly, metadata.image.featureLevel), signal, topicsFootprint(topics)),
+    deleteTopics: (topics, signal) =>
+      sendChange((api, within) => api.deleteTopics(topics, within), signal, topicsFootprint(topics)),
     async createPartitions(topicName, target, validateOnly, signal) {
       const failure =
         typeof target === "number" ? undefined : assignmentFailure(target.assignments, metadata.image.featureLevel);
       if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
-      await sendChange((api, within) => api.createPartitions(topicName, target, validateOnly, within), signal);
+      await sendChange(
+        (api, within) => api.createPartitions(topicName, target, validateOnly, within),
+        signal,
+        topicSettingsFootprint(topicName),
+      );
     },
-    alterConfigs: (configChange, signal) => sendChange(alterConfigs(configChange, metadata.image.featureLevel), signal),
+    alterConfigs: (configChange, signal) =>
+      sendChange(
+        alterConfigs(configChange, metadata.image.featureLevel),
+        signal,
+        topicSettingsFootprint(configChange.topicName),
+      ),
     alterSettings(change, signal) {
       const isSet = (key: string) => settingsOf(metadata.image, "cluster").has(key);
-      return sendChange(alterSettings(change, metadata.image.featureLevel, isSet), signal);
+      return sendChange(alterSettings(change, metadata.image.featureLevel, isSet), signal, settingsFootprint);
     },
     restoreMetadata: (request, signal) => sendChange((api, within) => api.restoreMetadata(request, within), signal),
     recordBackup: (report, signal) => sendChange((api, within) => api.recordBackup(report, within), signal),
@@ -202,7 +271,7 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
       // An older controller would run the move without its limit.
       if (changes.some(({ throttleBytesPerSecond }) => throttleBytesPerSecond))
         requireFeature("a throttled move", featureLevels.moveThrottles, metadata.image.featureLevel);
-      return sendChange((api, within) => api.reassignPartitions(changes, within), signal);
+      return sendChange((api, within) => api.reassignPartitions(changes, within), signal, movesFootprint(changes));
     },
     balanceCluster: (request, signal) =>
       sendBalanceChange((api, within) => api.balanceCluster(request, within), signal),
@@ -214,7 +283,7 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
     },
     async setDemoted(nodeId, isDemoted, signal) {
       requireFeature("a demotion", featureLevels.demotions, metadata.image.featureLevel);
-      return sendChange((api, within) => api.setDemoted(nodeId, isDemoted, within), signal);
+      return sendChange((api, within) => api.setDemoted(nodeId, isDemoted, within), signal, demotionFootprint(nodeId));
     },
     describeVerdict: (signal) => sendIdempotent((api, within) => api.describeVerdict(within), signal),
     removeBroker: (brokerId, signal) => sendChange((api, within) => api.removeBroker(brokerId, within), signal),

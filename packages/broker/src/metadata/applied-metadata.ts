@@ -3,6 +3,7 @@
 // An image becomes visible to requests once its roles are assigned; its logs may follow later.
 
 import { emptyImage, type MetadataImage } from "@varve/metadata";
+import { ImageHistory } from "./image-history.ts";
 
 /**
  * Resolves once roles match `image`; `settled` resolves after the disk work. Never rejects: the
@@ -28,6 +29,8 @@ export class AppliedMetadata {
   #isApplying = false;
   /** Bounded by the requests in flight. */
   readonly #waiters = new Set<Waiter>();
+  /** Bounded by the admin changes in flight. */
+  readonly #histories = new Set<ImageHistory>();
 
   constructor(apply: Applier) {
     this.#apply = apply;
@@ -53,7 +56,19 @@ export class AppliedMetadata {
     if (index <= this.#committedIndex) return;
     this.#committed = image;
     this.#committedIndex = index;
+    for (const history of this.#histories) history.add(image, index);
     if (!this.#isApplying) void this.#follow();
+  }
+
+  /** Records the committed images, from the current one on, until `work` settles. */
+  async withHistory<Result>(work: (history: ImageHistory) => Promise<Result>): Promise<Result> {
+    const history = new ImageHistory(this.#committed, this.#committedIndex);
+    this.#histories.add(history);
+    try {
+      return await work(history);
+    } finally {
+      this.#histories.delete(history);
+    }
   }
 
   /**

@@ -5,6 +5,7 @@ import type { LocalClusterError } from "@varve/local-cluster";
 import { ClusterError, type ErrorCode, errorTable } from "@varve/model";
 import { UsageError } from "../definition/command.ts";
 import { type Exit, exitCodes, exitOf } from "./exit-codes.ts";
+import { unknownOutcomeAdvice } from "./unknown-outcome.ts";
 
 /**
  * A failure of the command itself, or a cluster error (`cause`) for which the command has more
@@ -58,9 +59,10 @@ export function failureOf(error: unknown, command: string): Failure | undefined 
   if (error instanceof ClusterError) {
     const { code, message } = error;
     const help =
-      code === "NETWORK_EXCEPTION"
+      unknownOutcomeAdvice(error, command) ??
+      (code === "NETWORK_EXCEPTION"
         ? "Is a broker running there? `varve up` starts a cluster; --bootstrap names another."
-        : errorTable[code].about;
+        : errorTable[code].about);
     return { exitCode: exitCodes[exitOf(code)].code, code, message, help };
   }
   if (error instanceof UsageError) {
