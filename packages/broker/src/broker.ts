@@ -40,6 +40,7 @@ import { DuplicateFindings } from "./health/duplicate-findings.ts";
 import { HealthSources } from "./health/health-sources.ts";
 import { idleDiskFindings, stallFindings } from "./health/node-findings.ts";
 import { leftoverThrottleFindings } from "./health/throttle-findings.ts";
+import { waitingFindings } from "./health/waiting-findings.ts";
 import { holdUntil } from "./hold-until.ts";
 import { type DrainingOptions, drain, waitForRelease } from "./membership/draining.ts";
 import { Membership } from "./membership/membership.ts";
@@ -245,6 +246,11 @@ export function createBroker(
   context.health.add(() => diskFindings(context));
   context.health.add(() => stallFindings(nodeId, observeNode(observers).stall));
   context.health.add((signal) => idleDiskFindings(context, signal));
+  const { connect } = cluster;
+  if (connect !== undefined) {
+    const waiting = { nodeId, clock, link, metadata, view, connect };
+    context.health.add((signal) => waitingFindings({ ...waiting, controllers: controllers.endpoints }, signal));
+  }
   context.health.add(() => corruptionFindings(context));
   context.health.add(() => replication.findings());
   context.health.add(() => leftoverThrottleFindings(metadata.image, options.settings, nodeId));

@@ -31,7 +31,7 @@ export interface ControllerResponse<Result> {
 export interface ActiveControllerOptions {
   readonly clock: Clock;
   readonly entropy: Entropy;
-  readonly controllers: Pick<Controllers, "all">;
+  readonly controllers: Pick<Controllers, "all"> & Partial<Pick<Controllers, "endpoints">>;
   /** The in-process controller, if any. Requests to it cannot be lost. */
   readonly localId: NodeId | undefined;
   /** Whether an overdue idempotent request moves to a new active controller without waiting for its timeout. */
@@ -149,6 +149,7 @@ export class ActiveController {
     const untilMs = clock.monotonicMs() + searchMsMax;
     const backoff = new Backoff(entropy, backoffMsMin, backoffMsMax, shorteningJitter);
     let backoffs = 0;
+    const errors = new Map<NodeId, ClusterError>();
     for (let failures = 1; ; failures += 1) {
       const by = this.guess;
       try {
@@ -161,7 +162,9 @@ export class ActiveController {
         if (isActive) this.#remember(by);
         else this.#advancePast(by);
         if (!isOneOf(error, retryOn)) throw error;
-        if (clock.monotonicMs() >= untilMs) throw noControllerError(error);
+        // A timeout says less than an earlier error, such as a failed lookup.
+        if (error.code !== "REQUEST_TIMED_OUT" || !errors.has(by.nodeId)) errors.set(by.nodeId, error);
+        if (clock.monotonicMs() >= untilMs) throw noControllerError(error, errors, controllers.endpoints);
         if (isActive || failures % controllers.all.length === 0)
           await sleep(clock, backoff.delayMs(++backoffs), signal);
       }
@@ -185,10 +188,20 @@ function isOneOf(error: unknown, codes: readonly ErrorCode[]): error is ClusterE
   return error instanceof ClusterError && codes.includes(error.code);
 }
 
-function noControllerError(last: ClusterError): ClusterError {
+function noControllerError(
+  last: ClusterError,
+  errors: ReadonlyMap<NodeId, ClusterError>,
+  endpoints: Controllers["endpoints"] = [],
+): ClusterError {
+  const reasons = [...errors]
+    .sort(([one], [other]) => one - other)
+    .map(([id, { message }]) => {
+      const address = endpoints.find(({ nodeId }) => nodeId === id)?.address;
+      return `controller ${id}${address === undefined ? "" : ` at ${address}`}: ${message}`;
+    });
   return new ClusterError(
     "NOT_CONTROLLER",
-    `no controller accepted the request within ${searchMsMax} ms; last error: ${last.message}`,
+    `no controller accepted the request within ${searchMsMax} ms; last error of ${reasons.join("; of ")}`,
     {
       cause: last,
     },

@@ -118,9 +118,12 @@ async function clusterFindings(context: BrokerContext, signal: AbortSignal): Pro
   return mostSevere(Array.from(distinct.values(), ([first]) => first!));
 }
 
-/** Each node finds the same shared names and cluster limits, and both the controller and a broker report its disk. */
+/**
+ * Each node finds the same shared names, cluster limits, waiting brokers and blocked controller. Both the
+ * controller and a broker report its disk.
+ */
 function subjectOf(finding: HealthFinding): unknown {
-  if (finding.kind === "node-disk") return finding.brokerId;
+  if (["node-disk", "node-link", "broker-waiting"].includes(finding.kind)) return `${finding.kind} ${finding.brokerId}`;
   return ["shared-name", "limit", "largest-holders"].includes(finding.kind) ? finding.what : finding;
 }
 

@@ -103,7 +103,7 @@ function suspectFinding(image: MetadataImage, { brokerId, cause, evidence, obsta
   };
 }
 
-function canDemote({ brokers, featureLevel }: MetadataImage, brokerId: NodeId): boolean {
+export function canDemote({ brokers, featureLevel }: MetadataImage, brokerId: NodeId): boolean {
   const canTakeOver = ({ id, isFenced, demotion }: BrokerImage) =>
     nodeOfBroker(id) !== nodeOfBroker(brokerId) && !isFenced && demotion === undefined;
   return featureLevel >= featureLevels.demotions && [...brokers.values()].some(canTakeOver);

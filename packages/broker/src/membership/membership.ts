@@ -181,6 +181,7 @@ export class Membership {
     const { clock, entropy, link, logger } = this.#options;
     const backoff = new Backoff(entropy, registrationBackoffMsMin, registrationBackoffMsMax, shorteningJitter);
     let request = registration;
+    let lastMessage = "";
     for (let backoffs = 0; ; ) {
       await this.#waitForQuorumLeader(signal);
       try {
@@ -199,6 +200,9 @@ export class Membership {
           continue;
         }
         if (!errorTable[failure.code].retriable && !transientCodes.includes(failure.code)) throw error;
+        // A lookup may fail only after the first search has timed out, so a search's new reason is logged too.
+        if (failure.code === "NOT_CONTROLLER" && failure.message !== lastMessage) this.#loggedProblem = undefined;
+        lastMessage = failure.message;
         const hint =
           failure.code === "NOT_CONTROLLER"
             ? "; check that most controllers are up, and this node's DNS and routes to them"

@@ -107,3 +107,22 @@ test.each(["fails", "hangs"])("new connections use a peer's last known address w
   // A lookup that hangs holds a thread, so the second connection shares it.
   expect(lookups).toBe(fault === "hangs" ? 1 : 2);
 });
+
+test("a fresh connection is dialled beside the shared one, and closes without it", async () => {
+  mockDns(() => "127.0.0.1");
+  const listener = await serve("127.0.0.1:0", "running");
+  onTestFinished(() => listener.close(0));
+  const peers = connectPeers({ ...ports, identity: identityOf(1) });
+  onTestFinished(() => peers.close());
+  const address = listener.address.replace("127.0.0.1", "fresh.test");
+  const { signal } = new AbortController();
+  const shared = peers.connect(address, 2);
+  await shared.node.describeNode(signal);
+  const fresh = peers.connect(address, 2, { isFresh: true });
+  expect(await fresh.node.describeNode(signal)).toMatchObject({ phase: "running" });
+  await fresh.close();
+
+  mockDns(() => undefined);
+  await expect(peers.connect(address, 2, { isFresh: true }).node.describeNode(signal)).rejects.toThrow("fresh.test");
+  expect(await shared.node.describeNode(signal)).toMatchObject({ phase: "running" });
+});

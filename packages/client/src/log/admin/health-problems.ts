@@ -28,15 +28,16 @@ export function healthProblems(health: ClusterHealth): readonly HealthProblem[] 
   if (unreachable.length > 0)
     add(
       `${named("controller", unreachable)} down`,
-      `start ${unreachable.length === 1 ? "it" : "them"}; metadata changes need a majority of the controllers`,
+      `${adviceIfExplained(health, unreachable) ?? `start ${unreachable.length === 1 ? "it" : "them"}`}; metadata changes need a majority of the controllers`,
     );
   const fenced = brokers.filter(({ isFenced }) => isFenced);
   if (fenced.length > 0)
     add(
       `${named("broker", fenced)} down`,
-      fenced.length === 1
-        ? "start it; its log says why it stopped. If it is running, check its link to the active controller"
-        : "start them; their logs say why they stopped. If they are running, check their links to the active controller",
+      adviceIfExplained(health, fenced) ??
+        (fenced.length === 1
+          ? "start it; its log says why it stopped. If it is running, check its link to the active controller"
+          : "start them; their logs say why they stopped. If they are running, check their links to the active controller"),
     );
   if (leaderless.count > 0)
     add(
@@ -62,6 +63,20 @@ export function healthProblems(health: ClusterHealth): readonly HealthProblem[] 
 /** What needs attention, but leaves the cluster healthy. */
 export function healthWarnings(health: ClusterHealth): readonly HealthProblem[] {
   return findingsOf(health, "warning");
+}
+
+/** Undefined unless a finding gives another reason than a stopped process why one of `nodes` counts as down. */
+function adviceIfExplained(
+  { findings = [] }: ClusterHealth,
+  nodes: readonly { readonly id: number }[],
+): string | undefined {
+  const explains = ({ kind, severity }: HealthFinding) =>
+    kind === "broker-waiting" || (severity === "problem" && (kind === "node-silent" || kind === "node-link"));
+  const ids = nodes.map(({ id }) => id).filter((id) => findings.some((one) => one.brokerId === id && explains(one)));
+  if (ids.length === 0) return undefined;
+  if (nodes.length === 1) return "it may be running, so see the finding about it, and start it only if it has stopped";
+  const subject = `${ids.length === 1 ? "node" : "nodes"} ${ids.join(", ")}`;
+  return `${subject} may be running, so see the findings, and start only the nodes that have stopped`;
 }
 
 function findingsOf({ findings = [] }: ClusterHealth, severity: HealthFinding["severity"]): readonly HealthProblem[] {

@@ -68,7 +68,7 @@ interface SharedConnections extends CallConnections {
 class ConnectedPeers implements Peers {
   readonly #options: ConnectPeersOptions;
   readonly #kinds: StreamKinds = streamKinds();
-  readonly #shared = new Map<string, SharedConnections>();
+  readonly #shared = new Map<string | symbol, SharedConnections>();
   readonly #peers = new Set<Peer>();
   readonly #failures: TlsFailureLog;
   #isClosed = false;
@@ -78,11 +78,11 @@ class ConnectedPeers implements Peers {
     this.#failures = new TlsFailureLog(options.logger, options.clock);
   }
 
-  readonly connect: ConnectPeer = (address, nodeId) => {
+  readonly connect: ConnectPeer = (address, nodeId, { isFresh } = { isFresh: false }) => {
     const { clock, identity } = this.#options;
-    const key = `${nodeId}@${address}`;
+    const key = isFresh ? Symbol() : `${nodeId}@${address}`;
     const shared: SharedConnections = this.#shared.get(key) ?? {
-      control: this.#connect(address, nodeId, connectOptions),
+      control: this.#connect(address, nodeId, isFresh ? { ...connectOptions, isData: true } : connectOptions),
       data: this.#connect(address, nodeId, { ...connectOptions, isData: true }),
       coordination: this.#connect(address, nodeId, { ...connectOptions, isData: true }),
       liveness: this.#connect(address, nodeId, { ...connectOptions, isData: true }),
