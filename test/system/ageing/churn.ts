@@ -34,7 +34,7 @@ const known = [...allWorkloads, ...realWorkloads].map((workload) => ({ ...worklo
 const named = (name: string) =>
   known.find((workload) => workload.name === `churn-${name}`) ?? usageError(`there is no workload ${name}`);
 const workloads = values.with?.split(",").map(named) ?? known;
-/** These differ only in the SDK's code, and would take a third of a round. So they take turns. */
+/** These workloads differ only in the SDK's code, and would take a third of a round. So they take turns. */
 const alternating = values.with === undefined ? statefulPipelines.map(({ name }) => named(name)) : [];
 
 /** A workload mostly waits, so several run at once. */

@@ -1,6 +1,6 @@
 // The limits on the parts of one entity in the catalog. A gateway enforces each, and the table's leader reports its use.
 
-/** They are properties, so that tests can scale them down. */
+/** The limits are properties, so that tests can scale them down. */
 export const catalogEntityLimits = {
   temporaryQueuesPerUser: 1_000,
   policiesPerHost: 2_000,

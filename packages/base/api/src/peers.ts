@@ -268,6 +268,6 @@ export interface PeerConnection {
 /**
  * @param address `host:port` of a cluster listener.
  * @param nodeId the expected node; any other rejects the connection.
- * @param options `isFresh` dials anew instead of sharing this process's open connections to the node.
+ * @param options `isFresh` opens new connections instead of sharing this process's open connections to the node.
  */
 export type ConnectPeer = (address: string, nodeId: NodeId, options?: { readonly isFresh: boolean }) => PeerConnection;

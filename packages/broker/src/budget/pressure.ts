@@ -36,7 +36,7 @@ export type NodeRole = "broker" | "controller";
 
 export interface Addition {
   readonly kind: "new" | "growth" | "essential";
-  /** Of a new entity that can take megabytes. */
+  /** The memory of a new entity, if it can take megabytes. */
   readonly use: MemoryUse | undefined;
   /** By how much each owner's local state has grown since new entities were stopped. */
   readonly grown: ReadonlyMap<MemoryOwner, MemoryUse>;

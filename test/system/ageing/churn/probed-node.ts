@@ -72,7 +72,7 @@ export class ProbedNode implements AsyncDisposable {
     return this.#child.pid!;
   }
 
-  /** Of all threads, since the start. */
+  /** The CPU time of all threads, since the start. */
   cpuSeconds(): number {
     const [user, system] = readFileSync(`/proc/${this.pid}/stat`, "utf8").split(") ")[1]!.split(" ").slice(11);
     return (Number(user) + Number(system)) / ticksPerSecond;

@@ -6,7 +6,7 @@ import { type ErasedPageEntry, put, remove, type SchemaEntry } from "./entries.t
 
 type Fingerprints = Pick<SchemaEntry, "fingerprint" | "contractFingerprint">;
 
-/** Of each fingerprint's base64, which makes 72 bits. */
+/** How many characters of each fingerprint's base64 a page keeps, which makes 72 bits. */
 const digestCharacters = 12;
 
 export class ErasedIds {

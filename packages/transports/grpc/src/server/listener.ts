@@ -45,7 +45,7 @@ import { type TransportMetrics, transportMetrics } from "./transport-metrics.ts"
 
 /** One address that serves clients. */
 export interface ClientEndpoint {
-  /** Its clients are the node's own gateways, so the memory budget neither counts nor rejects its connections. */
+  /** The listener serves the node's own gateways, so the memory budget neither counts nor rejects its connections. */
   readonly isInternal?: boolean;
   /** `host:port`; port 0 picks a free port. */
   readonly address: string;
