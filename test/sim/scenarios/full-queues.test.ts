@@ -6,6 +6,7 @@ import { queueWorld } from "./queue-world.ts";
 
 const scaledLimits = {
   trackedJobsMax: 200,
+  overfullReadyJobsMax: 8,
   blockedJobsMax: 40,
   keyLineMax: 4,
   registeredDelayedJobsMax: 10,
@@ -114,20 +115,20 @@ test("a due job runs behind the blocked jobs of many stuck keys", async () => {
   expect(await world.runOne()).toBe("due");
 });
 
-test("a queue that cannot read past its blocked jobs rejects every job until their key resumes", async () => {
+test("a queue that is overfull of blocked jobs rejects every job until their key resumes", async () => {
   await using world = await start(1, { orderBy: "key" });
   const { add, run, runOne, queue, health } = world;
   await run(queue.pauseKey("stuck"));
   // One read brings them all into the index, before the key is known to have a backlog.
   const handles = await add(jobs(260, () => ({ key: "stuck" })));
   await expect(runOne()).rejects.toMatchObject(isFull);
-  expect(await health()).toContain("reads no more jobs");
+  expect(await health()).toContain("rejects all new jobs");
   await run(queue.resumeKey("stuck"));
   expect(await run(handles.at(-1).result())).toBe(259);
   expect(await runOne()).toBe("due");
 });
 
-test("a queue that reads no more jobs goes on accepting due ones while it waits for workers", async () => {
+test("an overfull queue goes on accepting due ones while it waits for workers", async () => {
   await using world = await start(1, {}, false);
   await world.add([...jobs(60, () => ({})), ...jobs(200, unique("a"))]);
   await world.cluster.pass(10_000);
@@ -200,7 +201,7 @@ test("a queue whose limit was lowered below its delayed jobs rejects every job, 
   vi.spyOn(queueLimits, "trackedJobsMax", "get").mockReturnValue(100);
   await world.cluster.pass(10_000);
   await expect(world.runOne()).rejects.toMatchObject(isFull);
-  expect(await world.health()).toContain("reads no more jobs");
+  expect(await world.health()).toContain("rejects all new jobs");
 });
 
 test.each([200, 2_006])("a due job runs behind %i jobs with a delay of 30 days", async (count) => {

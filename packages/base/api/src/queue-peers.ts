@@ -44,7 +44,7 @@ export interface QueueStateQuery {
 
 export interface WrittenQueueState {
   readonly config: QueueConfig;
-  /** How full the coordinator is for this queue. From 1 on, the leader rejects delayed jobs. 0 from an older node. */
+  /** How full the coordinator is for this queue. See `queueFills` for its stages. 0 from an older node. */
   readonly fill: number;
 }
 

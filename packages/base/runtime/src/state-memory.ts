@@ -62,6 +62,8 @@ export interface MemoryGate {
   rejectionOfEssential(what: string): Failure | undefined;
   /** Whether the matching call above would fail. It does not count as a rejection, so it may be polled. */
   wouldReject(kind: "new" | "growth"): boolean;
+  /** Whether the reserve for existing work is used up too, here or on a broker that may inherit the state. */
+  isExhausted(): boolean;
 }
 
 export interface StateMemory {

@@ -18,6 +18,7 @@ import { bytesOf, type Forecast, fillRatio, forecasts, type Succession } from ".
 import {
   type Addition,
   closedRatio,
+  exhaustedRatio,
   forbids,
   forecastText,
   harmlessShare,
@@ -74,6 +75,7 @@ export class MemoryBudget implements StateMemory {
       rejectionOfGrowth: (what) => this.#rejection(owner, "growth", what, undefined),
       rejectionOfEssential: (what) => this.#rejection(owner, "essential", what, undefined),
       wouldReject: (kind) => this.#forbidding(owner, kind) !== undefined,
+      isExhausted: () => fillRatio(this.current.forecasts[0]!) >= exhaustedRatio,
     };
   }
 

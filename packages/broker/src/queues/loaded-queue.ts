@@ -346,6 +346,8 @@ export class LoadedQueue {
    */
   async readAhead(end: number): Promise<boolean> {
     const isDone = () => this.jobs.head.readOffset >= end || !this.source.hasUnread;
+    // The caller may just have purged jobs.
+    this.#context.capacity.update(this.capacity);
     for (let step = 0; step < readAheadStepsMax && !isDone(); step += 1) {
       if (this.tracker.isBlocked) throw new ClusterError("POLICY_VIOLATION", this.tracker.problems[0]!.what);
       if (!this.canReadAhead) {

@@ -35,7 +35,10 @@ export interface QueueCapacityOptions {
 /** Which new jobs a queue partition rejects. "delayed" includes the jobs of stalled keys. */
 export type RejectedJobs = "none" | "delayed" | "all";
 
-/** A queue that reads no more records is stalled if none of its jobs starts or falls due for this long. */
+const spaceStages = ["overfull", "outOfMemory"] as const;
+type SpaceStage = (typeof spaceStages)[number];
+
+/** An overfull queue is stalled if none of its jobs starts or falls due for this long. */
 const stallMs = 60_000;
 /** A key with a packed backlog is stalled if none of its jobs has started for this long. */
 const keyStallMs = 10_000;
@@ -48,8 +51,8 @@ const dueJobBytes = heapBytesOf.job + heapBytesOf.block + heapBytesOf.rules + he
  * Three limits apply to the jobs that wait in a partition: their number, their coordinator's space and
  * their leader's memory. The fullest decides, in the stages of `queueFills`.
  *
- * Delayed jobs count from when they are accepted, whether they are read or not. Reading one therefore takes
- * no further space, and the queue can reach the due jobs behind it even if others have since used up the rest.
+ * Delayed jobs count from when they are accepted, whether they are read or not. Accepted jobs can still exceed
+ * a limit, as when they turn into retries. The queue then rejects new jobs, but reads on to reach the due ones.
  */
 export class QueueCapacity {
   readonly place: Place;
@@ -60,8 +63,8 @@ export class QueueCapacity {
   #memoryFill = 0;
   /** The memory of the jobs that the queue has read. */
   #readBytes = 0;
-  /** The queue's memory, with its unread jobs, when its leader and its coordinator last had space. */
-  #grantedBytes: number | undefined;
+  /** The queue's memory, with its unread jobs, when its leader and its coordinator were last below each stage. */
+  readonly #grantedBytes: Partial<Record<SpaceStage, number>> = {};
 
   constructor(place: Place, jobs: JobQueue, options: QueueCapacityOptions) {
     this.place = place;
@@ -81,14 +84,16 @@ export class QueueCapacity {
   }
 
   get fill(): number {
-    const spaceFill = this.#isThrottled ? queueFills.stopsReading : this.#spaceFill;
+    const spaceFill = this.#isThrottled ? queueFills.outOfMemory : this.#spaceFill;
     return Math.max(this.waiting / queueLimits.trackedJobsMax, spaceFill);
   }
 
   /** Whether the queue may turn more records into jobs. */
   get canRead(): boolean {
-    // A new job could overtake the due jobs that are still packed.
-    return !this.#isExhausted && this.jobs.packing.heldFromMs > this.#options.clock.wallMs();
+    if (this.#holdsDueJobs) return false;
+    if (!this.#isOverfull) return true;
+    const { indexed, waiting, locked } = this.jobs.counts;
+    return indexed - waiting - locked < queueLimits.overfullReadyJobsMax && !this.#isOutOfMemory;
   }
 
   /**
@@ -97,12 +102,17 @@ export class QueueCapacity {
    */
   get rejected(): RejectedJobs {
     if (this.fill < queueFills.rejectsDelayed) return "none";
+    if (!this.#isOverfull && !this.#holdsDueJobs) return "delayed";
     const { jobs } = this;
     const now = this.#now;
-    const waitEndMs = Math.min(jobs.nextWaitEndMs, jobs.packing.heldFromMs);
-    if (this.canRead || waitEndMs - now.wallMs < stallMs) return "delayed";
+    const { indexed, delayed } = jobs.counts;
+    // The memory of packed backlogs is not known apart from that of packed delayed jobs.
+    const delayedBytes = jobs.hasBacklogs ? 0 : this.#readBytes - (indexed - delayed) * dueJobBytes;
+    // The remaining space is for the jobs that were accepted already.
+    if (this.#exceeds("overfull", delayedBytes) || (this.#isOutOfMemory && !jobs.hasCandidates(now))) return "all";
+    if (Math.min(jobs.nextWaitEndMs, jobs.packing.heldFromMs) - now.wallMs < stallMs) return "delayed";
     const isWorking = jobs.counts.locked > 0 && now.monotonicMs - this.#options.lastServedMs() < stallMs;
-    return (isWorking || jobs.hasCandidates(now)) && !this.#isExhaustedByDelayed ? "delayed" : "all";
+    return (isWorking || jobs.hasCandidates(now)) && delayed < overfullJobs() ? "delayed" : "all";
   }
 
   /** Whether the key has a long backlog that does not move, although the queue does not lack workers. */
@@ -117,15 +127,24 @@ export class QueueCapacity {
     if (fill < queueFills.warns) return undefined;
     const { groupId, partition } = this.place;
     const kinds = this.jobs.hasBacklogs ? "delayed jobs and the jobs of paused or stuck keys" : "delayed jobs";
+    const queue = `queue ${groupId} in ${partition.topicName}-${partition.id.partition}`;
+    const resume = this.jobs.hasBlocked ? "resume paused keys, " : "";
+    if (rejected === "all" && this.#isOutOfMemory) {
+      return {
+        kind: "full",
+        what: `${queue} is full, so it reads no more jobs and rejects new ones: ${this.#spaceCause}`,
+        next: `give the brokers more memory, ${resume}or drop its delayed jobs with ${commandAdvice("queue purge", groupId, "--state", "delayed")}`,
+      };
+    }
     const effect = {
       none: `is nearly full, and will soon reject ${kinds}`,
       delayed: `is full, and rejects ${kinds}${this.canRead ? "" : "; it reads later jobs only as earlier ones finish"}`,
-      all: "is full, so it reads no more jobs and rejects new ones",
+      all: "is full, and rejects all new jobs",
     }[rejected];
     return {
       kind: rejected === "none" ? "nearly-full" : "full",
-      what: `queue ${groupId} in ${partition.topicName}-${partition.id.partition} ${effect}: ${this.#causeOf(fill)}`,
-      next: `let workers finish its jobs, ${this.jobs.hasBlocked ? "resume paused keys, " : ""}cancel some, or drop them with ${commandAdvice("queue purge", groupId)}`,
+      what: `${queue} ${effect}: ${this.#causeOf(fill)}`,
+      next: `let workers finish its jobs, ${resume}cancel some, or drop them with ${commandAdvice("queue purge", groupId)}`,
     };
   }
 
@@ -135,12 +154,14 @@ export class QueueCapacity {
     const bytes = use.heapBytes + use.bufferBytes;
     this.#readBytes = bytes - unread.cost.heapBytes - unread.cost.bufferBytes;
     this.#memoryFill = this.#hasFewBlocks ? 0 : memoryFillOf(gate, bytes);
-    if (this.#spaceFill < queueFills.stopsReading || this.#grantedBytes === undefined) this.#grantedBytes = bytes;
+    const spaceFill = this.#spaceFill;
+    for (const stage of spaceStages)
+      if (spaceFill < queueFills[stage] || this.#grantedBytes[stage] === undefined) this.#grantedBytes[stage] = bytes;
     const isFull = Math.max(this.#memoryFill, this.coordinatorFill) >= queueFills.rejectsDelayed;
     const { packing } = this.jobs;
-    packing.dueJobsMax = isFull ? dueJobsMaxWhenFull : queueLimits.trackedJobsMax * queueFills.stopsReading;
+    packing.dueJobsMax = isFull ? dueJobsMaxWhenFull : overfullJobs();
     packing.blockedJobsMax = isFull ? 0 : queueLimits.blockedJobsMax;
-    packing.isExhausted = this.#isExhausted;
+    packing.isOutOfMemory = this.#isOutOfMemory;
   }
 
   get #now(): Instant {
@@ -148,21 +169,25 @@ export class QueueCapacity {
     return { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() };
   }
 
-  get #isExhausted(): boolean {
-    return this.#isThrottled || this.#exhausts(this.jobs.counts.indexed, this.#readBytes);
+  /** Whether due jobs are still packed for lack of capacity. A new job could overtake them. */
+  get #holdsDueJobs(): boolean {
+    return this.jobs.packing.heldFromMs <= this.#options.clock.wallMs();
   }
 
-  /** Whether the queue would read no more even if its workers finished every job that is due. */
-  get #isExhaustedByDelayed(): boolean {
-    const { indexed, delayed } = this.jobs.counts;
-    // The memory of packed backlogs is not known apart from that of packed delayed jobs.
-    return this.#exhausts(delayed, this.jobs.hasBacklogs ? 0 : this.#readBytes - (indexed - delayed) * dueJobBytes);
+  get #isOverfull(): boolean {
+    return (
+      this.#isThrottled || this.jobs.counts.indexed >= overfullJobs() || this.#exceeds("overfull", this.#readBytes)
+    );
   }
 
-  #exhausts(indexedJobs: number, bytes: number): boolean {
-    if (indexedJobs >= queueLimits.trackedJobsMax * queueFills.stopsReading) return true;
-    const bytesMax = (this.#grantedBytes ?? 0) + queueLimits.smallQueueBytesMax;
-    return this.#spaceFill >= queueFills.stopsReading && bytes >= bytesMax;
+  get #isOutOfMemory(): boolean {
+    return this.#isThrottled || this.#exceeds("outOfMemory", this.#readBytes);
+  }
+
+  /** Whether the leader or the coordinator has reached the stage, and `bytes` are more than the queue was granted. */
+  #exceeds(stage: SpaceStage, bytes: number): boolean {
+    const bytesMax = (this.#grantedBytes[stage] ?? 0) + queueLimits.smallQueueBytesMax;
+    return this.#spaceFill >= queueFills[stage] && bytes >= bytesMax;
   }
 
   get #hasFewBlocks(): boolean {
@@ -181,9 +206,18 @@ export class QueueCapacity {
 
   #causeOf(fill: number): string {
     const { waiting } = this;
-    const jobs = this.jobs.counts.jobs + this.#options.unread.cost.jobs;
-    if (fill === waiting / queueLimits.trackedJobsMax)
-      return `${waiting} blocked or delayed jobs count against its limit of ${queueLimits.trackedJobsMax}`;
-    return `it has ${jobs} jobs, and its ${fill === this.#memoryFill ? "leader" : "coordinator"} is short of memory`;
+    if (fill !== waiting / queueLimits.trackedJobsMax) return this.#spaceCause;
+    return `${waiting} blocked or delayed jobs count against its limit of ${queueLimits.trackedJobsMax}`;
   }
+
+  get #spaceCause(): string {
+    const jobs = this.jobs.counts.jobs + this.#options.unread.cost.jobs;
+    const node = this.#memoryFill >= this.coordinatorFill && !this.#isThrottled ? "leader" : "coordinator";
+    return `it has ${jobs} jobs, and its ${node} is short of memory`;
+  }
+}
+
+/** The number of unpacked jobs at which a queue partition is overfull. */
+function overfullJobs(): number {
+  return queueLimits.trackedJobsMax * queueFills.overfull;
 }

@@ -18,6 +18,8 @@ export const queueLimits = {
   registeredDelayedJobsMax: 100_000,
   /** The number of blocked and delayed jobs, read or not but apart from packed ones, at which a queue partition is full. */
   trackedJobsMax: 2_000_000,
+  /** An overfull queue partition reads its log only while fewer of its jobs are ready or wait for their dead letters. */
+  overfullReadyJobsMax: 4_096,
   /**
    * A queue that is ordered by key reads its log slowly when this many jobs wait for earlier jobs, and
    * they belong to at least `hotKeysMax` different record keys. That many keys can keep many workers
@@ -44,10 +46,19 @@ export const queuePartitionsPerShardMax = 50_000;
 /** The multiple of a shard's limit at which it is full for small and new queues too. */
 export const smallQueuesReserve = 1.5;
 /**
- * What happens to a queue at each ratio of its state to a limit. Its leader acts on the first three. The
- * coordinator enforces the last, against a leader that has not learned the ratio or is of an older release.
+ * What happens to a queue at each ratio of its state to a limit. A limit rejects new jobs, and never keeps a
+ * queue from reading the jobs that it has accepted. Only a node that is out of memory does.
  */
-export const queueFills = { warns: 0.8, rejectsDelayed: 1, stopsReading: 1.25, rejectsState: 1.4 } as const;
+export const queueFills = {
+  warns: 0.8,
+  rejectsDelayed: 1,
+  /** The queue reads only as far as its workers need, and rejects all jobs unless workers can free the space. */
+  overfull: 1.25,
+  /** Below `featureLevels.packedJobs`, leaders may ignore the ratio, so the coordinator rejects their writes. */
+  rejectsState: 1.4,
+  /** Stands for a node whose memory budget has no reserve left. No other limit reports it. */
+  outOfMemory: 1.5,
+} as const;
 export const queuesPerPageMax = 1_000;
 /** The most memory, approximately, that one coordinator shard uses to list the members of its groups. */
 export const queueMemberBytesMax = 8_388_608;

@@ -83,7 +83,7 @@ test("a full shard rejects new partitions and the growth of large ones, but lets
   const { stateEpoch } = shard.load();
   shard.write(stateEpoch, ...Array.from({ length: queueLimits.guaranteedBlocks + 1 }, (_, index) => block(index)));
   shard.state.bytes += 2 * queueLimits.queueShardBytesMax;
-  shard.state.groups.get("g").bytes += 2 * queueLimits.queueShardBytesMax;
+  shard.state.groups.get("g").bytes += queueLimits.queueShardBytesMax;
   expect(() => shard.load({ groupId: "h" })).toThrow(failure("POLICY_VIOLATION"));
   expect(() => shard.write(stateEpoch, block(100))).toThrow(failure("POLICY_VIOLATION"));
   shard.write(stateEpoch, block(1, 0), block(2, 50));

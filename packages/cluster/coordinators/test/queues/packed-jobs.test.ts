@@ -97,7 +97,7 @@ test("a job that is due at any time within a month is stored in about four bytes
 
 test("more due jobs than the index may hold stay packed, and run in the order of their key", () => {
   const queue = new StoredQueue({ "share.order": "key" }, { isPacked: true });
-  Object.assign(queue.jobs.packing, { dueJobsMax: 100, isExhausted: true });
+  Object.assign(queue.jobs.packing, { dueJobsMax: 100, isOutOfMemory: true });
   queue.append(...range(1_000).map((at) => ({ keyHash: 1, delayMs: 2_000 - at })));
   queue.nowMs += 2_000;
   for (const offset of range(1_000)) {

@@ -14,29 +14,37 @@ const heapBytesOf = { group: 2_500, partition: 600 };
  * How full the shard is for one group; see `queueFills`. A group is not held back for a larger one.
  * @param unread without it, only the stored state counts.
  */
-export function shardFillOf({ bytes, groups, ledger }: ShardState, groupId: string, unread?: UnreadSpace): number {
+export function shardFillOf(state: ShardState, groupId: string, unread?: UnreadSpace): number {
+  const { groups, ledger } = state;
   const own = unread?.of(groupId);
-  const unfinishedMax = ledgerLimits.entryBytesMax / unfinishedEntryBytes / queueFills.stopsReading;
+  const unfinishedMax = ledgerLimits.entryBytesMax / unfinishedEntryBytes / queueFills.overfull;
+  const unfinished = sharedTotal(ledger.unfinished, ledger.groups, (group) => group.unfinished, unfinishedMax);
   const ledgerFill = fairFill(
-    ledger.unfinished + (unread?.total.entries ?? 0),
+    unfinished + (unread?.total.entries ?? 0),
     (ledger.groups.get(groupId)?.unfinished ?? 0) + (own?.entries ?? 0),
     unfinishedMax,
   );
   const stateFill = fairFill(
-    bytes + (unread?.total.bytes ?? 0),
+    sharedBytesOf(state) + (unread?.total.bytes ?? 0),
     (groups.get(groupId)?.bytes ?? 0) + (own?.bytes ?? 0),
     queueLimits.queueShardBytesMax,
   );
   // The ledger enforces its own limit, and keeps a reserve for the slowest partition.
-  return Math.max(stateFill, Math.min(ledgerFill, queueFills.stopsReading));
+  return Math.max(stateFill, Math.min(ledgerFill, queueFills.overfull));
+}
+
+/** The stored bytes that count against every queue of the shard. */
+export function sharedBytesOf({ bytes, groups }: ShardState): number {
+  return sharedTotal(bytes, groups, (group) => group.bytes, queueLimits.queueShardBytesMax);
 }
 
 /** How full a node's memory budget is for a queue that takes `bytes` of it; see `queueFills`. */
 export function memoryFillOf(gate: MemoryGate | undefined, bytes: number): number {
   const isLarge = bytes > queueLimits.smallQueueBytesMax;
+  if (!gate?.wouldReject("growth")) return isLarge && gate?.wouldReject("new") ? queueFills.rejectsDelayed : 0;
   // A small queue reads on, or a few scattered delayed jobs would hold up all of its due ones.
-  if (gate?.wouldReject("growth")) return isLarge ? queueFills.stopsReading : queueFills.rejectsDelayed;
-  return isLarge && gate?.wouldReject("new") ? queueFills.rejectsDelayed : 0;
+  if (!isLarge) return queueFills.rejectsDelayed;
+  return gate.isExhausted() ? queueFills.outOfMemory : queueFills.overfull;
 }
 
 export function memoryOfShard(state: ShardState, unread: Readonly<Space>): MemoryUse {
@@ -65,6 +73,20 @@ export function usageOf({ groups, ledger }: ShardState, groupId: string): QueueU
   return { partitions, stateBytes: group?.bytes ?? 0, entryBytes, noteBytes };
 }
 
+/** A shard's total without what single queues have beyond the overfull stage, for which the others must not pay. */
+function sharedTotal<Group>(
+  total: number,
+  groups: ReadonlyMap<string, Group>,
+  amountOf: (group: Group) => number,
+  max: number,
+): number {
+  const ownMax = max * queueFills.overfull;
+  if (total <= ownMax) return total;
+  let shared = total;
+  for (const group of groups.values()) shared -= Math.max(0, amountOf(group) - ownMax);
+  return shared;
+}
+
 function fairFill(total: number, own: number, max: number): number {
-  return Math.max(Math.min(total, own * queueLimits.fairShares), total / smallQueuesReserve) / max;
+  return Math.max(own, Math.min(total, own * queueLimits.fairShares), total / smallQueuesReserve) / max;
 }

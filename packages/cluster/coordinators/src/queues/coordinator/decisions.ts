@@ -30,7 +30,7 @@ import {
 } from "../limits.ts";
 import { keepable } from "../partition/block-bytes.ts";
 import { hashText } from "../partition/hash.ts";
-import { shardFillOf } from "./capacity.ts";
+import { shardFillOf, sharedBytesOf } from "./capacity.ts";
 import type { QueueRecord } from "./records.ts";
 import { type ShardState, type StoredGroup, type StoredPartition, takeBlocks } from "./state.ts";
 
@@ -170,7 +170,7 @@ export function loadState(
   if (
     partition === undefined &&
     (state.partitionCount >= queuePartitionsPerShardMax ||
-      state.bytes > queueLimits.queueShardBytesMax * smallQueuesReserve)
+      sharedBytesOf(state) > queueLimits.queueShardBytesMax * smallQueuesReserve)
   ) {
     throw shardFull(groupId);
   }
@@ -195,12 +195,14 @@ function* blocksFrom({ blocks }: StoredPartition, start: number): Iterable<Queue
   for (const index of blocks.keysFrom(start)) yield { index, bytes: blocks.get(index)! };
 }
 
+/** @param leadersHeedFill whether every leader acts on the fill that a write returns, so that none must be rejected. */
 export function writeState(
   state: ShardState,
   { groupId, id, stateEpoch, blocks }: QueueStateWrite,
+  leadersHeedFill = false,
 ): Decision<QueueRecord, QueueConfig> {
   const stored = requireEpoch(state, groupId, id, stateEpoch).blocks;
-  if (shardFillOf(state, groupId) >= queueFills.rejectsState) {
+  if (!leadersHeedFill && shardFillOf(state, groupId) >= queueFills.rejectsState) {
     const growth = blocks.reduce(
       (sum, { index, bytes }) => sum + Number(bytes.length > 0) - Number(stored.has(index)),
       0,

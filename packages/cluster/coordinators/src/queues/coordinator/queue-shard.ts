@@ -32,7 +32,7 @@ import type { MemoryGate, MemoryUse, Timer } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../../shard/index.ts";
 import { JobLedger } from "../ledger/job-ledger.ts";
 import type { LedgerOptions } from "../ledger/ledger-keeper.ts";
-import { queueHeartbeatIntervalMs as heartbeatIntervalMs, queuesPerPageMax } from "../limits.ts";
+import { queueHeartbeatIntervalMs as heartbeatIntervalMs, queueFills, queuesPerPageMax } from "../limits.ts";
 import { memoryFillOf, memoryOfShard, type QueueUsage, shardFillOf, usageOf } from "./capacity.ts";
 import {
   alterConfig,
@@ -310,7 +310,7 @@ export class QueueShard {
     return this.ledger
       .write(write, (ledgerRecords) =>
         this.#replicated.execute((state) => {
-          const decision = writeState(state, write);
+          const decision = writeState(state, write, this.#options.image().featureLevel >= featureLevels.packedJobs);
           this.#unread.update(write);
           return ledgerRecords.length === 0
             ? decision
@@ -359,7 +359,8 @@ export class QueueShard {
   #fillOf(groupId: string): number {
     const { state } = this.#replicated;
     const bytes = (state.groups.get(groupId)?.bytes ?? 0) + this.#unread.of(groupId).bytes;
-    return Math.max(shardFillOf(state, groupId, this.#unread), memoryFillOf(this.#options.memory, bytes));
+    const shardFill = Math.min(shardFillOf(state, groupId, this.#unread), queueFills.overfull);
+    return Math.max(shardFill, memoryFillOf(this.#options.memory, bytes));
   }
 
   /**

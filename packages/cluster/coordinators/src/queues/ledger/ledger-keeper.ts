@@ -3,7 +3,7 @@
 
 import type { JobClaims, LogBounds } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
-import { ClusterError, failureOf, type PartitionId, partitionKey } from "@varve/model";
+import { ClusterError, failureOf, featureLevels, type PartitionId, partitionKey } from "@varve/model";
 import { type Clock, type Timer, TimeSlicer } from "@varve/runtime";
 import type { ReplicatedState } from "../../shard/index.ts";
 import type { PartitionKey, QueueRecord } from "../coordinator/records.ts";
@@ -17,7 +17,7 @@ import {
   expireResults,
   forgetFrom,
 } from "./cleanup.ts";
-import type { LedgerGroup, LedgerPartition } from "./ledger-state.ts";
+import { type LedgerGroup, type LedgerPartition, unfinishedEntryBytes } from "./ledger-state.ts";
 import { ledgerBlocksPerStepMax, ledgerLimits, sendTimeSlackMs } from "./limits.ts";
 import { type Period, SendTimes } from "./send-times.ts";
 import { isStarted, settingsOf, storedHead, storedPartition } from "./stored-queue.ts";
@@ -145,13 +145,13 @@ export class LedgerKeeper {
   requireCapacity({ groupId, id, claims }: JobClaims, nowMs: number): void {
     const { ledger } = this.#replicated.state;
     const { entryBytesMax, guaranteedBytes } = ledgerLimits;
-    if (ledger.entryBytes < entryBytesMax || (ledger.groups.get(groupId)?.entryBytes ?? 0) < guaranteedBytes) return;
+    if (this.#limitedBytes < entryBytesMax || (ledger.groups.get(groupId)?.entryBytes ?? 0) < guaranteedBytes) return;
     const times = this.timesOf({ groupId, ...id });
     for (const { offset, timestamp } of claims.slice(0, rejectedRecordsNoted))
       times.note(times.sentMs(offset, timestamp, nowMs));
     const { key } = this.#slowest(groupId, true);
     const isSlowest = key === undefined || partitionKey(key) === partitionKey(id);
-    if (isSlowest && ledger.entryBytes < slowestPartitionShare * entryBytesMax) return;
+    if (isSlowest && this.#limitedBytes < slowestPartitionShare * entryBytesMax) return;
     const topicName = key && this.#options.image().topics.get(key.topicId)?.name;
     const behind = isSlowest ? "" : `, and keeps them for the unread records of ${topicName}-${key.partition}`;
     const largest = this.#largestFirst()[0]?.groupId === groupId ? "this queue" : "another queue";
@@ -187,6 +187,17 @@ export class LedgerKeeper {
     if (steps > 0) await replicated.committed();
   }
 
+  /**
+   * The bytes of entries that count against `entryBytesMax`. No wait frees the entries of delayed jobs, so
+   * unfinished jobs never take the whole limit. `shardFillOf` bounds them, by rejecting new jobs.
+   */
+  get #limitedBytes(): number {
+    const { entryBytes, unfinished } = this.#replicated.state.ledger;
+    if (this.#options.image().featureLevel < featureLevels.packedJobs) return entryBytes;
+    const excessBytes = unfinished * unfinishedEntryBytes - evictionTargetShare * ledgerLimits.entryBytesMax;
+    return entryBytes - Math.max(0, excessBytes);
+  }
+
   async #sweep(): Promise<void> {
     const { state } = this.#replicated;
     const { ledger } = state;
@@ -206,7 +217,7 @@ export class LedgerKeeper {
         await run(expireNotes(state, partition, expiry), () => isStarted(state, key));
       }
     }
-    if (ledger.entryBytes > fullShare * ledgerLimits.entryBytesMax) await this.#evictEntries();
+    if (this.#limitedBytes > fullShare * ledgerLimits.entryBytesMax) await this.#evictEntries();
     for (const groupId of this.#times.keys()) if (!state.groups.has(groupId)) this.#times.delete(groupId);
     for (const groupId of this.evictedAtMs.keys()) if (!state.groups.has(groupId)) this.evictedAtMs.delete(groupId);
   }
@@ -217,7 +228,7 @@ export class LedgerKeeper {
    */
   async #evictEntries(): Promise<void> {
     const { state } = this.#replicated;
-    const isFull = () => state.ledger.entryBytes > evictionTargetShare * ledgerLimits.entryBytesMax;
+    const isFull = () => this.#limitedBytes > evictionTargetShare * ledgerLimits.entryBytesMax;
     for (const group of this.#largestFirst()) {
       const expiry = this.#expiryOf(group, true);
       const cleanups = [...group.partitions.values()].map((partition) => expireEntries(state, partition, expiry));

@@ -18,7 +18,7 @@ export class JobPacking {
   /** While the index has this many jobs that do not wait, due jobs stay packed, and count as delayed. */
   dueJobsMax: number = queueLimits.trackedJobsMax;
   /** Whether the queue must not grow. Blocked jobs then count against `dueJobsMax` too. */
-  isExhausted = false;
+  isOutOfMemory = false;
   /** From this many blocked jobs in the index on, the further jobs of keys with long lines are packed. */
   blockedJobsMax: number = queueLimits.blockedJobsMax;
   readonly #store: JobStore;
@@ -126,7 +126,7 @@ export class JobPacking {
 
   get #hasCapacity(): boolean {
     const { table, delayedCount, blockedCount } = this.#store.index;
-    return table.size - delayedCount - (this.isExhausted ? 0 : blockedCount) < this.dueJobsMax;
+    return table.size - delayedCount - (this.isOutOfMemory ? 0 : blockedCount) < this.dueJobsMax;
   }
 
   #index({ job, rules, isUnregistered }: PackedJob): void {
