@@ -1,10 +1,10 @@
 // What delayed jobs and finished jobs cost a broker as they accumulate.
 
 import { randomBytes } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { globSync, readFileSync, statSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect } from "@varve/client";
-import type { Offset } from "@varve/model";
+import { type Offset, queueTopicName } from "@varve/model";
 import { type BrokerOptions, retry } from "../../broker-process.ts";
 import { spawnProbedBroker } from "../../probed-broker.ts";
 import { type Row, rowOfPairs } from "../../row.ts";
@@ -79,25 +79,35 @@ export const ageingResults: Row = rowOfPairs(
   {
     name: "ageing-results",
     about: "a start until the queue responds, after 400,000 jobs whose results have expired, against 40,000",
-    measures: { start: { unit: "s of CPU", goal: { kind: "ratio at most", ratio: 1.3 } } },
+    measures: {
+      start: { unit: "s of CPU", goal: { kind: "ratio at most", ratio: 1.3 } },
+      log: { unit: "kB", goal: { kind: "at most", value: 1_000 } },
+    },
     pairs: 1,
     longSeconds: 1,
   },
   async ({ directory, isQuick }) => {
-    const startSecondsAfter = async (count: number) => {
+    const startAfter = async (count: number) => {
       await using first = await startQueue({ directory });
       await first.work();
       await first.add(count, () => ({}));
       await first.runOne();
-      // Without a deduplication window, the endings of jobs are kept for two minutes. A compaction may follow.
-      await delay(isQuick ? 0 : 460_000);
+      // Without a deduplication window, the endings of jobs are kept for two minutes. Two checks of the
+      // log cleaner later, the shard has been seen to be quiet, and is compacted.
+      await delay(isQuick ? 0 : 165_000);
       await using second = await first.restart();
       await retry(() => second.varve.admin.queues.describe("q"));
-      return second.broker.cpuSeconds();
+      const seconds = second.broker.cpuSeconds();
+      const { topicId } = await second.varve.admin.describeTopic(queueTopicName);
+      const segments = globSync(`${second.broker.dataDirectory}/**/${topicId}-*/*.log`);
+      return { seconds, kilobytes: segments.reduce((sum, path) => sum + statSync(path).size, 0) / 1_000 };
     };
     const count = isQuick ? 1_000 : 40_000;
-    const [floor, value] = await Promise.all([startSecondsAfter(count), startSecondsAfter(10 * count)]);
-    return { start: { floor, value } };
+    const [floor, value] = await Promise.all([startAfter(count), startAfter(10 * count)]);
+    return {
+      start: { floor: floor.seconds, value: value.seconds },
+      log: { floor: floor.kilobytes, value: value.kilobytes },
+    };
   },
 );
 

@@ -22,6 +22,7 @@ import type { LocalFinding } from "../health/health-sources.ts";
 import { unloadableFinding } from "../health/state-findings.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { closedFailure } from "../partitions.ts";
+import { CompactionAdvice } from "./compaction-advice.ts";
 import { belowMinInSync, coordinatorLog } from "./coordinator-log.ts";
 import { createStateTopic, missingReplicas, type StateTopic } from "./state-topic.ts";
 
@@ -40,6 +41,8 @@ export interface ShardSource<Shard> {
   /** What a shard holds, for log lines: "groups". */
   readonly entries: string;
   count(shard: Shard): number;
+  /** The approximate size of a shard's state. If given, a log that is mostly garbage is compacted early. */
+  liveBytes?(shard: Shard): number;
   load(log: CoordinatorLog, place: { readonly partition: number; readonly leaderEpoch: number }): Promise<Shard>;
 }
 
@@ -242,7 +245,7 @@ export class ShardHost<Shard extends HostedShard> {
   /** Runs one shard from load to unload. */
   async #host(partition: Partition, leadership: Leadership): Promise<void> {
     const fields = { partition: partition.id.partition, leaderEpoch: leadership.leaderEpoch };
-    const { entries, count } = this.#source;
+    const { entries, count, liveBytes } = this.#source;
     const unload = new AbortController();
     const { signal } = unload;
     // Every write reads `signal.aborted`, which is slow on the result of `AbortSignal.any`.
@@ -271,6 +274,10 @@ export class ShardHost<Shard extends HostedShard> {
       closed.throwIfAborted();
       this.#failures.delete(leadership);
       this.#slots.set(partition, { kind: "loaded", shard, log });
+      if (liveBytes !== undefined) {
+        const [advice, loaded] = [new CompactionAdvice(), shard];
+        partition.log.adviseCompaction(() => advice.shouldCompact(partition.log.byteLength, liveBytes(loaded)));
+      }
       shard.topicsChanged?.();
       shard.brokersChanged?.();
       if (count(shard) > 0) this.#logger.info(`loaded ${entries}`, { ...fields, [entries]: count(shard) });
@@ -291,6 +298,7 @@ export class ShardHost<Shard extends HostedShard> {
     } finally {
       ended();
       stopListening();
+      partition.log.adviseCompaction(undefined);
       this.#unloads.delete(unload);
       this.#slots.delete(partition);
       this.#reconcileLater();

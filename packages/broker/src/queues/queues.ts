@@ -70,6 +70,7 @@ export function createQueues(
     },
     entries: "queues",
     count: (shard) => shard.groupCount,
+    liveBytes: ({ usage }) => usage.stateBytes + usage.entryBytes + usage.noteBytes,
     load: (log) =>
       QueueShard.load(log, {
         clock,

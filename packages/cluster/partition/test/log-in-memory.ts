@@ -156,6 +156,8 @@ export class LogInMemory implements PartitionLog {
 
   noteReplicaCleaning(): void {}
 
+  adviseCompaction(): void {}
+
   noteHighWatermark(highWatermark: Offset): void {
     this.highWatermark = highWatermark;
   }

@@ -228,6 +228,11 @@ export interface PartitionLog {
   readonly cleaning: CleaningProgress;
   /** Replaces what the cleaner knows of the replicas. While it is undefined, no tombstone expires. */
   noteReplicaCleaning(replicas: ReplicaCleaning | undefined): void;
+  /**
+   * Sets or clears a function that the cleaner calls at each check. If it returns true, all committed records are
+   * compacted, whatever the dirty ratio, and also those of the active segment.
+   */
+  adviseCompaction(shouldCompact: (() => boolean) | undefined): void;
 
   /**
    * Sets or clears the one listener, called synchronously when `durableEnd` or `cleaning` advances.

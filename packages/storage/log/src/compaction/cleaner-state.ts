@@ -32,6 +32,10 @@ export class CleanerState implements CleaningProgress {
   sealedOffset: Offset = offsetZero;
   /** The leader's latest summary of all replicas. */
   replicas: ReplicaCleaning | undefined;
+  /** See `PartitionLog.adviseCompaction`. */
+  shouldCompact: (() => boolean) | undefined;
+  /** The high watermark when `shouldCompact` last returned true. */
+  advisedOffset: Offset = offsetZero;
   /** Bases of merged segments whose files still have to be deleted. */
   obsolete: Offset[] = [];
   /** Counts the calls of `abortPass`. */
@@ -99,6 +103,7 @@ export class CleanerState implements CleaningProgress {
     this.checkpoint = neverCleaned;
     this.targetOffset = offsetZero;
     this.sealedOffset = offsetZero;
+    this.advisedOffset = offsetZero;
     this.replicas = undefined;
     if (this.#mayHaveFile) await unlinkIfExists(this.#ports.disk, this.#path);
     this.#mayHaveFile = false;

@@ -74,6 +74,7 @@ class Pass {
     const nowMs = deletionTimeMs(clock);
     // A new tombstone must still get its full time once deletions catch up with the wall clock.
     const delayMs = Math.max(0, wallMs - nowMs);
+    if (state.cleaner.shouldCompact?.()) state.cleaner.advisedOffset = host.highWatermark();
     if (needsRoll(state, nowMs, host.highWatermark())) await host.roll();
     const { generation } = state;
     const target = await this.#plan(nowMs);

@@ -20,9 +20,8 @@ export function needsRoll(state: LogState, nowMs: number, highWatermark: Offset)
   const { active, config, cleaner } = state;
   if (active.bytes === 0 || isCatchingUp(state, highWatermark)) return false;
   if (cleaner.targetOffset > active.base) return true;
-  return (
-    isCompacted(config) && nowMs - active.openedMs > Math.min(config["segment.ms"], config["max.compaction.lag.ms"])
-  );
+  const ageMsMax = Math.min(config["segment.ms"], config["max.compaction.lag.ms"]);
+  return isCompacted(config) && (cleaner.advisedOffset > active.base || nowMs - active.openedMs > ageMsMax);
 }
 
 /**
@@ -66,6 +65,7 @@ export async function dueOffset(
   if (expiry !== undefined && expiry.timeMs <= nowMs && expiry.offset < cleaner.cleanedByAll) return end;
   if (dirtyBytes === 0) return undefined;
   const isDue =
+    cleaner.advisedOffset > dirtyFrom ||
     dirtyBytes >= totalBytes * config["min.cleanable.dirty.ratio"] ||
     (await exceedsMaxLag(state, dirtyFrom, end, nowMs));
   return isDue ? end : undefined;

@@ -264,6 +264,10 @@ export class JournaledLog implements PartitionLog {
     this.segments.cleaner.followReplicas(this.#highWatermark);
   }
 
+  adviseCompaction(shouldCompact: (() => boolean) | undefined): void {
+    this.segments.cleaner.shouldCompact = shouldCompact;
+  }
+
   onDurable(listener: (() => void) | undefined): void {
     this.#listener = listener;
   }

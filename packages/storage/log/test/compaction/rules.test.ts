@@ -115,6 +115,17 @@ test("the dirty ratio and both lags decide when a log is compacted", () =>
     },
   ));
 
+test("advice compacts the active segment too, below the dirty ratio, and only once", () =>
+  withLog({ "min.cleanable.dirty.ratio": 0.9, "max.compaction.lag.ms": 60_000 }, async ({ log, nowMs, clean }) => {
+    await fill(log, 40, 40, nowMs);
+    await clean();
+    await fill(log, 3, 40, nowMs);
+    const advice = [false, true, false];
+    log.adviseCompaction(() => advice.shift()!);
+    expect([await clean(), await clean(), await clean()]).toEqual([0, 1, 0]);
+    expect(await offsetsOf(log)).toHaveLength(40);
+  }));
+
 test.each([1000, Number.MAX_SAFE_INTEGER])("a tombstone stays for delete.retention.ms=%i", (retentionMs) =>
   withLog({ "delete.retention.ms": retentionMs }, async ({ log, nowMs, clean }) => {
     await append(
