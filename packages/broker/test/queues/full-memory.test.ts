@@ -90,3 +90,14 @@ test.each(["more memory", "a purge"])(
       { controller: controllerWith(1, featureLevels.packedJobs) },
     ),
 );
+
+test("a deleted queue frees its leader's memory at once", () =>
+  withQueues(async (rig) => {
+    await rig.send([{ headers: { "varve.deliver.at": Math.ceil(rig.clock.wallMs()) + 3_600_000 } }]);
+    expect(await rig.values()).toEqual([]);
+    await rig.sleep(20_000);
+    expect(rig.broker.memory.use("queues").heapBytes).toBeGreaterThan(20_000);
+    await rig.api.deleteQueue("g", undefined, undefined, signal);
+    await rig.sleep(100);
+    expect(rig.broker.memory.use("queues").heapBytes).toBe(0);
+  }));

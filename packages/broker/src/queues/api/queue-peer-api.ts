@@ -84,9 +84,12 @@ export function queuePeerApi(
     },
     async deleteQueue(groupId, topicIds, ifOwner, signal) {
       const shard = await confirmed(shardOf(groupId), signal);
-      const reserved = shard.isReserved(groupId) && { groupId, topicIds: topicIds ?? shard.topicIdsOf(groupId) };
+      const isReserved = shard.isReserved(groupId);
+      const deleted = { groupId, topicIds: topicIds ?? shard.topicIdsOf(groupId) };
       await shard.delete(groupId, topicIds, ifOwner);
-      if (reserved) await pushChange(context, reserved, true, signal);
+      if (isReserved) await pushChange(context, deleted, true, signal);
+      // This only frees the leaders' memory, so an unreachable one must not delay the response.
+      else pushChange(context, deleted, false, context.signal).catch(failureOf);
     },
     listShardQueues: async (partition, after) => host.shard(partition).list(after),
     queueReaders: async (shard, id, includesStrict, signal) =>
