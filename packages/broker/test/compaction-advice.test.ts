@@ -10,7 +10,14 @@ function adviceAt(...checks: [number, number][]): boolean[] {
 }
 
 test("a burst is compacted when it ends, and again when its state has expired", () => {
-  expect(adviceAt([10, 2], [30, 8], [30, 8], [9, 8], [9.05, 0], [1, 0])).toEqual([false, false, true, false, true, false]);
+  expect(adviceAt([10, 2], [30, 8], [30, 8], [9, 8], [9.05, 0], [1, 0])).toEqual([
+    false,
+    false,
+    true,
+    false,
+    true,
+    false,
+  ]);
 });
 
 test("a small log, and one that is mostly live, are left alone", () => {
@@ -18,5 +25,13 @@ test("a small log, and one that is mostly live, are left alone", () => {
 });
 
 test("a log of retained tombstones is compacted again only when it has doubled", () => {
-  expect(adviceAt([5, 0], [5, 0], [4, 0], [7, 0], [7, 0], [8, 0], [8, 0])).toEqual([false, true, false, false, false, false, true]);
+  expect(adviceAt([5, 0], [5, 0], [4, 0], [7, 0], [7, 0], [8, 0], [8, 0])).toEqual([
+    false,
+    true,
+    false,
+    false,
+    false,
+    false,
+    true,
+  ]);
 });

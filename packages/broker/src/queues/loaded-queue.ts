@@ -15,17 +15,16 @@ import { Throttle } from "./delivery/throttle.ts";
 import { queueIdleMsMax, queueTickMs } from "./limits.ts";
 import { StatusReader } from "./monitoring/status-reader.ts";
 import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
-import { BackgroundReader } from "./reading/background-reader.ts";
-import { ExpiryReader } from "./reading/expiry-reader.ts";
+import { BackgroundReads } from "./reading/background-reads.ts";
 import { QueueSource, type Reading } from "./reading/queue-source.ts";
 import { RecordCache } from "./reading/record-cache.ts";
 import type { LockedRange } from "./reading/record-run.ts";
 import { ScanPace } from "./reading/scan-pace.ts";
 import { SlowRead } from "./reading/slow-read.ts";
-import { withInherited } from "./state/inherited-config.ts";
+import { EffectiveConfig } from "./state/inherited-config.ts";
 import { Reservation } from "./state/reservation.ts";
 import { ReservationHandover } from "./state/reservation-handover.ts";
-import { enableStoredForms, StateWriter } from "./state/state-writer.ts";
+import { StateWriter } from "./state/state-writer.ts";
 
 export interface LoadedQueueOptions {
   /**
@@ -91,9 +90,7 @@ export class LoadedQueue {
   readonly #writer: StateWriter;
   readonly #reservation: Reservation;
   readonly #deadLetters: DeadLetters;
-  readonly #expiries: ExpiryReader;
-  readonly #duplicates: BackgroundReader;
-  readonly #delays: BackgroundReader;
+  readonly #background: BackgroundReads;
   readonly #statuses: StatusReader;
   readonly #pace: ScanPace;
   /**
@@ -108,11 +105,7 @@ export class LoadedQueue {
    * suspected of crashing workers.
    */
   suspectMs: number = Number.NEGATIVE_INFINITY;
-  #config: QueueConfig;
-  /** The group's own settings, without cluster defaults, from which `#config` was last derived. */
-  #ownConfig: QueueConfig | undefined;
-  /** The metadata image that supplied the cluster defaults in `#config`. */
-  #configImage: object | undefined;
+  readonly #config: EffectiveConfig;
   #timer: { readonly handle: Timer; readonly atMs: number } | undefined;
   #lastUseMs = 0;
 
@@ -120,10 +113,10 @@ export class LoadedQueue {
     this.place = place;
     this.#context = context;
     this.#options = options;
-    this.#config = withInherited(context.broker, options.config);
+    this.#config = new EffectiveConfig(context.broker, options.config);
     this.#pace = new ScanPace(context.broker, this);
     this.#cache = new RecordCache(context.cacheBudget);
-    this.jobs = new JobQueue(parseQueueConfig(this.#config), {
+    this.jobs = new JobQueue(parseQueueConfig(this.#config.current), {
       count: (event, jobs) => context.metrics.jobs.add(jobs, { event }),
       finished: (offset, ending, isTracked, last) => {
         this.#cache.delete(offset);
@@ -133,7 +126,7 @@ export class LoadedQueue {
       admitted: (offset, entry) => this.tracker.admitted(offset, entry),
       succeededBy: (offset, nextOffset) => this.tracker.succeededBy(offset, nextOffset),
     });
-    enableStoredForms(this.jobs, context.broker.metadata.image.featureLevel);
+    this.jobs.forms.enable(context.broker.metadata.image.featureLevel);
     const { clock, memory } = context.broker;
     this.unread = new DelayCounter(context, place, this.jobs);
     const loadedMs = clock.monotonicMs();
@@ -161,24 +154,8 @@ export class LoadedQueue {
     });
     this.handover = new ReservationHandover(context, this, this.#reservation, this.#writer);
     this.#deadLetters = new DeadLetters(context, place, this.jobs, this.source, () => this.commit());
-    this.#expiries = new ExpiryReader(this, context.broker.clock);
-    const read = () => this.#readInBackground();
-    // A record is a duplicate only if its original is unfinished when it is read, so it must be read on
-    // arrival.
-    this.#duplicates = new BackgroundReader(clock, () => this.jobs.hasDeduplication && this.canReadAhead, read);
-    // A full queue accepts no more delayed jobs, and must not claim more memory for those that it has.
-    const needsCount = () => this.unread.isBehind && this.capacity.fill < queueFills.rejectsDelayed;
-    this.#delays = new BackgroundReader(clock, needsCount, () => this.#countDelays());
-    // Unread records that the filter excludes would count as jobs, and hold retention back. Unread
-    // delayed jobs would count as ready.
-    const needsReading = () =>
-      this.jobs.settings["share.filter"] !== "" || this.jobs.counts.jobs > this.jobs.counts.locked;
-    const backlogReader = new BackgroundReader(
-      clock,
-      () => needsReading() && this.canScan && !this.jobs.hasCandidates(instant(clock)),
-      read,
-    );
-    this.#statuses = new StatusReader(context, this, this.#deadLetters, backlogReader);
+    this.#background = new BackgroundReads(clock, this);
+    this.#statuses = new StatusReader(context, this, this.#deadLetters, this.#background.backlog);
     place.signal.addEventListener("abort", () => context.capacity.update(this.capacity));
   }
 
@@ -190,14 +167,12 @@ export class LoadedQueue {
       // The wait for the next write starts as soon as a record arrives, even before its job is delivered.
       if (this.#reservation.isOpen) this.#storeSoon();
       this.wakeNext();
-      this.#expiries.schedule();
-      this.#duplicates.start();
-      this.#delays.start();
+      this.#background.start();
     });
     signal.addEventListener("abort", () => {
       stopListening();
       this.#timer?.handle.cancel();
-      this.#expiries.stop();
+      this.#background.expiries.stop();
       this.#cache.clear();
       for (const wake of this.waiters.keys()) wake();
       this.handover.release().catch(failureOf);
@@ -261,9 +236,7 @@ export class LoadedQueue {
     if (this.place.signal.aborted) return;
     this.#context.capacity.update(this.capacity);
     this.#deadLetters.start();
-    this.#expiries.schedule();
-    this.#duplicates.start();
-    this.#delays.start();
+    this.#background.start();
     this.#schedule();
     // Last, or a throttle that ends just now would neither set the timer nor wake a poll.
     this.wakeNext();
@@ -396,19 +369,6 @@ export class LoadedQueue {
     return offset as Offset;
   }
 
-  async #readInBackground(): Promise<void> {
-    await this.scan({ isAhead: this.jobs.hasCandidates(this.advance()) });
-    this.changed();
-  }
-
-  async #countDelays(): Promise<void> {
-    this.advance();
-    const { jobs } = this.unread.cost;
-    await this.unread.step();
-    // The write tells the coordinator of the new jobs, and its response says whether more will fit.
-    if (this.unread.cost.jobs > jobs) await this.commit();
-  }
-
   #storeMany(): Reading {
     this.#context.capacity.update(this.capacity);
     return this.#writer.unsentRecords >= unstoredRecordsMax ? this.commit() : undefined;
@@ -421,15 +381,10 @@ export class LoadedQueue {
   }
 
   #configure(own: QueueConfig): void {
-    const { image } = this.#context.broker.metadata;
-    if (own === this.#ownConfig && image === this.#configImage) return;
-    this.#ownConfig = own;
-    this.#configImage = image;
-    const config = withInherited(this.#context.broker, own);
-    if (config.size === this.#config.size && [...config].every(([key, value]) => this.#config.get(key) === value))
-      return;
-    if (config.get("share.filter") !== this.#config.get("share.filter")) this.unread.restart();
-    this.#config = config;
+    const before = this.#config.current;
+    if (!this.#config.update(own)) return;
+    const config = this.#config.current;
+    if (config.get("share.filter") !== before.get("share.filter")) this.unread.restart();
     this.throttle.endWait(this.#context.broker.clock.monotonicMs());
     this.jobs.configure(parseQueueConfig(config));
     this.changed();
@@ -480,7 +435,7 @@ export class LoadedQueue {
       this.commit().catch(failureOf);
     } else if (locked + dead + this.waiters.size > 0 || monotonicMs < this.#lastUseMs + queueIdleMsMax) this.changed();
     // Only a loaded queue notices a new record that expires. The write tells if the group was deleted.
-    else if (this.#expiries.isEnabled) {
+    else if (this.#background.expiries.isEnabled) {
       this.markUsed();
       this.commit().catch(failureOf);
     } else this.#options.unload(new ClusterError("FENCED_STATE_EPOCH", "the queue was idle"));

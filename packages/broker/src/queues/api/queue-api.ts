@@ -175,7 +175,7 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
     },
     releaseMember(groupId, memberId) {
       for (const queue of registry.ofGroup(groupId)) {
-        queue.jobs.releaseMember(memberId, instant(broker.clock));
+        queue.jobs.members.release(memberId, instant(broker.clock));
         if (queue.jobs.hasChanges) queue.commit().catch(failureOf);
       }
     },

@@ -40,7 +40,7 @@ export class RevocationWaits {
       };
       const check = () => {
         if (signal.aborted || closing.aborted) return end(false);
-        const notices = this.#registry.ofGroup(groupId).map(({ jobs }) => jobs.takeRevocationNotice(memberId));
+        const notices = this.#registry.ofGroup(groupId).map(({ jobs }) => jobs.members.takeRevocationNotice(memberId));
         if (notices.includes(true)) end(true);
       };
       const timer = broker.clock.setTimer(Math.min(maxWaitMs, revocationWaitMsMax), () => end(false));

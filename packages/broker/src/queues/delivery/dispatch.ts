@@ -178,7 +178,7 @@ export class Dispatch {
     try {
       // Advancing first finds the locks that have expired since the queue's last tick.
       queue.jobs.times.noteUse(queue.advance());
-      if (request.retry && !isSuperseded()) queue.jobs.returnAll(request.memberId, queue.advance());
+      if (request.retry && !isSuperseded()) queue.jobs.members.returnAll(request.memberId, queue.advance());
       return new PartitionAcquire(queue, request, this.#clock, isSuperseded, this.#remoteWait);
     } catch (error) {
       return { error };

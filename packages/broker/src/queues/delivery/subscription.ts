@@ -106,7 +106,7 @@ export class Subscription implements JobSubscription {
       if (request.onlyReturns) holds.admitReturn(memberId, generation);
       else holds.add(this.#hold!, queue);
       queue.listings.set(memberId, queue.listings.of(memberId) + 1);
-      queue.jobs.returnAll(memberId, queue.advance(), (offset, count) => isReceived(ranges, offset, count));
+      queue.jobs.members.returnAll(memberId, queue.advance(), (offset, count) => isReceived(ranges, offset, count));
       if (queue.jobs.hasChanges) await queue.commit();
     };
     this.#creditSource.isListing = true;

@@ -73,7 +73,7 @@ export class ReservationHandover {
   returnReserved(leaderEpoch: number, from: number): void {
     if (leaderEpoch + 1 !== this.#queue.place.leadership.leaderEpoch) return;
     const end = this.#reservation.predecessorsEnd;
-    this.#queue.jobs.returnAll(undefined, this.#queue.advance(), (offset) => offset < from || offset >= end);
+    this.#queue.jobs.members.returnAll(undefined, this.#queue.advance(), (offset) => offset < from || offset >= end);
   }
 
   /**

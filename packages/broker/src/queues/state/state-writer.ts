@@ -2,7 +2,6 @@
 
 import type { WrittenQueueState } from "@varve/api";
 import type { JobQueue, UnreadCost } from "@varve/coordinators";
-import { featureLevels } from "@varve/model";
 import { takeJobChanges } from "../../jobs/job-changes.ts";
 import type { JobTracker } from "../../jobs/job-tracker.ts";
 import { instant, type QueueContext, type QueuePlace } from "../queue-context.ts";
@@ -93,7 +92,7 @@ export class StateWriter {
     const { place, jobs, source, tracker, unread } = this.#queue;
     const { groupId, partition, signal } = place;
     signal.throwIfAborted();
-    enableStoredForms(jobs, this.#context.broker.metadata.image.featureLevel);
+    jobs.forms.enable(this.#context.broker.metadata.image.featureLevel);
     this.#sentReadOffset = jobs.head.readOffset;
     const now = instant(this.#context.broker.clock);
     const isDrained = !source.hasUnread && !jobs.hasCandidates(now);
@@ -121,14 +120,4 @@ export class StateWriter {
     this.durableReadOffset = this.#sentReadOffset;
     if (hasBlocks) this.#reservation.stored(reserving);
   }
-}
-
-/** Lets the queue store the fields that every broker at the cluster's feature level can read. */
-export function enableStoredForms(jobs: JobQueue, featureLevel: number): void {
-  if (featureLevel >= featureLevels.jobs) jobs.storeAllCounters();
-  if (featureLevel >= featureLevels.jobHandovers) jobs.storeRevokedJobs();
-  if (featureLevel >= featureLevels.orphanedLocks) jobs.storeHolders();
-  if (featureLevel >= featureLevels.inheritedWaits) jobs.storeWaits();
-  if (featureLevel >= featureLevels.storedRuns) jobs.storeRuns();
-  if (featureLevel >= featureLevels.packedJobs) jobs.packJobs();
 }

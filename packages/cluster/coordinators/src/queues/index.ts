@@ -18,7 +18,6 @@ export {
 export { hashBytes, hashText } from "./partition/hash.ts";
 export type { Instant } from "./partition/instant.ts";
 export type { JobEvent, JobQueueObserver, LastDelivery } from "./partition/job-endings.ts";
-export type { Selection } from "./partition/job-index.ts";
 export { JobQueue } from "./partition/job-queue.ts";
 export { heapBytesOf, summaryOf } from "./partition/job-status.ts";
 export { KeyWindow } from "./partition/key-window.ts";
@@ -27,4 +26,5 @@ export { isReservable, type JobSource, type NewJob, ruleHeaders, toJob, traitsOf
 export { OffsetMap } from "./partition/offset-map.ts";
 export { ReadyView } from "./partition/ready-view.ts";
 export { type RecordRules, recordRulesOf } from "./partition/record-rules.ts";
+export type { Selection } from "./partition/selection.ts";
 export { type UnreadCost, UnreadDelays } from "./partition/unread-delays.ts";

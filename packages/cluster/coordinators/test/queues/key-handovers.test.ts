@@ -19,7 +19,7 @@ function orderedQueue(jobs: number, config: object = {}): StoredQueue {
 }
 
 function failOver(queue: StoredQueue): void {
-  queue.jobs.storeRevokedJobs();
+  queue.jobs.forms.storesRevoked = true;
   queue.store();
   queue.reload();
 }
@@ -42,11 +42,11 @@ test("a cancelled job holds its key while its own worker renews it, and until it
   expect(queue.acquire("b", 3)).toEqual([2]);
 });
 
-test.each(["releaseMember", "returnAll"])("%s frees the key of the member's cancelled job", (method) => {
+test.each(["release", "returnAll"])("%s frees the key of the member's cancelled job", (method) => {
   const queue = orderedQueue(2);
   queue.acquire("a", 1);
   queue.jobs.edits.change(0, "abort", queue.nowMs);
-  queue.jobs[method]("a", queue.now);
+  queue.jobs.members[method]("a", queue.now);
   expect(queue.acquire("b", 1)).toEqual([1]);
 });
 

@@ -19,7 +19,7 @@ export class StoredQueue {
   constructor(config: Record<string, string | number> = {}, { isPacked = false, observer = {} } = {}) {
     this.#create = (settings) => {
       const jobs = new JobQueue(settings, { ...silent, ...observer });
-      if (this.isPacked) jobs.packJobs();
+      if (this.isPacked) jobs.forms.packsJobs = true;
       return jobs;
     };
     this.isPacked = isPacked;

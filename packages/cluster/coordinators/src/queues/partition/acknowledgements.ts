@@ -5,7 +5,7 @@ import { appended, type Failure, type QueueSettings, type Revocation, revocation
 import { afterInterruption, backoffMsOf, countsExpiries, excusedAfterExpiry, isExhausted } from "./attempts.ts";
 import { isAwaited } from "./early-accepts.ts";
 import type { Instant } from "./instant.ts";
-import type { JobFailure } from "./job-index.ts";
+import type { JobFailure } from "./job-failures.ts";
 import { withRetryRules } from "./job-rules.ts";
 import type { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";

@@ -5,7 +5,7 @@ import type { JobState, QueueStateBlock } from "@varve/api";
 import type { Revocation } from "@varve/model";
 import { decoding, writer } from "./block-bytes.ts";
 import type { LetterTarget } from "./dead-letter.ts";
-import type { JobFailure } from "./job-index.ts";
+import type { JobFailure } from "./job-failures.ts";
 import type { JobRules } from "./job-rules.ts";
 import { blockOffsets, type Job } from "./job-table.ts";
 import type { Lock } from "./locks.ts";

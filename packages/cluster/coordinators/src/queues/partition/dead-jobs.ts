@@ -3,7 +3,7 @@
 import type { Acknowledgements } from "./acknowledgements.ts";
 import type { LetterTarget } from "./dead-letter.ts";
 import type { JobEndings } from "./job-endings.ts";
-import type { JobFailure } from "./job-index.ts";
+import type { JobFailure } from "./job-failures.ts";
 import type { JobStore } from "./job-store.ts";
 
 export interface DeadJob extends JobFailure {

@@ -1,19 +1,19 @@
 // Keeps every unfinished job in the one index that its state calls for, so that finding the next
 // job to deliver, expire or dead-letter never scans the backlog.
 
-import { deadLetterCauseLengthMax, deadLetterStackLengthMax, invariant, type QueueSettings } from "@varve/model";
-import { deadCauseCharactersMax, deadStackCharactersMax, hotKeysMax, queueLimits, stepJobs } from "../limits.ts";
-import type { LetterTarget } from "./dead-letter.ts";
+import { invariant, type QueueSettings } from "@varve/model";
+import { hotKeysMax, queueLimits, stepJobs } from "../limits.ts";
 import { EarlyAccepts } from "./early-accepts.ts";
+import { type JobFailure, JobFailures } from "./job-failures.ts";
 import { RuleIndex } from "./job-rules.ts";
 import { type Job, JobTable } from "./job-table.ts";
-import { type Backlog, KeyBacklogs } from "./key-backlogs.ts";
+import { KeyBacklogs, type Refill } from "./key-backlogs.ts";
 import { KeyGate } from "./key-gate.ts";
-import type { KeyBatching } from "./key-order.ts";
 import type { KeyWindow } from "./key-window.ts";
 import { acceptedLock, type Lock, Locks } from "./locks.ts";
 import type { ReadyView } from "./ready-view.ts";
 import { type RevokedJob, RevokedJobs } from "./revoked-jobs.ts";
+import { nextFollower, type Selection } from "./selection.ts";
 import { SweptHeap } from "./swept-heap.ts";
 
 /**
@@ -21,40 +21,6 @@ import { SweptHeap } from "./swept-heap.ts";
  * stops here.
  */
 const deliveryCountMax = 32_767;
-const causeNotKept: JobFailure = { cause: "the cause was not kept, because too many dead letters were waiting" };
-
-/** Why a job has failed for good. It is kept until the job's dead letter is written. */
-export interface JobFailure {
-  readonly cause: string;
-  /**
-   * The stack trace of the handler's error. It is not stored, so a new leader writes the dead letter
-   * without it.
-   */
-  readonly stack?: string | undefined;
-  /** The partition chosen for the job's dead letter. Once this is set, the letter may already have been sent. */
-  readonly target?: LetterTarget | undefined;
-}
-
-/** The options of an acquire request that decide which jobs it may lock. */
-export interface Selection {
-  /** The ready jobs that match the request's filter, if it has one. */
-  readonly view?: ReadyView | undefined;
-  /** Set if the request may lock several jobs of one key although the queue is ordered by key. */
-  readonly keyBatching?: KeyBatching | undefined;
-  /** Whether a key's first job may be delivered again while later jobs of that key are still locked. */
-  readonly ignoresLaterLocks?: boolean | undefined;
-  /**
-   * Restricts the request to jobs with the same record keys as jobs that the worker is already running.
-   * `offsets` are those running jobs, and `owner` is the hash of the worker's member id.
-   */
-  readonly follows?: { readonly owner: number; readonly offsets: readonly number[] } | undefined;
-}
-
-/**
- * Adds the next packed jobs of a key's backlog to the index.
- * @param isOptional whether the backlog's front job still waits, so that nothing needs to be added yet.
- */
-export type Refill = (backlog: Backlog, isOptional: boolean) => void;
 
 /**
  * The unfinished jobs of a queue partition, indexed by state. A job is in exactly one state:
@@ -83,11 +49,12 @@ export class JobIndex {
    */
   readonly revoked: RevokedJobs = new RevokedJobs();
   readonly earlyAccepts: EarlyAccepts = new EarlyAccepts();
+  readonly #failures = new JobFailures();
   /**
    * The errors of the jobs that wait to be dead-lettered, by offset, in the order in which their dead
    * letters are to be written.
    */
-  readonly dead: Map<number, JobFailure> = new Map();
+  readonly dead: Map<number, JobFailure> = this.#failures.byOffset;
   /**
    * For each filter that workers use, the ready jobs that may match it. Each is told of every job that
    * becomes ready.
@@ -108,8 +75,6 @@ export class JobIndex {
   #blockedCount = 0;
   /** The offset from which blocked jobs must still be made ready, after the rules per key have changed. */
   #unblockFrom: number | undefined;
-  #causeCharacters = 0;
-  #stackCharacters = 0;
 
   constructor(keyWindow: KeyWindow, refill: Refill) {
     this.#refill = refill;
@@ -260,7 +225,7 @@ export class JobIndex {
     // A due job that is still to be promoted may precede the ready jobs of its key.
     if (this.keys.order !== undefined && this.nextDueMs <= nowMs) return undefined;
     if (this.nextExpiryMs <= nowMs || this.#unblockFrom !== undefined) return undefined;
-    if (follows !== undefined) return this.#follower(follows.owner, follows.offsets);
+    if (follows !== undefined) return nextFollower(this, follows);
     const ready = view?.candidates ?? this.#ready;
     for (let step = 0; step < stepJobs; step += 1) {
       if (view?.fill(this.table, this.rules)) {
@@ -383,12 +348,7 @@ export class JobIndex {
     this.table.delete(offset, count);
     if (job.state === "delayed") this.#delayedCount -= 1;
     if (job.state === "blocked") this.#blockedCount -= 1;
-    if (job.state === "dead") {
-      const { cause, stack = "" } = this.dead.get(offset)!;
-      this.#causeCharacters -= cause.length;
-      this.#stackCharacters -= stack.length;
-      this.dead.delete(offset);
-    }
+    if (job.state === "dead") this.#failures.delete(offset);
     for (let index = 0; index < count; index += 1) this.locks.delete(offset + index);
     if (this.rules.size > 0 && this.revoked.get(offset) === undefined)
       for (let index = 0; index < count; index += 1) this.#deleteRules(offset + index);
@@ -431,23 +391,6 @@ export class JobIndex {
     this.#unblockFrom = undefined;
   }
 
-  #follower(owner: number, offsets: readonly number[]): Job | undefined {
-    const isOwn = ({ offset }: Job) => this.locks.ownerOf(offset) === owner;
-    for (const offset of offsets) {
-      const held = this.table.get(offset);
-      const job = held !== undefined && isOwn(held) ? this.keys.follower(held.keyHash, owner, isOwn) : undefined;
-      if (job !== undefined && !this.#hasReadyBacklog(job.keyHash)) return job;
-    }
-    return undefined;
-  }
-
-  /** Whether jobs that were just unpacked have yet to join the key's line, so that its next job is unknown. */
-  #hasReadyBacklog(keyHash: number): boolean {
-    for (const { frontOffset } of this.backlogs.ofKey(keyHash))
-      if (this.table.get(frontOffset)!.state === "ready") return true;
-    return false;
-  }
-
   /** A worker's filter has rejected the front of a backlog, but may accept the packed jobs behind it. */
   #passOverFront(job: Job): void {
     if (this.keys.isFree(job.keyHash)) this.#refillBehind(job.offset, 1, true);
@@ -483,7 +426,7 @@ export class JobIndex {
     if (expiresMs > 0) this.#expiries.push(offset, expiresMs);
   }
 
-  #place(job: Job, failure: JobFailure = causeNotKept): void {
+  #place(job: Job, failure?: JobFailure): void {
     if (job.state === "ready" && this.rules.isWaiting(job.offset)) job.state = "blocked";
     this.table.put(job);
     if (job.state === "ready") {
@@ -496,17 +439,7 @@ export class JobIndex {
       this.#delayed.push(job.offset, job.dueMs);
       this.#delayedCount += 1;
     }
-    if (job.state === "dead") {
-      const cause = (this.#causeCharacters < deadCauseCharactersMax ? failure : causeNotKept).cause.slice(
-        0,
-        deadLetterCauseLengthMax,
-      );
-      const stack =
-        this.#stackCharacters < deadStackCharactersMax ? failure.stack?.slice(0, deadLetterStackLengthMax) : undefined;
-      this.#causeCharacters += cause.length;
-      this.#stackCharacters += stack?.length ?? 0;
-      this.dead.set(job.offset, { cause, stack, ...(failure.target && { target: failure.target }) });
-    }
+    if (job.state === "dead") this.#failures.add(job.offset, failure);
   }
 
   #makeReady(job: Job): void {

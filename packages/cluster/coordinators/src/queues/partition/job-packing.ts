@@ -45,9 +45,10 @@ export class JobPacking {
    * @returns whether the caller must pack the job as blocked. Otherwise it belongs in the index.
    */
   joinsBacklog(job: Job, rules: JobRules | undefined): boolean {
-    const { index, packsJobs, nowMs } = this.#store;
+    const { index, forms, nowMs } = this.#store;
     const { backlogs, keys, blockedCount } = index;
-    if (!packsJobs || job.keyHash === 0 || (backlogs.size === 0 && blockedCount < this.blockedJobsMax)) return false;
+    if (!forms.packsJobs || job.keyHash === 0 || (backlogs.size === 0 && blockedCount < this.blockedJobsMax))
+      return false;
     const needsBacklog = blockedCount >= this.blockedJobsMax && keys.lineLength(job.keyHash) >= queueLimits.keyLineMax;
     if (!needsBacklog && !backlogs.has(job.keyHash)) return false;
     const hasExpired = job.expiresMs > 0 && job.expiresMs <= nowMs;

@@ -2,7 +2,7 @@
 // its owner feeds it records and the time, and stores the blocks that `takeChanges` returns.
 
 import type { Acknowledgement, FinishedJob, JobSummary, QueueStateBlock } from "@varve/api";
-import { type Failure, invariant, type Offset, type QueueSettings } from "@varve/model";
+import { type Failure, invariant, type QueueSettings } from "@varve/model";
 import type { MemoryUse } from "@varve/runtime";
 import { Acknowledgements, type FailureStreak } from "./acknowledgements.ts";
 import { Admission } from "./admission.ts";
@@ -13,16 +13,19 @@ import type { Bookkeeping, Head } from "./head-codec.ts";
 import type { Instant } from "./instant.ts";
 import { JobEdits } from "./job-edits.ts";
 import { JobEndings, type JobQueueObserver } from "./job-endings.ts";
-import type { JobIndex, Selection } from "./job-index.ts";
+import type { JobIndex } from "./job-index.ts";
 import { JobPacking, jobsIn } from "./job-packing.ts";
 import { countsOf, type JobCounts, type JobsStatus, memoryOf, statusOf, summaryOf } from "./job-status.ts";
 import { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
 import { LockOwners } from "./lock-owners.ts";
-import { type Lock, type Locks, newLock, reservedLock, unknownOwner } from "./locks.ts";
+import { type Lock, newLock, reservedLock, unknownOwner } from "./locks.ts";
+import { MemberJobs } from "./member-jobs.ts";
 import type { NewJob } from "./new-job.ts";
 import type { ReadyView } from "./ready-view.ts";
 import { ReservedJobs } from "./reserved-jobs.ts";
+import type { Selection } from "./selection.ts";
+import type { StoredForms } from "./stored-forms.ts";
 import { Timekeeper } from "./timekeeper.ts";
 
 const anyJob: Selection = {};
@@ -39,11 +42,13 @@ export class JobQueue {
   /** The changes to jobs that do not come from their workers: cancelling, promoting, purging and expiry. */
   readonly edits: JobEdits;
   readonly dead: DeadJobs;
+  readonly members: MemberJobs;
   readonly packing: JobPacking;
   readonly #endings: JobEndings;
   readonly #admission: Admission;
   readonly #observer: JobQueueObserver;
   readonly #store = new JobStore((backlog, isOptional) => this.packing.refill(backlog, isOptional));
+  readonly forms: StoredForms = this.#store.forms;
   readonly times: Timekeeper = new Timekeeper(this.#store);
   readonly owners: LockOwners = new LockOwners(this.#store);
   readonly #acks = new Acknowledgements({
@@ -67,6 +72,7 @@ export class JobQueue {
     this.packing = new JobPacking(this.#store, observer);
     this.edits = new JobEdits(this.#store, this.#endings, this.#acks, this.packing);
     this.dead = new DeadJobs(this.#store, this.#endings, this.#acks);
+    this.members = new MemberJobs(this.#store, this.#acks, observer);
     const { edits, packing } = this;
     this.#admission = new Admission({ store: this.#store, endings: this.#endings, edits, packing, flows, observer });
     this.configure(settings);
@@ -177,45 +183,6 @@ export class JobQueue {
     if (earlyAccepts.hasChanges || this.#isDropping) return 0;
     const nextScanMs = Math.min(locks.nextScanMs, revoked.locks.nextScanMs);
     return Math.max(0, Math.min(this.nextWaitEndMs - now.wallMs, nextScanMs - now.monotonicMs));
-  }
-
-  /** Starts storing the counters of accepted, cancelled and other finished jobs. Needs `featureLevels.jobs`. */
-  storeAllCounters(): void {
-    this.#store.headVersion = 1;
-  }
-
-  /**
-   * Starts storing the locks of jobs that were cancelled or purged while running. Needs
-   * `featureLevels.jobHandovers`.
-   */
-  storeRevokedJobs(): void {
-    this.#store.storesRevoked = true;
-  }
-
-  /**
-   * Starts storing which locks last as long as their consumer stays connected, rather than until a
-   * deadline. Needs `featureLevels.orphanedLocks`.
-   */
-  storeHolders(): void {
-    this.#store.storesHolders = true;
-  }
-
-  /** Starts storing jobs' postponements and debounce deadlines. Needs `featureLevels.inheritedWaits`. */
-  storeWaits(): void {
-    this.#store.storesWaits = true;
-  }
-
-  /**
-   * Turns on the compact stored format, in which consecutive jobs that differ only in their offsets are
-   * encoded once, with a count. Needs `featureLevels.storedRuns`.
-   */
-  storeRuns(): void {
-    this.#store.storesRuns = true;
-  }
-
-  /** Packs delayed jobs and the long backlogs of keys from now on. Needs `featureLevels.packedJobs`. */
-  packJobs(): void {
-    this.#store.packsJobs = true;
   }
 
   configure(settings: QueueSettings): void {
@@ -390,39 +357,6 @@ export class JobQueue {
     if (acknowledgement.action.kind === "release") this.#observer.count("released", jobs);
     this.#resolveEarlyAccepts(now);
     return undefined;
-  }
-
-  /**
-   * Unlocks the jobs that are locked for a member but never reached it. Their deliveries do not count.
-   * @param memberId undefined selects the jobs that were locked, for no known member, in case the
-   *   previous leader had delivered them.
-   * @param wasReceived tells which jobs stay locked. By default none does.
-   */
-  returnAll(
-    memberId: string | undefined,
-    now: Instant,
-    wasReceived?: (offset: number, deliveryCount: number) => boolean,
-  ): void {
-    const owner = memberId === undefined ? unknownOwner : hashText(memberId);
-    const action = { kind: "return", isUnstarted: true } as const;
-    const jobAt = (offset: number) => this.#index.table.get(offset) ?? this.#index.revoked.get(offset)!.job;
-    const lostOf = (locks: Locks) =>
-      locks.ownedBy(owner).filter((offset) => !wasReceived?.(offset, jobAt(offset).deliveryCount)) as Offset[];
-    for (const offset of lostOf(this.#index.locks))
-      this.#acks.apply(owner, { firstOffset: offset, lastOffset: offset, deliveryCount: undefined, action }, now);
-    this.#acks.endRevoked(lostOf(this.#index.revoked.locks));
-  }
-
-  releaseMember(memberId: string, now: Instant): void {
-    const offsets = this.#index.locks.ownedBy(hashText(memberId));
-    this.#acks.expire(offsets, 0, "the worker's session ended", now);
-    this.#observer.count("released", offsets.length);
-    this.#acks.endRevoked(this.#index.revoked.locks.ownedBy(hashText(memberId)));
-  }
-
-  /** Whether a job that the member holds was cancelled or purged since the last call. */
-  takeRevocationNotice(memberId: string): boolean {
-    return this.#index.revoked.takeNotice(hashText(memberId));
   }
 
   /**

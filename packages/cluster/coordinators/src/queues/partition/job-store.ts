@@ -7,12 +7,14 @@ import { decodeBlock, encodeJobs, type JobDetails, type StoredJob, withPacked } 
 import { type Bookkeeping, decodeHead, emptyBookkeeping, encodeHead, type Head, headIndex } from "./head-codec.ts";
 import type { Instant } from "./instant.ts";
 import { JobHistory } from "./job-history.ts";
-import { JobIndex, type Refill } from "./job-index.ts";
+import { JobIndex } from "./job-index.ts";
 import { blockOf, type Job } from "./job-table.ts";
+import type { Refill } from "./key-backlogs.ts";
 import { KeyWindow } from "./key-window.ts";
 import { type Lock, newLock, orphanedLock, reservedLock, unknownOwner } from "./locks.ts";
 import { isPackable, type PackedBlock, type PackedJob } from "./packed-block.ts";
 import { PackedJobs } from "./packed-jobs.ts";
+import { StoredForms } from "./stored-forms.ts";
 
 const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
 /** Scratch objects for the jobs of the block being encoded. They are reused to avoid an allocation per job. */
@@ -38,16 +40,7 @@ export class JobStore {
   nowMs = 0;
   head: Head = unstarted;
   bookkeeping: Bookkeeping = emptyBookkeeping;
-  /**
-   * The lowest format version in which the queue's position and counters are stored. It rises to 1, which
-   * has more counters, once the cluster reaches `featureLevels.jobs`.
-   */
-  headVersion: 0 | 1 = 0;
-  storesRevoked = false;
-  storesHolders = false;
-  storesWaits = false;
-  storesRuns = false;
-  packsJobs = false;
+  readonly forms: StoredForms = new StoredForms();
   /**
    * The hashes of the member ids whose locks have been tied to a connection instead of a deadline, under
    * this leader or an earlier one. A new leader checks which of these members are gone, and gives their
@@ -76,10 +69,10 @@ export class JobStore {
   #resetHead: Head | undefined;
   readonly #details: JobDetails = {
     lockOf: (offset) => this.index.locks.get(offset) ?? this.index.revoked.locks.get(offset)!,
-    isHolder: (owner) => this.storesHolders && this.knownHolders.size > 0 && this.knownHolders.has(owner),
+    isHolder: (owner) => this.forms.storesHolders && this.knownHolders.size > 0 && this.knownHolders.has(owner),
     failureOf: (offset) => this.index.dead.get(offset)!,
     revocationOf: (offset) => this.index.revoked.get(offset)?.ending,
-    storesWaits: () => this.storesWaits,
+    storesWaits: () => this.forms.storesWaits,
     rulesOf: (offset) => this.index.rules.get(offset),
   };
 
@@ -152,7 +145,7 @@ export class JobStore {
         if (revocation === undefined) voided += 1;
         continue;
       }
-      if (this.packsJobs && job.state === "delayed" && isPackable(job, rules)) {
+      if (this.forms.packsJobs && job.state === "delayed" && isPackable(job, rules)) {
         packable.push({ job, rules, isUnregistered: false });
         continue;
       }
@@ -209,7 +202,7 @@ export class JobStore {
    * `reservedEnd`: the offset below which the next leader must assume that unread jobs were delivered.
    */
   lastHeadWithReservation(reservedEnd: number): QueueStateBlock {
-    return encodeHead(this.#storedHead, { ...this.#storedBookkeeping, reservedEnd }, this.headVersion);
+    return encodeHead(this.#storedHead, { ...this.#storedBookkeeping, reservedEnd }, this.forms.headVersion);
   }
 
   /**
@@ -219,13 +212,14 @@ export class JobStore {
    */
   takeChanges(): QueueStateBlock[] {
     const blocks: QueueStateBlock[] = [];
-    if (this.#resetHead !== undefined) blocks.push(encodeHead(this.#resetHead, this.bookkeeping, this.headVersion));
+    if (this.#resetHead !== undefined)
+      blocks.push(encodeHead(this.#resetHead, this.bookkeeping, this.forms.headVersion));
     this.keyWindow.log.takeChanges(blocks);
     for (const block of this.#parentBlocks.size === 0 ? this.#dirtyBlocks : this.#parentsFirst())
       blocks.push(withPacked(this.packed.bytesOf(block), this.#encode(block)));
     this.finished.log.takeChanges(blocks);
     if (this.head !== (this.#resetHead ?? this.#storedHead) || this.bookkeeping !== this.#storedBookkeeping)
-      blocks.push(encodeHead(this.head, this.bookkeeping, this.headVersion));
+      blocks.push(encodeHead(this.head, this.bookkeeping, this.forms.headVersion));
     this.#dirtyBlocks.clear();
     this.#lastTouched = -1;
     this.#storedHead = this.head;
@@ -266,7 +260,7 @@ export class JobStore {
 
   #encode(block: number): QueueStateBlock {
     const { table, rules, revoked } = this.index;
-    if (!this.storesRuns || rules.size + revoked.locks.size > 0)
+    if (!this.forms.storesRuns || rules.size + revoked.locks.size > 0)
       return encodeJobs(block, this.#jobsIn(block), this.#details);
     const { firsts, lengths } = table.runsInBlock(block, this.#details.lockOf, encodedJobs);
     return encodeJobs(block, firsts, this.#details, lengths);
@@ -275,7 +269,7 @@ export class JobStore {
   #jobsIn(block: number): Job[] {
     const { table, revoked } = this.index;
     const jobs = table.inBlock(block, encodedJobs);
-    if (!this.storesRevoked || revoked.locks.size === 0) return jobs;
+    if (!this.forms.storesRevoked || revoked.locks.size === 0) return jobs;
     return [...jobs, ...revoked.inBlock(block).map(({ job }) => job)].sort((one, other) => one.offset - other.offset);
   }
 }

@@ -17,6 +17,12 @@ export interface Backlog {
   lastBlock: number;
 }
 
+/**
+ * Adds the next packed jobs of a key's backlog to the index.
+ * @param isOptional whether the backlog's front job still waits, so that nothing needs to be added yet.
+ */
+export type Refill = (backlog: Backlog, isOptional: boolean) => void;
+
 interface BackedUpKey {
   readonly byPriority: Map<number, Backlog>;
   /** The Unix time at which a job of the key was last locked, or else its backlog began. */

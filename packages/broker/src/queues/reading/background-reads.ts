@@ -1,0 +1,69 @@
+// The reads of a queue's log that no worker asks for.
+
+import { queueFills } from "@varve/coordinators";
+import type { Clock } from "@varve/runtime";
+import type { DelayCounter } from "../capacity/delay-counter.ts";
+import type { QueueCapacity } from "../capacity/queue-capacity.ts";
+import { instant } from "../queue-context.ts";
+import { BackgroundReader } from "./background-reader.ts";
+import { type ExpiringQueue, ExpiryReader } from "./expiry-reader.ts";
+
+/** The members of `LoadedQueue` that `BackgroundReads` uses. */
+interface ReadQueue extends ExpiringQueue {
+  readonly capacity: QueueCapacity;
+  readonly unread: DelayCounter;
+  readonly canScan: boolean;
+  commit(): Promise<void>;
+}
+
+export class BackgroundReads {
+  readonly expiries: ExpiryReader;
+  /** Reads up to the next ready job. Only a request for the queue's status starts it. */
+  readonly backlog: BackgroundReader;
+  readonly #queue: ReadQueue;
+  readonly #duplicates: BackgroundReader;
+  readonly #delays: BackgroundReader;
+
+  constructor(clock: Clock, queue: ReadQueue) {
+    const { jobs, unread, capacity } = queue;
+    this.#queue = queue;
+    this.expiries = new ExpiryReader(queue, clock);
+    const read = () => this.#read();
+    // A record is a duplicate only if its original is unfinished when it is read, so it must be read on
+    // arrival.
+    this.#duplicates = new BackgroundReader(clock, () => jobs.hasDeduplication && queue.canReadAhead, read);
+    // A full queue accepts no more delayed jobs, and must not claim more memory for those that it has.
+    const needsCount = () => unread.isBehind && capacity.fill < queueFills.rejectsDelayed;
+    this.#delays = new BackgroundReader(clock, needsCount, () => this.#countDelays());
+    // Unread records that the filter excludes would count as jobs, and hold retention back. Unread
+    // delayed jobs would count as ready.
+    const needsReading = () => jobs.settings["share.filter"] !== "" || jobs.counts.jobs > jobs.counts.locked;
+    this.backlog = new BackgroundReader(
+      clock,
+      () => needsReading() && queue.canScan && !jobs.hasCandidates(instant(clock)),
+      read,
+    );
+  }
+
+  /** Call when records have arrived, or jobs have changed. */
+  start(): void {
+    this.expiries.schedule();
+    this.#duplicates.start();
+    this.#delays.start();
+  }
+
+  async #read(): Promise<void> {
+    const queue = this.#queue;
+    await queue.scan({ isAhead: queue.jobs.hasCandidates(queue.advance()) });
+    queue.changed();
+  }
+
+  async #countDelays(): Promise<void> {
+    const { unread } = this.#queue;
+    this.#queue.advance();
+    const { jobs } = unread.cost;
+    await unread.step();
+    // The write tells the coordinator of the new jobs, and its response says whether more will fit.
+    if (unread.cost.jobs > jobs) await this.#queue.commit();
+  }
+}

@@ -1,0 +1,28 @@
+// The optional parts of a queue's stored state. Each is written once every broker of the cluster can read it.
+
+import { featureLevels } from "@varve/model";
+
+export class StoredForms {
+  /** The lowest format version of the queue's position and counters. Version 1 counts every ending. */
+  headVersion: 0 | 1 = 0;
+  /** Whether to store the locks of jobs that were cancelled or purged while running. */
+  storesRevoked = false;
+  /** Whether to store which locks last as long as their consumer stays connected, rather than until a deadline. */
+  storesHolders = false;
+  /** Whether to store jobs' postponements and debounce deadlines. */
+  storesWaits = false;
+  /** Whether consecutive jobs that differ only in their offsets are encoded once, with a count. */
+  storesRuns = false;
+  /** Whether delayed jobs and the long backlogs of keys are packed. */
+  packsJobs = false;
+
+  /** Turns on the forms of the cluster's feature level. */
+  enable(featureLevel: number): void {
+    if (featureLevel >= featureLevels.jobs) this.headVersion = 1;
+    this.storesRevoked ||= featureLevel >= featureLevels.jobHandovers;
+    this.storesHolders ||= featureLevel >= featureLevels.orphanedLocks;
+    this.storesWaits ||= featureLevel >= featureLevels.inheritedWaits;
+    this.storesRuns ||= featureLevel >= featureLevels.storedRuns;
+    this.packsJobs ||= featureLevel >= featureLevels.packedJobs;
+  }
+}
