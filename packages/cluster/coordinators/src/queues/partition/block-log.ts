@@ -11,6 +11,9 @@ import { ClusterError, invariant } from "@varve/model";
  */
 export const blockIndexesPerLog: number = 2 ** 46;
 
+/** `rewind` acts once the dropped blocks are this many times the remaining ones, which bounds its share of the writes. */
+const rewindFactor = 8;
+
 const noBytes = new Uint8Array(0);
 
 /**
@@ -100,6 +103,25 @@ export class BlockLog {
       this.#dirty.add(block);
     }
     this.start = start;
+  }
+
+  /**
+   * Moves the entries back to the first block indexes, if they have moved far from there. A dropped block leaves
+   * a tombstone in the coordinator's log, which only a new block with its index supersedes. This changes the
+   * entries' sequence numbers. If a crash leaves both copies, `restore` keeps the one with the higher indexes.
+   */
+  rewind(): void {
+    const shift = this.#blockOf(this.start);
+    if (shift < rewindFactor * (this.#blocks.size + 1)) return;
+    const blocks = [...this.#blocks];
+    this.#blocks.clear();
+    for (const [block, view] of blocks) {
+      this.#blocks.set(block - shift, view);
+      this.#dirty.add(block - shift);
+    }
+    for (const [block] of blocks) this.#dirty.add(block);
+    this.start -= shift * this.#blockEntries;
+    this.end -= shift * this.#blockEntries;
   }
 
   /**

@@ -63,6 +63,7 @@ export class JobHistory {
     view.setUint8(at + field.ending, storedEndings.indexOf(ending));
     this.#durations.delete(offset);
     this.trim();
+    this.log.rewind();
   }
 
   /** Up to `limit` of the most recently finished jobs, newest first. */
