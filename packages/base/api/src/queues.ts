@@ -177,6 +177,7 @@ export interface QueueProblem {
     | "key-window"
     | "nearly-full"
     | "full"
+    | "out-of-memory"
     | "job-ids"
     | "unreadable"
     | "paused"

@@ -82,6 +82,7 @@ test.each(["more memory", "a purge"])(
         await expect(rig.send(["late"])).rejects.toThrow(
           /reads no more jobs.*more memory.*varve queue purge g --state delayed/,
         );
+        expect(await rig.status()).toMatchObject({ problems: [{ kind: "out-of-memory" }] });
         if (remedy === "more memory") heapBytes = 0;
         else
           await rig.api.purgeJobs({ groupId: "g", id: { topicId: orders, partition: 0 }, states: ["delayed"] }, signal);

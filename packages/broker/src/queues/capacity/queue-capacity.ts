@@ -131,7 +131,7 @@ export class QueueCapacity {
     const resume = this.jobs.hasBlocked ? "resume paused keys, " : "";
     if (rejected === "all" && this.#isOutOfMemory) {
       return {
-        kind: "full",
+        kind: "out-of-memory",
         what: `${queue} is full, so it reads no more jobs and rejects new ones: ${this.#spaceCause}`,
         next: `give the brokers more memory, ${resume}or drop its delayed jobs with ${commandAdvice("queue purge", groupId, "--state", "delayed")}`,
       };

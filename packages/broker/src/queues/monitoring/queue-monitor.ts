@@ -38,6 +38,7 @@ const concurrentGroups = 32;
  * coordinator.
  */
 const healthKinds: readonly QueueProblem["kind"][] = [
+  "out-of-memory",
   "full",
   "nearly-full",
   "dead-letters",
@@ -52,6 +53,7 @@ const healthKinds: readonly QueueProblem["kind"][] = [
   "no-handler",
 ];
 const workerKinds: readonly QueueProblem["kind"][] = [
+  "out-of-memory",
   "full",
   "nearly-full",
   "dead-letters",
