@@ -149,7 +149,7 @@ export class QueueMonitor {
     const finding = (problem: QueueProblem, group: string, topic: string): LocalFinding => ({
       ...problem,
       kind: `queue-${problem.kind}`,
-      severity: "warning",
+      severity: problem.kind === "out-of-memory" ? "problem" : "warning",
       resources: [
         { type: "group", name: group },
         { type: "topic", name: topic },
