@@ -22,7 +22,7 @@ import type { Broker, BrokerOptions } from "./contract.ts";
 import { controllerLink } from "./controller-link/controller-link.ts";
 import { Controllers } from "./controller-link/controllers.ts";
 import { PeerLinks } from "./coordinators/peer-links.ts";
-import { FetchBudget } from "./fetch-budget.ts";
+import { diskBudgetBytes, FetchBudget } from "./fetch-budget.ts";
 import { BoundsCache } from "./group-lag/bounds-cache.ts";
 import { exportGroupLag } from "./group-lag/group-lag.ts";
 import { logBounds } from "./group-lag/log-bounds.ts";
@@ -63,6 +63,7 @@ import { RequestDeadlines } from "./request-deadlines.ts";
 import { createSchedules } from "./schedules/schedules.ts";
 import { securityStore } from "./security-store.ts";
 import { FilePublisher } from "./settings/file-publisher.ts";
+import { reserveBlockCache } from "./tiering/block-cache.ts";
 import { restoreApi } from "./tiering/restore-api.ts";
 import { Tiering } from "./tiering/tiering.ts";
 import { createTransactions, type Transactions } from "./transactions/transactions.ts";
@@ -189,8 +190,13 @@ export function createBroker(
   const remote = { clusterId, cluster, controllers, link, peerMonitor };
   const { feed, view, redirects } = brokerView({ ...local, ...remote, metadata, deadlines });
   const { objectStore } = ports;
-  const archive = objectStore && new BucketArchive({ ...ports, objectStore }, { clusterId, closed: lifetime.signal });
   const memory = new MemoryMonitor({ ...local, role: "broker", metadata, peers, capacity: options.memoryCapacity });
+  const archive =
+    objectStore &&
+    new BucketArchive(
+      { ...ports, objectStore },
+      { clusterId, closed: lifetime.signal, cacheBytes: reserveBlockCache(memory.budget) },
+    );
   const limits = new LimitMonitor(clock, metrics);
   const context: BrokerContext = {
     nodeId,
@@ -209,7 +215,7 @@ export function createBroker(
     deadlines,
     view,
     redirects,
-    fetchBudget: new FetchBudget(clock),
+    fetchBudget: new FetchBudget(clock, memory.budget.cacheBytes(diskBudgetBytes)),
     rackReaders: { lastFetchMs: Number.NEGATIVE_INFINITY },
     producerIds: new ProducerIds(link, lifetime.signal, () => metadata.image.nextProducerId),
     get tiering() {

@@ -100,10 +100,10 @@ export class FetchBudget {
   #diskBytes = 0;
   #isDeferred = false;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, diskBytesMax: number = diskBudgetBytes) {
     this.#clock = clock;
     this.#turns = new ByteSemaphore(clock, turnBudgetBytes);
-    this.#disk = new ByteSemaphore(clock, diskBudgetBytes);
+    this.#disk = new ByteSemaphore(clock, diskBytesMax);
   }
 
   /**

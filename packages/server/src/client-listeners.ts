@@ -50,7 +50,7 @@ export async function listenForClients(
   );
   additionalEndpoints.push(relayEndpointOf(served));
   const network = served.relay.clientNetwork(await ports.loadNetwork());
-  const limits = transportLimits(config, memory);
+  const limits = transportLimits(config);
   const grpc = await serveGrpc({
     ...endpoint!,
     additionalEndpoints,

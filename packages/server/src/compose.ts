@@ -7,7 +7,7 @@ import { openQuorum, startController } from "@varve/controller";
 import { DataDirectoryError, HighWatermarkCheckpoint, openLogStore } from "@varve/log";
 import { emptyImage, type MetadataImage } from "@varve/metadata";
 import { featureLevels, type ServerConfig, uuidToText } from "@varve/model";
-import { DiskError } from "@varve/runtime";
+import { cacheScale, DiskError } from "@varve/runtime";
 import { connectPeers, Health, type PeerListener, servePeers } from "@varve/transport-grpc";
 import { createAccessControl, followAccess } from "./access.ts";
 import { advertisedAddresses } from "./advertised.ts";
@@ -114,6 +114,7 @@ async function start(
   status.waitsFor("log recovery");
   const storeOptions = {
     ...logStoreOptions(config, onStorageFailure),
+    cacheScale: hooks.memoryCapacity ? cacheScale(hooks.memoryCapacity({ heapBytes: 0, bufferBytes: 0 })) : 1,
     promisedDescriptors: descriptorBudget(config, ports).promised,
     tuning: { ...hooks.journalTuning },
     ...(hooks.writeFilesMax !== undefined && { writeFilesMax: hooks.writeFilesMax }),

@@ -11,6 +11,7 @@ export {
   type LoadedConfig,
   loadServerConfig,
 } from "./config/load.ts";
+export { withMemoryDefaults } from "./config/memory-defaults.ts";
 export { objectStoreProblems } from "./config/object-store.ts";
 export { routeProblems } from "./config/routes.ts";
 export type { RunningServer, ServerHooks } from "./contract.ts";

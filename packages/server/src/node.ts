@@ -29,7 +29,7 @@ import { type ExitReason, exitCodes } from "./exit-codes.ts";
 import type { ServeGateway } from "./gateways.ts";
 import { serveHttp } from "./http/listener.ts";
 import { chooseDataPath } from "./node/data-path.ts";
-import { measureMemory, networkLimits } from "./node/memory.ts";
+import { measureMemory } from "./node/memory.ts";
 import type { Environment } from "./node/object-store/s3-credentials.ts";
 import { limitSockets } from "./node/socket-limits.ts";
 import type { Observed } from "./observed.ts";
@@ -99,7 +99,7 @@ export async function startNodeServer(
   let network: Promise<MessageNetwork> | undefined;
   const loadNetwork = () => {
     const load = config["controller.quorum.voters"].length === 0 ? loadHttp2Network : loadGrpcNetwork;
-    network ??= load(networkLimits(memoryCapacity, config));
+    network ??= load();
     return network;
   };
   // While LevelDB opens on another thread, load the network code and warm up Node's address check

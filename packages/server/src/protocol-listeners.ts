@@ -81,10 +81,10 @@ export async function listenForProtocols(
           ports.logger.info(`${protocols[name].title} listener ${extra.name} started`, { address: bound });
         }
       } else {
-        const limits = { ...transportLimits(config, memory), connectionsMax };
+        const limits = { ...transportLimits(config), connectionsMax };
         const network = await ports.loadNetwork();
         const admit = host.admitGuest.bind(host);
-        const options = { ...ports, address, network, pool, gatekeeper, tls, limits, unavailable, admit };
+        const options = { ...ports, address, network, pool, memory, gatekeeper, tls, limits, unavailable, admit };
         const { grpc, rest } = gateway.startGrpc(context, { post: ports.post, gatekeeper });
         const listener = await serveGrpcProtocol(grpc, { ...options, onHttp1: host.share(name, rest) });
         listeners.push(listener);

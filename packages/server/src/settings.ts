@@ -5,7 +5,6 @@ import type { BrokerOptions } from "@varve/broker";
 import type { ControllerOptions, QuorumOptions } from "@varve/controller";
 import type { LogStoreOptions } from "@varve/log";
 import { defaults, type ServerConfig, topicConfigTable } from "@varve/model";
-import type { StateMemory } from "@varve/runtime";
 import { defaultGrpcLimits, type GrpcLimits } from "@varve/transport-grpc";
 import { type Voter, votersOf } from "./config/voters.ts";
 
@@ -89,11 +88,10 @@ export function brokerOptions(
   };
 }
 
-export function transportLimits(config: ServerConfig, memory: Pick<StateMemory, "limit">): GrpcLimits {
+export function transportLimits(config: ServerConfig): GrpcLimits {
   return {
     ...defaultGrpcLimits,
     connectionsMax: config.connections,
-    fetchUnsentBytesMax: memory.limit(defaultGrpcLimits.fetchUnsentBytesMax),
     streamsPerConnectionMax: config["connection.streams"],
   };
 }

@@ -23,6 +23,7 @@ export * from "./metrics.ts";
 export * from "./network.ts";
 export * from "./object-store.ts";
 export * from "./ports.ts";
+export * from "./request-memory.ts";
 export * from "./retry.ts";
 export * from "./semaphore.ts";
 export * from "./silence-detector.ts";

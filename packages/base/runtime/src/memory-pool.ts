@@ -4,7 +4,7 @@
  * Clients within their share may overdraw the pool by this factor, since one request can exceed a
  * share.
  */
-const overdraftFactor = 2;
+export const overdraftFactor = 2;
 
 export interface MemoryPoolLimits {
   readonly poolBytesMax: number;

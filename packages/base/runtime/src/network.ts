@@ -3,6 +3,7 @@
 
 import type { ErrorReason } from "@varve/model";
 import type { OutgoingMessage } from "./outgoing-message.ts";
+import type { Allowance } from "./request-memory.ts";
 import type { TcpEvents, TcpSocket } from "./tcp.ts";
 import type { ClientTls, ConnectionSecurity, ServerTls } from "./tls.ts";
 
@@ -156,6 +157,8 @@ export interface ListenOptions {
   readonly tls?: ServerTls | undefined;
   /** The listener serves other nodes, so the limit on clients' sockets does not apply. */
   readonly isForPeers?: boolean;
+  /** Replaces the network's own limits on partly received messages, and on the input of paused streams. */
+  readonly input?: { readonly partial: Allowance; readonly paused: Allowance } | undefined;
   /** Called once per connection, before its first stream. */
   readonly onConnection?: ((connection: IncomingConnection) => ConnectionOwner) | undefined;
   /**

@@ -1,6 +1,7 @@
 // The contract between a node's memory budget and the owners of long-lived state that clients can grow.
 
 import type { AclResource, Failure, PartitionId } from "@varve/model";
+import type { Allowance } from "./request-memory.ts";
 
 export const memoryOwners = [
   "groups",
@@ -70,8 +71,14 @@ export interface StateMemory {
   /** Counts the source for the rest of the node's lifetime. An owner may have several. */
   add(owner: MemoryOwner, source: MemorySource): void;
   gate(owner: MemoryOwner): MemoryGate;
-  /** `scaledLimit` for this node. */
-  limit(bytesMax: number): number;
+  /**
+   * A limit on bytes in progress, which live outside the budget. It counts for the rest of the node's lifetime.
+   * @param bytesMax the limit on a large node.
+   * @param bytesMin the limit on the smallest node while it is otherwise idle. The default holds the largest message.
+   */
+  allowance(bytesMax: number, bytesMin?: number): Allowance;
+  /** The size on this node of a cache that takes `bytesMax` on a large one. */
+  cacheBytes(bytesMax: number): number;
 }
 
 /** How much long-lived state a node may hold. */
@@ -83,21 +90,6 @@ export interface MemoryCapacity {
 
 /** The port that sizes a node's budget. The node passes its own use, which other nodes in its process then lack. */
 export type MeasureCapacity = (use: Required<MemoryUse>) => MemoryCapacity;
-
-/** The budget of a node with a heap of 1 GiB in a container of 4 GiB, rounded down. */
-const largeNode: MemoryCapacity = { heapBytes: 2 ** 29 * 1.25, totalBytes: 2 ** 31 * 1.25 };
-/** The largest message fits into this. */
-const scaledBytesMin = 16_777_216;
-
-/**
- * Sizes a node's limit on requests in progress or on a cache. These live outside the budget, in a part
- * of the memory that shrinks with it.
- * @param bytesMax the limit on a large node.
- */
-export function scaledLimit({ heapBytes, totalBytes }: MemoryCapacity, bytesMax: number): number {
-  const scale = Math.min(heapBytes / largeNode.heapBytes, totalBytes / largeNode.totalBytes);
-  return Math.min(bytesMax, Math.max(scaledBytesMin, Math.floor(scale * bytesMax)));
-}
 
 export function totalUse<Item>(items: Iterable<Item>, useOf: (item: Item) => MemoryUse): Required<MemoryUse> {
   const sum = { heapBytes: 0, bufferBytes: 0 };

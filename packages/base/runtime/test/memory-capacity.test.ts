@@ -2,7 +2,6 @@
 
 import { expect, test } from "vitest";
 import { nodeMemoryCapacity, oldGenerationLimit, stateCapacity } from "../src/node/memory-capacity.ts";
-import { scaledLimit } from "../src/state-memory.ts";
 
 const mebibyte = 1_048_576;
 
@@ -24,14 +23,4 @@ test("a node lacks what the other nodes of its process use", () => {
     heapBytes: whole.heapBytes - 100,
     totalBytes: whole.totalBytes - 120,
   });
-});
-
-test.for([
-  { heap: 1_024, container: 4_096, expected: 256 },
-  { heap: 1_024, container: 2_048, expected: 134 },
-  { heap: 256, container: 65_536, expected: 58 },
-  { heap: 128, container: 256, expected: 16 },
-])("a limit of 256 MiB is $expected with a heap of $heap in a container of $container", (node) => {
-  const capacity = stateCapacity({ heapBytes: node.heap * 2 ** 20, totalBytes: node.container * 2 ** 20 });
-  expect(Math.floor(scaledLimit(capacity, 2 ** 28) / 2 ** 20)).toBe(node.expected);
 });

@@ -3,6 +3,7 @@
 import { type LedMemory, ledMemoryEntriesMax, type MemoryReport, type MemorySummary } from "@varve/api";
 import type { Failure, NodeId, PartitionId } from "@varve/model";
 import {
+  type Allowance,
   type Clock,
   type Holder,
   type MeasureCapacity,
@@ -11,8 +12,8 @@ import {
   type MemorySource,
   type MemoryUse,
   memoryOwners,
+  RequestMemory,
   type StateMemory,
-  scaledLimit,
 } from "@varve/runtime";
 import { bytesOf, type Forecast, fillRatio, forecasts, type Succession } from "./forecast.ts";
 import {
@@ -57,12 +58,14 @@ export class MemoryBudget implements StateMemory {
   readonly #options: MemoryBudgetOptions;
   readonly #sources: { readonly owner: MemoryOwner; readonly source: MemorySource }[] = [];
   readonly #peers = new Map<NodeId, MemoryReport & { readonly atMs: number }>();
+  readonly #requests: RequestMemory;
   #latest: Assessment | undefined;
   /** The use from which each owner's growth counts. Loading or unloading one of its partitions resets it. */
   readonly #baselines = new Map<MemoryOwner, Required<MemoryUse> & { readonly ledCount: number }>();
 
   constructor(options: MemoryBudgetOptions) {
     this.#options = options;
+    this.#requests = new RequestMemory(options.capacity?.(this.use()) ?? unlimited);
   }
 
   add(owner: MemoryOwner, source: MemorySource): void {
@@ -79,8 +82,12 @@ export class MemoryBudget implements StateMemory {
     };
   }
 
-  limit(bytesMax: number): number {
-    return scaledLimit(this.#options.capacity?.(this.use()) ?? unlimited, bytesMax);
+  allowance(bytesMax: number, bytesMin?: number): Allowance {
+    return this.#requests.allowance(bytesMax, bytesMin);
+  }
+
+  cacheBytes(bytesMax: number): number {
+    return this.#requests.cacheBytes(bytesMax);
   }
 
   /** A peer's report counts from the next assessment. */

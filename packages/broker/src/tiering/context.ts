@@ -17,7 +17,7 @@ export interface TieringContext {
     readonly metadata: { readonly image: MetadataImage };
     readonly peers: PeerLinks;
     readonly health: HealthSources;
-    readonly memory: Pick<StateMemory, "limit">;
+    readonly memory: Pick<StateMemory, "allowance">;
     /** Undefined on a node that has no peers. */
     readonly repairs: Pick<Repairs, "isLost"> | undefined;
   };

@@ -4,7 +4,7 @@
 import type { CommittedReadResult } from "@varve/log";
 import { ClusterError, type Offset, type PartitionId, partitionKey, type ReadMemory } from "@varve/model";
 import { batchSize, lastOffsetOf } from "@varve/record";
-import { type Clock, releaseAll, type Timer } from "@varve/runtime";
+import { type Allowance, type Clock, releaseAll, type Timer } from "@varve/runtime";
 import type { TieredHistory } from "@varve/tiered";
 
 /** Bytes of all reads that are running, or waiting to be taken. */
@@ -38,14 +38,13 @@ interface Slot {
 
 export class RemoteFetches {
   readonly #clock: Clock;
-  readonly #bytesMax: number;
+  readonly #bytes: Allowance;
   readonly #slots = new Map<string, Slot>();
-  #reservedBytes = 0;
   #released: PromiseWithResolvers<void> | undefined;
   #isClosed = false;
 
-  constructor(clock: Clock, bytesMax: number) {
-    this.#bytesMax = bytesMax;
+  constructor(clock: Clock, bytes: Allowance) {
+    this.#bytes = bytes;
     this.#clock = clock;
   }
 
@@ -67,7 +66,7 @@ export class RemoteFetches {
   #start(key: string, history: TieredHistory, { from, maxBytes, isCommitted, memory }: RemoteFetch): RemoteOutcome {
     const bytesMax = Math.min(maxBytes, remoteReadBytesMax);
     const reservedBytes = Math.max(bytesMax, reservedBytesMin);
-    if (this.#reservedBytes + reservedBytes > this.#bytesMax) {
+    if (this.#slots.size > 0 && this.#bytes.held + reservedBytes > this.#bytes.max) {
       this.#released ??= Promise.withResolvers();
       return { kind: "pending", ready: this.#released.promise };
     }
@@ -81,14 +80,14 @@ export class RemoteFetches {
     });
     const slot: Slot = { reservedBytes, outcome: { kind: "pending", ready }, expiry: undefined };
     this.#slots.set(key, slot);
-    this.#reservedBytes += reservedBytes;
+    this.#bytes.held += reservedBytes;
     return slot.outcome;
   }
 
   #release(key: string, slot: Slot): void {
     slot.expiry?.cancel();
     this.#slots.delete(key);
-    this.#reservedBytes -= slot.reservedBytes;
+    this.#bytes.held -= slot.reservedBytes;
     this.#released?.resolve();
     this.#released = undefined;
   }

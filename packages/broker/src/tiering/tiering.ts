@@ -45,7 +45,7 @@ export class Tiering {
       uploads: new Semaphore(concurrentUploadsMax),
       cleanups: new Semaphore(concurrentCleanupsMax),
     };
-    this.fetches = new RemoteFetches(clock, broker.memory.limit(remoteFetchBytesMax));
+    this.fetches = new RemoteFetches(clock, broker.memory.allowance(remoteFetchBytesMax));
     catalog.host(tombstoneTable, (tombstones) => {
       this.#purger = new TopicPurger(this.#context, tombstones);
       return this.#purger;

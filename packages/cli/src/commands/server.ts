@@ -7,9 +7,24 @@ import { join, resolve } from "node:path";
 import process from "node:process";
 import type { BrokerReport } from "@varve/local-cluster";
 import { DataDirectoryError, identityFile } from "@varve/log";
-import { CorruptionError, enabledProtocols, extraBrokersDirectory, protocols, type ServerConfig } from "@varve/model";
+import {
+  CorruptionError,
+  enabledProtocols,
+  extraBrokersDirectory,
+  protocols,
+  type ServerConfig,
+  type ServerConfigKey,
+} from "@varve/model";
 import { DiskError } from "@varve/runtime";
-import { ConfigError, defaultDataDirVariable, type ExitReason, exitCodes, loadServerConfig } from "@varve/server";
+import { processMemoryLimits, stateCapacity } from "@varve/runtime/node";
+import {
+  ConfigError,
+  defaultDataDirVariable,
+  type ExitReason,
+  exitCodes,
+  loadServerConfig,
+  withMemoryDefaults,
+} from "@varve/server";
 import type { NodeServerOptions } from "@varve/server/node";
 import { type Invocation, UsageError } from "../definition/command.ts";
 import type { formatFlags } from "../definition/flag-tables.ts";
@@ -32,19 +47,24 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { environment, say, signal } = invocation;
   try {
     if (environment.has(supervisedVariable) && process.send !== undefined) return await runSupervised(invocation);
-    const config = await loadConfig(invocation);
+    const { config, isSet } = await loadConfig(invocation);
+    const sizedFor = (brokerCount: number) =>
+      withMemoryDefaults(config, isSet, stateCapacity(processMemoryLimits(brokerCount)));
     const hasExtraBrokers = holdsExtraBrokers(config["data.dir"]);
-    if (config.brokers === "1" && !hasExtraBrokers) return await runBroker(invocation, config);
+    if (config.brokers === "1" && !hasExtraBrokers) return await runBroker(invocation, sizedFor(1));
     const { brokerCountOf, runBrokers } = await import("@varve/local-cluster");
     const count = brokerCountOf(config);
-    if (count === 1 && !hasExtraBrokers) return await runBroker(invocation, config);
+    if (count === 1 && !hasExtraBrokers) return await runBroker(invocation, sizedFor(1));
     const program = {
       file: process.execPath,
       args: [...process.execArgv, process.argv[1]!, "server", "--format", "json"],
       environment: { ...(process.env as Record<string, string>), [supervisedVariable]: "true" },
     };
     const onServing = (reports: readonly BrokerReport[]) => announce(invocation, config, reports[0]!, reports);
-    return await runBrokers({ config, count, program, pretty: isPretty(invocation), onServing }, signal);
+    return await runBrokers(
+      { config: sizedFor(count), count, program, pretty: isPretty(invocation), onServing },
+      signal,
+    );
   } catch (error) {
     if (error instanceof UsageError) return reportInvalidConfig(error.problems, say);
     if (signal.aborted) return exitCodes.interrupted.code;
@@ -176,7 +196,9 @@ function reportInvalidConfig(problems: readonly string[], say: (line: string) =>
 }
 
 /** @throws {UsageError} */
-async function loadConfig(invocation: Invocation<Flags>): Promise<ServerConfig> {
+async function loadConfig(
+  invocation: Invocation<Flags>,
+): Promise<{ config: ServerConfig; isSet: (key: ServerConfigKey) => boolean }> {
   const { flags, environment, say } = invocation;
   const name = flags.config;
   const file =
@@ -191,6 +213,7 @@ async function loadConfig(invocation: Invocation<Flags>): Promise<ServerConfig> 
   if (loaded.kind === "problems") throw new UsageError(loaded.problems);
   const { config, sourceOf, warnings } = loaded;
   for (const warning of warnings) say(`varve: warning: ${warning}`);
+  const isSet = (key: ServerConfigKey) => sourceOf.has(key);
   const source = sourceOf.get("data.dir");
   const dataDir = parsePath(`${source}: data.dir`, config["data.dir"], invocation);
   // Earlier images ignored the file's data.dir. A node that ran on one must not start empty.
@@ -202,11 +225,11 @@ async function loadConfig(invocation: Invocation<Flags>): Promise<ServerConfig> 
     resolve(imageDir) === resolve(dataDir) ||
     !existsSync(join(imageDir, identityFile))
   )
-    return { ...config, "data.dir": dataDir };
+    return { config: { ...config, "data.dir": dataDir }, isSet };
   say(
     `varve: warning: data.dir in ${name} is ignored, because ${imageDir} already holds a node's data; move that to ${dataDir}`,
   );
-  return { ...config, "data.dir": imageDir };
+  return { config: { ...config, "data.dir": imageDir }, isSet };
 }
 
 function reasonOf(error: unknown): ExitReason | undefined {

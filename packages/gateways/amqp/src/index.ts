@@ -13,7 +13,7 @@ export const start: StartProtocol = (context) => {
     exchanges: exchangesOf(context),
     bufferMemory: new FairPool(
       "bytes for incomplete messages and transactions",
-      context.gateway.memory.limit(nodeBufferBytesMax),
+      context.gateway.memory.allowance(nodeBufferBytesMax),
     ),
     closing: new Set(),
   };

@@ -26,6 +26,7 @@ import { Queues } from "./queues/queues.ts";
 import { QueueGroups } from "./queues/storage/queue-groups.ts";
 import { QueueTopics } from "./queues/storage/queue-topics.ts";
 import { Decoders } from "./reading/decoders.ts";
+import { streamCacheBytesMax } from "./subscriptions/limits.ts";
 import { Subscriptions } from "./subscriptions/subscriptions.ts";
 
 /** Long enough for a topic that was just created through another node to arrive here. */
@@ -88,7 +89,9 @@ export class Gateway {
     this.node = node;
     this.busTopics = busTopics;
     this.decoders = new Decoders(clock, (principal) => this.acquire(principal));
-    this.subscriptions = new Subscriptions({ gateway: this, topicOf, catalog }, this.decoders);
+    // Live reads and catch-up reads have one cache each.
+    const cacheBytes = options.memory.cacheBytes(2 * streamCacheBytesMax) / 2;
+    this.subscriptions = new Subscriptions({ gateway: this, topicOf, catalog, cacheBytes }, this.decoders);
     this.routes = new Routes(options.routes ?? []);
     this.publisher = new Publisher({
       ports,

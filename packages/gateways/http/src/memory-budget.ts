@@ -1,6 +1,7 @@
 // Bounds the memory that all requests hold together, and shares it between their callers.
 
 import { FairPool, PoolError } from "@varve/gateway";
+import type { Allowance } from "@varve/runtime";
 import type { FastifyInstance } from "fastify";
 
 /** One request's part of the budget, given back when it is disposed. */
@@ -15,11 +16,9 @@ const smallRequestBytes = 65_536;
 
 export class MemoryBudget {
   readonly #pool: FairPool;
-  readonly #bytesMax: number;
 
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
-    this.#pool = new FairPool("bytes of memory for HTTP requests", bytesMax);
+  constructor(bytes: Allowance) {
+    this.#pool = new FairPool("bytes of memory for HTTP requests", bytes);
   }
 
   get heldBytes(): number {
@@ -30,9 +29,9 @@ export class MemoryBudget {
     let held = 0;
     return {
       grow: (bytes) => {
-        const bytesMax = held + bytes > smallRequestBytes ? this.#bytesMax * (1 - smallShare) : this.#bytesMax;
+        const share = held + bytes > smallRequestBytes ? 1 - smallShare : 1;
         try {
-          this.#pool.take(holder, bytes, bytesMax);
+          this.#pool.take(holder, bytes, share);
         } catch (error) {
           throw error instanceof PoolError ? new PoolError(error.message, `Nothing was changed. ${error.help}`) : error;
         }

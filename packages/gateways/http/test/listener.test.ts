@@ -8,7 +8,7 @@ import { text } from "node:stream/consumers";
 import { DeliveryError, type Settled, toOffset } from "@varve/client";
 import type { Gateway } from "@varve/gateway";
 import { defaults, topicConfigTable } from "@varve/model";
-import { splitAddress } from "@varve/runtime";
+import { Allowance, splitAddress } from "@varve/runtime";
 import { nodeClock, nodeEntropy, nodeMetrics } from "@varve/runtime/node";
 import { openGatekeeper } from "@varve/security";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
@@ -40,7 +40,11 @@ beforeAll(async () => {
       logger: { info() {}, error: console.error },
     },
     cluster: {},
-    memory: { add() {}, gate: () => ({ rejectionOfGrowth() {} }), limit: (bytesMax: number) => bytesMax },
+    memory: {
+      add() {},
+      gate: () => ({ rejectionOfGrowth() {} }),
+      allowance: (bytesMax: number) => new Allowance(bytesMax),
+    },
     topic: async () => ({ partitionCount: 1, config: defaults(topicConfigTable) }),
     node: { isUsable: true, connected: { producer: () => producer } },
   } as unknown as Gateway;
@@ -154,7 +158,7 @@ test("a connection that pipelines too many requests is closed", async () => {
 });
 
 test("large requests cannot use the part of the memory that is kept for small ones", () => {
-  const budget = new MemoryBudget(1_000_000);
+  const budget = new MemoryBudget(new Allowance(1_000_000));
   const large = budget.reserve("ann");
   large.grow(900_000);
   expect(() => large.grow(1)).toThrow("memory for HTTP requests");
@@ -164,7 +168,7 @@ test("large requests cannot use the part of the memory that is kept for small on
 });
 
 test("a user who holds all the memory leaves some for another's large request", () => {
-  const budget = new MemoryBudget(1_000_000);
+  const budget = new MemoryBudget(new Allowance(1_000_000));
   budget.reserve("ann").grow(900_000);
   expect(() => budget.reserve("ann").grow(200_000)).toThrow("ann has used up its share");
   budget.reserve("bo").grow(200_000);

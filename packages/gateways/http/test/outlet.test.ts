@@ -1,11 +1,12 @@
 // Backpressure per stream, and the bound on the unsent data of all streams.
 
+import { Allowance } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { Outlet, Outlets } from "../src/streams/outlet.ts";
 
 test("over the budget, the stream that has stalled longest is closed, not one that makes progress", () => {
   const log: string[] = [];
-  const outlets = new Outlets(100_000, () => log.push("evicted"));
+  const outlets = new Outlets(new Allowance(100_000), () => log.push("evicted"));
   const open = (name: string) => {
     const pending: (() => void)[] = [];
     const outlet = new Outlet(outlets, {
@@ -23,5 +24,5 @@ test("over the budget, the stream that has stalled longest is closed, not one th
   late.outlet.write(text + text);
   for (const { flushOne } of [slow, stalled, late]) flushOne();
   expect(log).toEqual(["stalled closed", "evicted", "slow drained", "late drained"]);
-  expect([outlets.unsentBytes, outlets.backlogged.size]).toEqual([0, 0]);
+  expect([outlets.unsent.held, outlets.backlogged.size]).toEqual([0, 0]);
 });

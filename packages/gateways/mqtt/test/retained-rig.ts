@@ -1,7 +1,7 @@
 // A store of retained messages on an in-memory catalog and a virtual clock.
 
 import { ClusterError } from "@varve/model";
-import { sleep, turn } from "@varve/runtime";
+import { Allowance, sleep, turn } from "@varve/runtime";
 import { diskOnly } from "@varve/sim";
 import { parseTopicFilter } from "../src/codec/index.ts";
 import { RetainedStore } from "../src/retained/index.ts";
@@ -76,7 +76,10 @@ class Rig {
     };
     this.restart = () => {
       this.store = new RetainedStore(
-        { gateway: { ...gateway, memory: { limit: (bytesMax) => bytesMax } }, catalog: this.catalog },
+        {
+          gateway: { ...gateway, memory: { allowance: (bytesMax) => new Allowance(bytesMax) } },
+          catalog: this.catalog,
+        },
         limits,
       );
     };

@@ -2,7 +2,7 @@
 
 import { matchesFilter } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
-import { sleep } from "@varve/runtime";
+import { Allowance, sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { parseTopicFilter } from "../src/codec/index.ts";
 import { ReadLimiter, readsMax } from "../src/retained/read-limiter.ts";
@@ -299,7 +299,7 @@ test(
   withRig(async (rig) => {
     const client = rig.connect();
     await Promise.all(["a", "b", "c"].map((topic) => client.publish(topic, "x")));
-    const budget = new PageBudget(1);
+    const budget = new PageBudget(new Allowance(1));
     const scans = [0, 1].map(() => new RetainedScan(rig.catalog, budget, parseTopicFilter("#").filter));
     const keys = [[], []];
     for (let turn = 0; turn < 6; turn += 1) {

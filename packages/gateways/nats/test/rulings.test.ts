@@ -2,6 +2,7 @@
 
 import type { Gateway } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
+import { Allowance } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { Arbiter } from "../src/queue-groups/arbiter.ts";
 
@@ -34,7 +35,12 @@ function setUp() {
       },
     };
     const arbiter = new Arbiter(
-      { nodeId, links, ports: { clock, logger: { warn() {} } } } as unknown as Gateway,
+      {
+        nodeId,
+        links,
+        memory: { allowance: (max: number) => new Allowance(max) },
+        ports: { clock, logger: { warn() {} } },
+      } as unknown as Gateway,
       5_000,
     );
     return async (from: number, to: number, view: string, queues = ["workers"]) =>

@@ -79,7 +79,7 @@ class PubSubProtocol implements GrpcProtocol {
     caller: BusCaller,
     onClosed: (stream: ServedStream) => void,
   ): ServedStream {
-    const { fetches, limits, producePool } = context;
+    const { fetches, producePool } = context;
     const method = unaryMethods.get(stream.method)!;
     const { label } = method;
     const state = this.#stateOf(stream.connection);
@@ -87,18 +87,18 @@ class PubSubProtocol implements GrpcProtocol {
     const { share } = state;
     let unsentBytes = 0;
     const closed = (call: ServedStream) => {
-      fetches.unsentBytes -= unsentBytes;
+      fetches.unsentBytes.held -= unsentBytes;
       onClosed(call);
     };
     const callContext = label === "publish" ? { ...context, callBytesMax: publishBytesMax } : context;
     return new UnaryCall(stream, callContext, closed, label, async (request, signal) => {
-      if (label === "pull" && fetches.unsentBytes > limits.fetchUnsentBytesMax) return noMemory;
+      if (label === "pull" && fetches.unsentBytes.held > fetches.unsentBytes.max) return noMemory;
       if (!share.take(request.length)) return noMemory;
       try {
         const result = await method.handle(this.#services, { caller, signal }, decode(method.request, request));
         const response = encode(method.response, result);
         if (!signal.aborted) unsentBytes = response.length;
-        fetches.unsentBytes += unsentBytes;
+        fetches.unsentBytes.held += unsentBytes;
         return response;
       } catch (error) {
         return statusOf(error);

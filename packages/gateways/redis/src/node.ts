@@ -19,7 +19,7 @@ export class RedisNode {
     this.gateway = gateway;
     this.counts = new SubscriberCounts(gateway);
     this.starting = new StartingSubscriptions(gateway.ports.clock, protocols.redis.separator);
-    this.transactionMemory = new FairPool("bytes for transactions", gateway.memory.limit(nodeTransactionBytesMax));
+    this.transactionMemory = new FairPool("bytes for transactions", gateway.memory.allowance(nodeTransactionBytesMax));
     this.version = version;
     this.startedMs = gateway.ports.clock.monotonicMs();
   }

@@ -17,7 +17,7 @@ export const start: StartProtocol = (context) => {
     hostHeaders: new HostHeaders(context, exchanges),
     transactionMemory: new FairPool(
       "bytes of open transactions",
-      context.gateway.memory.limit(stompNodeTransactionBytesMax),
+      context.gateway.memory.allowance(stompNodeTransactionBytesMax),
     ),
     subscriptionMemory: context.gateway.subscriptionMemory,
   };

@@ -365,6 +365,8 @@ export interface LogStoreOptions {
   readonly journalWaitingBytesMax: number;
   /** The size of the tail cache, shared by all partitions. */
   readonly tailBytesMax: number;
+  /** Scales the index cache and the memory for deferred appends. Default 1. */
+  readonly cacheScale?: number;
   /** Segment files open for reading. */
   readonly openFilesMax: number;
   /** Segment files open for writing. Defaults to a share of `Disk.descriptorLimit`. */

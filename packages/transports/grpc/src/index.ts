@@ -1,7 +1,6 @@
 // gRPC clients and servers for the cluster API, built on the `MessageNetwork` port.
 
 import type { MessageNetwork } from "@varve/runtime";
-import type { InputLimits } from "./limits.ts";
 
 export { type GrpcCaller, type GrpcCallerOptions, grpcCaller } from "./client/caller.ts";
 export type { DataCallEvents } from "./client/data-call.ts";
@@ -37,15 +36,15 @@ export { WireReader } from "./wire/wire-reader.ts";
 export { lengthSize, uint32Size } from "./wire/wire-writer.ts";
 
 /** Loads the network on demand, which saves 40 ms in processes that do not use it. */
-export async function loadGrpcNetwork(limits?: InputLimits): Promise<MessageNetwork> {
+export async function loadGrpcNetwork(): Promise<MessageNetwork> {
   const { grpcNetwork } = await import("./node/network.ts");
-  return grpcNetwork(limits);
+  return grpcNetwork();
 }
 
 /** The network without grpc-js, which costs 40 ms to load, for a process that makes no control calls. */
-export async function loadHttp2Network(limits?: InputLimits): Promise<MessageNetwork> {
+export async function loadHttp2Network(): Promise<MessageNetwork> {
   const { http2Network } = await import("./node/http2/network.ts");
-  return http2Network(limits);
+  return http2Network();
 }
 export type { TransportMetrics } from "./server/transport-metrics.ts";
 export { lacksMethod } from "./wire/released-errors.ts";

@@ -1,17 +1,20 @@
 // Accepts Kafka clients, and owns what their connections share: limits, timers and shutdown.
 
-import type {
-  Hashing,
-  MemoryPool,
-  Ports,
-  ServerTls,
-  TcpEvents,
-  TcpListener,
-  TcpNetwork,
-  TcpSocket,
-  Timer,
+import {
+  Allowance,
+  connectionMemory,
+  type Hashing,
+  type MemoryGate,
+  type MemoryPool,
+  type Ports,
+  type ServerTls,
+  type StateMemory,
+  type TcpEvents,
+  type TcpListener,
+  type TcpNetwork,
+  type TcpSocket,
+  type Timer,
 } from "@varve/runtime";
-import { connectionMemory, type MemoryGate, type StateMemory } from "@varve/runtime";
 import type { ClientServices, Gatekeeper } from "@varve/security";
 import { CloseLog } from "./close-log.ts";
 import { Connection } from "./connection.ts";
@@ -90,7 +93,7 @@ class KafkaServer implements KafkaListener {
   readonly #memory: MemoryGate | undefined;
   #nextReclaimMs = Number.NEGATIVE_INFINITY;
   #isOverdrawn = false;
-  #unsentBytes = 0;
+  readonly #unsentBytes: Allowance;
   #deadlineTimer: Timer | undefined;
   #retryTimer: Timer | undefined;
   #draining: Promise<void> | undefined;
@@ -107,8 +110,9 @@ class KafkaServer implements KafkaListener {
       connectionMemory("Kafka", () => this.#connections.size, connectionBytes),
     );
     memory?.add("clients", { use: () => ({ heapBytes: fetchSessions.heapBytes + shareSessions.heapBytes }) });
-    const { unsentBytesMax } = defaultKafkaLimits;
-    const sendPressure = () => this.#unsentBytes / this.#shared.limits.unsentBytesMax;
+    const limits = { ...defaultKafkaLimits, ...options.limits };
+    this.#unsentBytes = memory?.allowance(limits.unsentBytesMax) ?? new Allowance(limits.unsentBytesMax);
+    const sendPressure = () => this.#unsentBytes.held / this.#unsentBytes.max;
     this.#shared = {
       services: {
         clock,
@@ -124,11 +128,7 @@ class KafkaServer implements KafkaListener {
         shareSessions,
       },
       dispatcher: new Dispatcher(clock),
-      limits: {
-        ...defaultKafkaLimits,
-        unsentBytesMax: memory?.limit(unsentBytesMax) ?? unsentBytesMax,
-        ...options.limits,
-      },
+      limits,
       pool: options.pool,
       logger: options.logger,
       closeLog: new CloseLog(options.logger, clock),
@@ -138,8 +138,8 @@ class KafkaServer implements KafkaListener {
         return this.#admitted.has(connection);
       },
       addUnsentBytes: (change) => {
-        this.#unsentBytes += change;
-        if (change > 0 && this.#unsentBytes > 2 * this.#shared.limits.unsentBytesMax) this.#dropSlowReaders();
+        this.#unsentBytes.held += change;
+        if (change > 0 && this.#unsentBytes.held > 2 * this.#unsentBytes.max) this.#dropSlowReaders();
       },
       retryLater: (connection) => this.#retryLater(connection),
       beginOverdraft: () => {
@@ -222,7 +222,7 @@ class KafkaServer implements KafkaListener {
   #dropSlowReaders(): void {
     const delays = [...this.#connections].map((connection) => ({ connection, delayMs: connection.sendDelayMs ?? -1 }));
     for (const { connection } of delays.sort((a, b) => b.delayMs - a.delayMs)) {
-      if (this.#unsentBytes <= this.#shared.limits.unsentBytesMax) return;
+      if (this.#unsentBytes.held <= this.#unsentBytes.max) return;
       connection.dropSlowReader();
     }
   }

@@ -2,12 +2,13 @@
 // one deadline timer, metrics and shutdown. Design: docs/decisions/0042-connection-host.md.
 
 import type { ProtocolName } from "@varve/model";
-import type { StateMemory } from "@varve/runtime";
 import {
+  Allowance,
   forEachInSlices,
   type MemoryPool,
   type Ports,
   type ServerTls,
+  type StateMemory,
   type TcpEvents,
   type TcpListener,
   type TcpNetwork,
@@ -75,8 +76,8 @@ export class ConnectionHost {
   constructor(options: ConnectionHostOptions) {
     const { clock, logger, metrics, pool, memory, connectionsMax } = options;
     this.#options = options;
-    this.#inputMemory = new InputMemory(memory?.limit(nodeInputBytesMax) ?? nodeInputBytesMax);
-    this.#outputMemory = new OutputMemory(memory?.limit(nodeOutputBytesMax));
+    this.#inputMemory = new InputMemory(memory?.allowance(nodeInputBytesMax) ?? new Allowance(nodeInputBytesMax));
+    this.#outputMemory = new OutputMemory(memory?.allowance(nodeOutputBytesMax));
     this.#budget = memory && new ConnectionBudget(memory, () => connectionsMax - this.freeConnections);
     this.#capacity = new Capacity(connectionsMax, options.onFull, () => this.#budget?.isFull ?? false);
     this.#connections = this.#capacity.connections;

@@ -1,6 +1,6 @@
 // Joins a turn's frames into few chunks, and counts the memory that unfinished writes keep alive.
 
-import { releaseAll, slabs } from "@varve/runtime";
+import { Allowance, releaseAll, slabs } from "@varve/runtime";
 import { nodeOutputBytesMax } from "./limits.ts";
 
 /** Larger frames are written without a copy. */
@@ -11,11 +11,9 @@ const blockBytes = 65_536;
 export const writeOverheadBytes = 256;
 
 export class OutputMemory {
-  /** Above this, the host closes the slowest readers. */
-  readonly bytesMax: number;
+  readonly #bytes: Allowance;
   /** A buffer that many connections send counts once. */
   readonly #references = new Map<ArrayBufferLike, number>();
-  #heldBytes = 0;
   #block = new Uint8Array(0);
   #blockUsed = 0;
   #lastFrames: readonly Uint8Array[] = [];
@@ -23,12 +21,17 @@ export class OutputMemory {
   /** The pooled buffers among `#lastChunks`. This holds one reference to each, and every socket retains its own. */
   readonly #lastSlabs: Uint8Array[] = [];
 
-  constructor(bytesMax: number = nodeOutputBytesMax) {
-    this.bytesMax = bytesMax;
+  constructor(bytes: Allowance = new Allowance(nodeOutputBytesMax)) {
+    this.#bytes = bytes;
+  }
+
+  /** Above this, the host closes the slowest readers. */
+  get bytesMax(): number {
+    return this.#bytes.max;
   }
 
   get heldBytes(): number {
-    return this.#heldBytes;
+    return this.#bytes.held;
   }
 
   /**
@@ -42,21 +45,21 @@ export class OutputMemory {
       this.#lastChunks = this.#join(frames, false);
     }
     const chunks = isBacklogged ? this.#join(frames, true) : this.#lastChunks;
-    this.#heldBytes += writeOverheadBytes;
+    this.#bytes.held += writeOverheadBytes;
     for (const { buffer } of chunks) {
       const references = this.#references.get(buffer) ?? 0;
-      if (references === 0) this.#heldBytes += buffer.byteLength;
+      if (references === 0) this.#bytes.held += buffer.byteLength;
       this.#references.set(buffer, references + 1);
     }
     return chunks;
   }
 
   release(chunks: readonly Uint8Array[]): void {
-    this.#heldBytes -= writeOverheadBytes;
+    this.#bytes.held -= writeOverheadBytes;
     for (const { buffer } of chunks) {
       const references = this.#references.get(buffer) ?? 1;
       if (references > 1) this.#references.set(buffer, references - 1);
-      else if (this.#references.delete(buffer)) this.#heldBytes -= buffer.byteLength;
+      else if (this.#references.delete(buffer)) this.#bytes.held -= buffer.byteLength;
     }
   }
 

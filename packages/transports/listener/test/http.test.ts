@@ -1,7 +1,7 @@
 // HTTP/1.1 on the simulated network, which splits and merges reads at random.
 
 import { anonymousBodiesBytesMax, type HttpRequest, httpHeadMsMax, httpIdleMsMax, serveHttp } from "@varve/listener";
-import { sleep } from "@varve/runtime";
+import { Allowance, sleep } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
 import { createWorld } from "@varve/sim";
 import { expect, test } from "vitest";
@@ -180,7 +180,7 @@ test(
 );
 
 test("beyond the memory for bodies the oldest uploads fail, but no body that is being handled", () => {
-  const memory = new BodyMemory(anonymousBodiesBytesMax);
+  const memory = new BodyMemory(new Allowance(anonymousBodiesBytesMax));
   const evicted: string[] = [];
   const [handled, slow, fast] = ["handled", "slow", "fast"].map((name) => ({ evict: () => void evicted.push(name) }));
   memory.keep(handled, anonymousBodiesBytesMax - mib);

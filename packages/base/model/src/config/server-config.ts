@@ -291,7 +291,7 @@ const generalConfigTable = {
     min: 65_536,
     max: 1_073_741_824,
     restart: true,
-    about: "Backpressure starts when this many bytes are waiting for fsync.",
+    about: "Backpressure starts when this many bytes are waiting for fsync. The default shrinks below 2 GiB of memory.",
   },
   "tail.bytes": {
     type: "bytes",
@@ -299,7 +299,8 @@ const generalConfigTable = {
     min: 0,
     max: 17_179_869_184,
     restart: true,
-    about: "Size of the in-memory cache of the newest batches, shared by all partitions.",
+    about:
+      "Size of the in-memory cache of the newest batches, shared by all partitions. The default shrinks below 2 GiB of memory.",
   },
   "open.files": {
     type: "count",
@@ -340,7 +341,8 @@ const generalConfigTable = {
     min: 1024,
     max: 1_073_741_824,
     restart: true,
-    about: "Maximum size of the log cleaner's key map; a partition with more new keys than fit spills them to disk.",
+    about:
+      "Maximum size of the log cleaner's key map; a partition with more new keys than fit spills them to disk. The default shrinks below 2 GiB of memory.",
   },
   "producer.id.expiration.ms": {
     type: "ms",
@@ -364,7 +366,7 @@ const generalConfigTable = {
     min: 16_777_216,
     max: 68_719_476_736,
     restart: true,
-    about: "Memory for in-flight requests, shared by all clients.",
+    about: "Memory for in-flight requests, shared by all clients. The default shrinks below 2 GiB of memory.",
   },
   connections: {
     type: "count",

@@ -5,11 +5,13 @@ import type { MeasureCapacity, MemoryCapacity, MemoryUse } from "../state-memory
 import { isNode } from "./engine.ts";
 
 const mebibyte = 1_048_576;
-/** What a node without state needs for its code, caches and requests. */
+/** What a node without state needs for its code. */
 const baseHeapBytes = 48 * mebibyte;
-const baseTotalBytes = 128 * mebibyte;
+export const baseTotalBytes: number = 128 * mebibyte;
 /** State may exceed its budget by a tenth, and V8 gives up on a heap that stays above 80% of its limit. */
-const stateShare = 0.7;
+const heapShare = 0.7;
+/** The other half is for caches and requests in progress. See request-memory.ts. */
+const totalShare = 0.5;
 /** A node that has not measured for this long has stopped. */
 const nodeIdleMsMax = 10_000;
 /** The share that a node keeps however much the other nodes of its process hold. */
@@ -20,8 +22,11 @@ const nodes = new Map<MeasureCapacity, Required<MemoryUse> & { readonly atMs: nu
 
 /** The part of a process's memory limits that state may fill. */
 export function stateCapacity({ heapBytes, totalBytes }: MemoryCapacity): MemoryCapacity {
-  const share = (limit: number, base: number) => Math.floor(Math.max(limit / 8, stateShare * (limit - base)));
-  return { heapBytes: share(heapBytes, baseHeapBytes), totalBytes: share(totalBytes, baseTotalBytes) };
+  const part = (limit: number, base: number, share: number) => Math.floor(Math.max(limit / 8, share * (limit - base)));
+  return {
+    heapBytes: part(heapBytes, baseHeapBytes, heapShare),
+    totalBytes: part(totalBytes, baseTotalBytes, totalShare),
+  };
 }
 
 /** V8 reports only the sum of both generations' limits, and long-lived state cannot use the young one. */
@@ -32,15 +37,18 @@ export function oldGenerationLimit(heapLimitBytes: number, flags: string): numbe
   return heapLimitBytes - Math.min(192 * mebibyte, Math.floor(heapLimitBytes / 8));
 }
 
-/** The limits of this process's old generation, and of its container or else its machine. */
-export function processMemoryLimits(): MemoryCapacity {
+/**
+ * The limits of this process's old generation, and of its container or else its machine.
+ * @param processCount the processes that divide the container evenly.
+ */
+export function processMemoryLimits(processCount = 1): MemoryCapacity {
   const machineBytes = process.getBuiltinModule("node:os").totalmem();
   // Bun's heap has no fixed limit.
-  if ("bun" in process.versions) return { heapBytes: machineBytes, totalBytes: machineBytes };
+  if ("bun" in process.versions) return { heapBytes: machineBytes, totalBytes: machineBytes / processCount };
   const heapLimit = process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit;
   return {
     heapBytes: oldGenerationLimit(heapLimit, `${process.env.NODE_OPTIONS} ${process.execArgv}`),
-    totalBytes: Math.min(machineBytes, (isNode() && process.constrainedMemory()) || machineBytes),
+    totalBytes: Math.min(machineBytes, (isNode() && process.constrainedMemory()) || machineBytes) / processCount,
   };
 }
 

@@ -1,7 +1,7 @@
 // Shares a node-wide limit between callers, so that none of them can use it up.
 
 import { ClusterError, type Failure } from "@varve/model";
-import type { Holder, LimitUse, MemoryGate, StateMemory } from "@varve/runtime";
+import { Allowance, type Holder, type LimitUse, type MemoryGate, type StateMemory } from "@varve/runtime";
 import type { Principal } from "@varve/security";
 import { poolReserveShare } from "../limits.ts";
 
@@ -38,11 +38,8 @@ export class PoolError extends ClusterError {
  * reserve, and each later one leaves about half of the rest.
  */
 export class FairPool {
-  /** What all holders have together. A shared unit counts once. */
-  total = 0;
   readonly #what: string;
-  readonly #max: number;
-  readonly #capacity: number;
+  readonly #units: Allowance;
   readonly #held = new Map<string, number>();
   /** For each shared unit, how many times each holder uses it. */
   readonly #shared = new Map<string, Map<string, number>>();
@@ -51,14 +48,18 @@ export class FairPool {
   #peak = 0;
 
   /** @param what a plural, as in "streamed topics". */
-  constructor(what: string, max: number) {
+  constructor(what: string, max: number | Allowance) {
     this.#what = what;
-    this.#max = max;
-    this.#capacity = max + Math.ceil(max * poolReserveShare);
+    this.#units = typeof max === "number" ? new Allowance(max) : max;
+  }
+
+  /** What all holders have together. A shared unit counts once. */
+  get total(): number {
+    return this.#units.held;
   }
 
   limitUse(place: string): LimitUse {
-    return { place, used: this.total, max: this.#max, holders: () => this.#holders(1) };
+    return { place, used: this.total, max: this.#units.max, holders: () => this.#holders(1) };
   }
 
   /** Counts the pool in the node's memory budget, which can then reject a `take` too. */
@@ -97,20 +98,21 @@ export class FairPool {
 
   /**
    * Pair it with `release`.
-   * @param max replaces the pool's own, to keep a part of it from this call.
+   * @param share of the pool's `max` that this call may fill.
    * @throws {PoolError}
    */
-  take(holder: string, amount: number, max: number = this.#max): void {
-    if (this.total + amount > max && this.#heldBy(holder) + amount > this.#capacity - this.total)
-      throw this.#errorFor(holder);
+  take(holder: string, amount: number, share = 1): void {
+    const { held, max } = this.#units;
+    const capacity = max + Math.ceil(max * poolReserveShare);
+    if (held + amount > share * max && this.#heldBy(holder) + amount > capacity - held) throw this.#errorFor(holder);
     if (this.#gate !== undefined) this.#requireMemory(this.#gate, holder, amount);
-    this.total += amount;
+    this.#units.held += amount;
     this.#peak = Math.max(this.#peak, this.total);
     add(this.#held, holder, amount);
   }
 
   release(holder: string, amount: number): void {
-    this.total -= amount;
+    this.#units.held -= amount;
     add(this.#held, holder, -amount);
   }
 
@@ -126,7 +128,7 @@ export class FairPool {
     if (users.size === 0) this.take(holder, 1);
     else if (!users.has(holder)) {
       // Joining is free, but the holder would keep the unit after the others have left.
-      if (this.#heldBy(holder) >= this.#max) throw this.#errorFor(holder);
+      if (this.#heldBy(holder) >= this.#units.max) throw this.#errorFor(holder);
       add(this.#held, holder, 1);
     }
     this.#shared.set(key, users.set(holder, (users.get(holder) ?? 0) + 1));
@@ -135,7 +137,7 @@ export class FairPool {
       add(this.#held, holder, -1);
       if (users.size > 0) return;
       this.#shared.delete(key);
-      this.total -= 1;
+      this.#units.held -= 1;
     });
   }
 

@@ -49,7 +49,7 @@ export class Publisher {
   constructor(options: PublisherOptions) {
     const { ports, node, busTopics, routes, topicOf, catalog } = options;
     const { clock, metrics } = ports;
-    const memory = new FairPool("bytes of unacknowledged messages", options.memory.limit(publishBytesMax));
+    const memory = new FairPool("bytes of unacknowledged messages", options.memory.allowance(publishBytesMax));
     const published = metrics.counter({
       name: "varve_bus_published_total",
       help: "Messages that a protocol's clients published, by `stored` or error code.",

@@ -1,5 +1,6 @@
 // Counts what each stream has written but its socket has not taken, and bounds the total.
 
+import type { Allowance } from "@varve/runtime";
 import { streamUnsentBytesMax } from "./limits.ts";
 
 export interface OutletTransport {
@@ -13,20 +14,20 @@ export interface OutletTransport {
 
 /** The outlets of one listener. */
 export class Outlets {
-  unsentBytes = 0;
+  /** In bytes. */
+  readonly unsent: Allowance;
   /** Those with unsent data, in the order of their last progress. */
   readonly backlogged: Set<Outlet> = new Set();
-  readonly #bytesMax: number;
   readonly #onEvicted: () => void;
 
-  constructor(bytesMax: number, onEvicted: () => void) {
-    this.#bytesMax = bytesMax;
+  constructor(unsent: Allowance, onEvicted: () => void) {
+    this.unsent = unsent;
     this.#onEvicted = onEvicted;
   }
 
   /** An evicted client misses nothing, since it resumes from its cursor. */
   enforce(): void {
-    while (this.unsentBytes > this.#bytesMax) {
+    while (this.unsent.held > this.unsent.max) {
       this.backlogged.values().next().value!.destroy();
       this.#onEvicted();
     }
@@ -53,7 +54,7 @@ export class Outlet {
     if (this.#isDestroyed) return;
     const { length } = text;
     this.unsentBytes += length;
-    this.#outlets.unsentBytes += length;
+    this.#outlets.unsent.held += length;
     this.#outlets.backlogged.add(this);
     this.#transport.write(text, () => this.#written(length));
     this.#outlets.enforce();
@@ -63,7 +64,7 @@ export class Outlet {
   destroy(): void {
     if (this.#isDestroyed) return;
     this.#isDestroyed = true;
-    this.#outlets.unsentBytes -= this.unsentBytes;
+    this.#outlets.unsent.held -= this.unsentBytes;
     this.#outlets.backlogged.delete(this);
     this.#transport.destroy();
   }
@@ -72,7 +73,7 @@ export class Outlet {
     if (this.#isDestroyed) return;
     const wasWritable = this.isWritable;
     this.unsentBytes -= length;
-    this.#outlets.unsentBytes -= length;
+    this.#outlets.unsent.held -= length;
     this.#outlets.backlogged.delete(this);
     if (this.unsentBytes > 0) this.#outlets.backlogged.add(this);
     if (!wasWritable && this.isWritable) this.#transport.drained();

@@ -16,10 +16,10 @@ export async function streamRoutes(app: App, appContext: AppContext): Promise<vo
     name: "varve_stream_evictions_total",
     help: "Stalled streams that were closed to free memory.",
   });
-  const outlets = new Outlets(gateway.memory.limit(streamsUnsentBytesMax), () => evictions.add(1));
+  const outlets = new Outlets(gateway.memory.allowance(streamsUnsentBytesMax), () => evictions.add(1));
   metrics.gauge(
     { name: "varve_stream_unsent_bytes", help: "Events that their sockets have not taken yet." },
-    () => outlets.unsentBytes,
+    () => outlets.unsent.held,
   );
   const context: StreamsContext = {
     ...appContext,

@@ -47,7 +47,7 @@ const tailBytes = 4_096;
 
 export function subjectTailRoute(app: App, context: StreamsContext): void {
   const { gateway, draining } = context;
-  const memory = new FairPool("bytes for subject tails", gateway.memory.limit(tailsBytesMax));
+  const memory = new FairPool("bytes for subject tails", gateway.memory.allowance(tailsBytesMax));
   const options = { schema, exposeHeadRoute: false, config: { takesTicket: true } };
   app.get("/v1/subjects/stream", options, async ({ caller, query }, reply) => {
     const { protocol, sample } = query;

@@ -10,6 +10,7 @@ import type {
   StartingSubscriptions,
 } from "@varve/gateway";
 import { ClusterError, type Subject } from "@varve/model";
+import type { Allowance } from "@varve/runtime";
 import { type Message, toOutgoing } from "../mapping/index.ts";
 import type { MessageChannel } from "./contract.ts";
 import { memoryOf, Throttle, type ThrottleHost } from "./throttle.ts";
@@ -17,8 +18,6 @@ import type { RetainedWriter, StoredCopy } from "./writer.ts";
 
 /** A connection is paused while it has this much waiting. */
 const channelBytesMax = 1_048_576;
-/** While all connections together have this much, each is paused after one message. */
-const nodeBytesMax = 33_554_432;
 
 const topicReplaced = new ClusterError("UNKNOWN_TOPIC_ID", "the topic was deleted together with the retained copy");
 
@@ -26,7 +25,8 @@ const topicReplaced = new ClusterError("UNKNOWN_TOPIC_ID", "the topic was delete
 export interface ChannelHost extends ThrottleHost {
   readonly writer: RetainedWriter;
   readonly starting: StartingSubscriptions;
-  waitingBytes: number;
+  /** While all connections together fill this, each is paused after one message. */
+  readonly waitingBytes: Allowance;
 }
 
 interface Waiting {
@@ -163,8 +163,9 @@ export class RetainingChannel implements MessageChannel {
 
   #count(bytes: number): void {
     this.#waitingBytes += bytes;
-    this.#host.waitingBytes += bytes;
-    const isFull = this.#waitingBytes >= channelBytesMax || this.#host.waitingBytes >= nodeBytesMax;
+    const node = this.#host.waitingBytes;
+    node.held += bytes;
+    const isFull = this.#waitingBytes >= channelBytesMax || node.held >= node.max;
     if (isFull && this.#waitingBytes > 0) {
       this.#release ??= this.#hold();
     } else {

@@ -23,6 +23,7 @@ const concurrentFilters = 16;
 /** MQTT promises no order before SUBACK, so publishers wait little for a subscription to start. */
 const subscribeWaits = { waitMsMax: 1_000, waitShare: 0.1, burstMs: 500 };
 const pageBytesMax = 33_554_432;
+const waitingBytesMax = 33_554_432;
 const throttledBytesMax = 134_217_728;
 
 export class RetainedStore implements Retained {
@@ -38,16 +39,16 @@ export class RetainedStore implements Retained {
     const { clock } = context.gateway.ports;
     const { memory } = context.gateway;
     this.#context = context;
-    this.#budget = new PageBudget(memory.limit(pageBytesMax));
+    this.#budget = new PageBudget(memory.allowance(pageBytesMax));
     this.#reads = new ReadLimiter(context.catalog);
     const writer = new RetainedWriter(context, limits, this.#closed.signal);
     this.#channelHost = {
       clock,
       writer,
       starting: new StartingSubscriptions(clock, "/", subscribeWaits),
-      throttledMemory: new FairPool("bytes of messages that wait for a quota", memory.limit(throttledBytesMax)),
+      throttledMemory: new FairPool("bytes of messages that wait for a quota", memory.allowance(throttledBytesMax)),
       closed: this.#closed.signal,
-      waitingBytes: 0,
+      waitingBytes: memory.allowance(waitingBytesMax),
     };
   }
 

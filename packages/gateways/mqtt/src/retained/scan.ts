@@ -2,6 +2,7 @@
 
 import { type CatalogEntry, type CatalogPage, catalogLimits } from "@varve/api";
 import { matchesFilter, type SubjectFilter } from "@varve/gateway";
+import type { Allowance } from "@varve/runtime";
 import type { CatalogReads } from "./read-limiter.ts";
 import { prefixOf, skipAfter } from "./seek.ts";
 import { keysStart, retainedTable, retainedTopicBytesMax } from "./table.ts";
@@ -12,25 +13,24 @@ const entryOverheadBytes = 200;
 
 /** Bounds the pages that wait for slow subscribers. The oldest are dropped, and read again later. */
 export class PageBudget {
-  readonly #bytesMax: number;
+  readonly #bytes: Allowance;
   readonly #held = new Map<RetainedScan, number>();
-  #bytes = 0;
 
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
+  constructor(bytes: Allowance) {
+    this.#bytes = bytes;
   }
 
   add(scan: RetainedScan, bytes: number): void {
     for (const oldest of this.#held.keys()) {
-      if (this.#bytes + bytes <= this.#bytesMax) break;
+      if (this.#bytes.held + bytes <= this.#bytes.max) break;
       oldest.dropPage();
     }
     this.#held.set(scan, bytes);
-    this.#bytes += bytes;
+    this.#bytes.held += bytes;
   }
 
   remove(scan: RetainedScan): void {
-    this.#bytes -= this.#held.get(scan) ?? 0;
+    this.#bytes.held -= this.#held.get(scan) ?? 0;
     this.#held.delete(scan);
   }
 }

@@ -6,7 +6,7 @@
 import type { Gateway } from "@varve/gateway";
 import { failureOf, type NodeId } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import { arbiterBackoffMs, arbiterCallBytes, arbiterCallMs, arbitersMax } from "../limits.ts";
+import { arbiterBackoffMs, arbiterBytesMax, arbiterCallBytes, arbiterCallMs, arbitersMax } from "../limits.ts";
 import { callNode, serveJson } from "./calls.ts";
 import { type Proposal, type Ruling, Rulings, rulingBytes } from "./rulings.ts";
 import type { View } from "./view.ts";
@@ -35,7 +35,7 @@ const ruleService = "nats.arbiter";
 
 export class Arbiter {
   readonly #gateway: Gateway;
-  readonly #rulings = new Rulings();
+  readonly #rulings: Rulings;
   readonly #names: ViewNames;
   readonly #serving: Disposable;
   #waitMsMax: number;
@@ -47,6 +47,7 @@ export class Arbiter {
   constructor(gateway: Gateway, waitMsMax: number) {
     this.#gateway = gateway;
     this.#waitMsMax = waitMsMax;
+    this.#rulings = new Rulings(gateway.memory.allowance(arbiterBytesMax));
     this.#names = new ViewNames(gateway);
     this.#serving = serveJson(gateway, ruleService, (request: RuleRequest) => this.#rule(request));
   }

@@ -1,6 +1,7 @@
 // One arbiter's memory of which view of a queue group holds for which offsets. The first one proposed holds.
 
-import { arbiterBytesMax, arbiterMemoryMsMax, arbiterMemoryMsMin, groupHistoryBytesMax } from "../limits.ts";
+import type { Allowance } from "@varve/runtime";
+import { arbiterMemoryMsMax, arbiterMemoryMsMin, groupHistoryBytesMax } from "../limits.ts";
 import { forgottenView, type ViewName } from "./view-names.ts";
 
 /** A view that holds from this offset until the next epoch. */
@@ -35,7 +36,11 @@ const epochOverheadBytes = 64;
 export class Rulings {
   /** The least recently used is first. */
   readonly #histories = new Map<string, History>();
-  #bytes = 0;
+  readonly #bytes: Allowance;
+
+  constructor(bytes: Allowance) {
+    this.#bytes = bytes;
+  }
 
   /**
    * @param isFirst no other arbiter has ruled on the proposal. Only then does its view also fill the
@@ -57,9 +62,9 @@ export class Rulings {
 
   #use(key: string, nowMs: number): History {
     for (const [oldest, { usedMs, bytes }] of this.#histories) {
-      if (nowMs - usedMs < (this.#bytes > arbiterBytesMax ? arbiterMemoryMsMin : arbiterMemoryMsMax)) break;
+      if (nowMs - usedMs < (this.#bytes.held > this.#bytes.max ? arbiterMemoryMsMin : arbiterMemoryMsMax)) break;
       this.#histories.delete(oldest);
-      this.#bytes -= bytes;
+      this.#bytes.held -= bytes;
     }
     const history = this.#histories.get(key) ?? { epochs: [], next: 0, bytes: 0, usedMs: 0 };
     history.usedMs = nowMs;
@@ -84,7 +89,7 @@ export class Rulings {
 
   #count(history: History, bytes: number): void {
     history.bytes += bytes;
-    this.#bytes += bytes;
+    this.#bytes.held += bytes;
   }
 }
 

@@ -3,6 +3,7 @@
 
 import type { Gateway } from "@varve/gateway";
 import { failureOf, type NodeId } from "@varve/model";
+import type { Allowance } from "@varve/runtime";
 import { arbiterCallBytes, inlineViewBytesMax, longViewsBytesMax, offerCallMs } from "../limits.ts";
 import { callNode, serveJson } from "./calls.ts";
 import type { View } from "./view.ts";
@@ -25,10 +26,11 @@ export class ViewNames {
   /** By name and queue, so that a colliding digest cannot affect another group. The least recently used is first. */
   readonly #long = new Map<string, View>();
   readonly #serving: Disposable;
-  #bytes = 0;
+  readonly #bytes: Allowance;
 
   constructor(gateway: Gateway) {
     this.#gateway = gateway;
+    this.#bytes = gateway.memory.allowance(longViewsBytesMax);
     this.#serving = serveJson(
       gateway,
       partService,
@@ -76,12 +78,12 @@ export class ViewNames {
   }
 
   #keep(key: string, view: View): void {
-    if (!this.#long.delete(key)) this.#bytes += view.length;
+    if (!this.#long.delete(key)) this.#bytes.held += view.length;
     this.#long.set(key, view);
     for (const [oldest, { length }] of this.#long) {
-      if (this.#bytes <= longViewsBytesMax || oldest === key) return;
+      if (this.#bytes.held <= this.#bytes.max || oldest === key) return;
       this.#long.delete(oldest);
-      this.#bytes -= length;
+      this.#bytes.held -= length;
     }
   }
 }

@@ -188,7 +188,7 @@ export class StreamingPull implements ServedStream, ListedStream {
         continue;
       }
       const lockMs = this.#lockMs;
-      const isShortOfMemory = context.fetches.unsentBytes > context.limits.fetchUnsentBytesMax;
+      const isShortOfMemory = context.fetches.unsentBytes.held > context.fetches.unsentBytes.max;
       const deliveries = await receiver
         .receive(subscription, {
           limit: isShortOfMemory ? 1 : outstanding.freeMessages,
@@ -239,7 +239,7 @@ export class StreamingPull implements ServedStream, ListedStream {
     if (hasCapacity) return;
     this.#blockedMs ??= context.clock.monotonicMs();
     this.#unsentBytes += response.length;
-    context.fetches.unsentBytes += response.length;
+    context.fetches.unsentBytes.held += response.length;
   }
 
   /** Requests cause responses, so they wait while the client is far behind. */
@@ -252,7 +252,7 @@ export class StreamingPull implements ServedStream, ListedStream {
   }
 
   #unblock(): void {
-    this.#options.context.fetches.unsentBytes -= this.#unsentBytes;
+    this.#options.context.fetches.unsentBytes.held -= this.#unsentBytes;
     this.#unsentBytes = 0;
     this.#blockedMs = undefined;
   }

@@ -2,11 +2,19 @@
 // shrinks it to one request, and pauses the subscription for a backoff. The failed message has a
 // backoff of its own, since it would otherwise be the next one again, and block all others.
 
-import { Backoff, formatAddress, type HttpPost, shorteningJitter, sleep, ThrottledLogger } from "@varve/runtime";
+import {
+  type Allowance,
+  Backoff,
+  formatAddress,
+  type HttpPost,
+  shorteningJitter,
+  sleep,
+  ThrottledLogger,
+} from "@varve/runtime";
 import type { Gatekeeper } from "@varve/security";
 import { type Delivery, Receiver } from "../delivery/receiver.ts";
 import { StatusError, statusOf } from "../errors.ts";
-import { backoffMsMax, pushBackoffMsMax, pushBackoffMsMin, pushBytesMax, responseBytesMax } from "../limits.ts";
+import { backoffMsMax, pushBackoffMsMax, pushBackoffMsMin, responseBytesMax } from "../limits.ts";
 import type { AllowedHosts } from "../resources/allowed-hosts.ts";
 import type { PushSettings, Registries, Subscription } from "../resources/registries.ts";
 import { pushRequest } from "./payload.ts";
@@ -21,7 +29,7 @@ export interface PushHost {
   readonly aborted: AbortSignal;
   /** Each worker's share of the node's requests. */
   readonly windowMax: number;
-  bytesInFlight: number;
+  readonly bytesInFlight: Allowance;
   count(outcome: "acked" | "failed"): void;
 }
 
@@ -100,19 +108,19 @@ export class PushWorker {
         this.#wake = resolve;
       });
     if (clock.monotonicMs() < this.#resumeMs) return this.#awaitBackoff();
-    if (host.bytesInFlight > pushBytesMax) return sleep(clock, memoryWaitMs, signal);
+    if (host.bytesInFlight.held > host.bytesInFlight.max) return sleep(clock, memoryWaitMs, signal);
     // The list may differ from that of the node, or the time, at which the endpoint was set.
     const problem = host.allowedHosts.problemWith(this.#push.endpoint);
     if (problem !== undefined) throw new StatusError("FAILED_PRECONDITION", problem);
     const lockMs = 1_000 * this.#subscription.attributes.ackDeadlineSeconds + lockMarginMs;
     const options = { limit, lockMs, bytesMax: responseBytesMax, waitMs: Number.POSITIVE_INFINITY, signal };
     const deliveries = await receiver.receive(this.#subscription, options);
-    if (signal.aborted || host.bytesInFlight > pushBytesMax || clock.monotonicMs() < this.#resumeMs)
+    if (signal.aborted || host.bytesInFlight.held > host.bytesInFlight.max || clock.monotonicMs() < this.#resumeMs)
       return receiver.settle(this.#subscription, deliveries, "return");
     for (const delivery of deliveries) {
-      host.bytesInFlight += delivery.bytes;
+      host.bytesInFlight.held += delivery.bytes;
       const request = this.#deliver(receiver, delivery).then(() => {
-        host.bytesInFlight -= delivery.bytes;
+        host.bytesInFlight.held -= delivery.bytes;
         this.#requests.delete(request);
         this.#wake();
       });

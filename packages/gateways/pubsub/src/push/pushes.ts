@@ -1,8 +1,8 @@
 // Runs a worker for each push subscription. Every node does, and the share group deals out the messages.
 
-import type { Counter, HttpPost } from "@varve/runtime";
+import type { Allowance, Counter, HttpPost } from "@varve/runtime";
 import type { Gatekeeper } from "@varve/security";
-import { pushesMax, pushWindowMax } from "../limits.ts";
+import { pushBytesMax, pushesMax, pushWindowMax } from "../limits.ts";
 import type { AllowedHosts } from "../resources/allowed-hosts.ts";
 import type { Registries, Subscription } from "../resources/registries.ts";
 import { type PushHost, PushWorker } from "./push-worker.ts";
@@ -17,7 +17,7 @@ export class Pushes implements PushHost {
   readonly allowedHosts: AllowedHosts;
   readonly gatekeeper: Gatekeeper<unknown>;
   readonly post: HttpPost;
-  bytesInFlight = 0;
+  readonly bytesInFlight: Allowance;
   readonly #abort = new AbortController();
   readonly #workers = new Map<string, PushWorker>();
   /** Also of workers that were stopped, and still have requests in flight. */
@@ -28,6 +28,7 @@ export class Pushes implements PushHost {
     this.registries = registries;
     this.allowedHosts = allowedHosts;
     this.gatekeeper = gatekeeper;
+    this.bytesInFlight = registries.gateway.memory.allowance(pushBytesMax);
     this.post = post ?? (() => Promise.reject(new Error("this node cannot make HTTP requests")));
     this.#requests = registries.gateway.ports.metrics.counter({
       name: "varve_pubsub_pushes_total",

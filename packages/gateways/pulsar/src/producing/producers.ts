@@ -26,7 +26,7 @@ export class Producers {
   readonly #epochs: TopicEpochs;
 
   constructor({ ports, memory }: Gateway, epochs: TopicEpochs) {
-    this.#memory = new FairPool("bytes of unacknowledged Pulsar messages", memory.limit(pulsarNodeSendBytesMax));
+    this.#memory = new FairPool("bytes of unacknowledged Pulsar messages", memory.allowance(pulsarNodeSendBytesMax));
     this.#epochs = epochs;
     const duplicates = ports.metrics.counter({
       name: "varve_pulsar_duplicates_total",

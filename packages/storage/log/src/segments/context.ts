@@ -43,6 +43,7 @@ export function createSegmentContext(
   ports: SegmentContext["ports"],
   options: {
     readonly tailBytesMax: number;
+    readonly cacheScale?: number;
     readonly openFilesMax: number;
     readonly brokerProducersMax?: number;
     readonly writeFilesMax?: number;
@@ -55,7 +56,9 @@ export function createSegmentContext(
   const limit = ports.disk.descriptorLimit?.() ?? Number.POSITIVE_INFINITY;
   const available = limit - reservedDescriptors - (options.promisedDescriptors ?? 0);
   const share = (divisor: number) => Math.max(4, Math.floor(available / divisor));
+  const { cacheScale = 1 } = options;
   const writeFiles = new WriteFiles(ports, options.writeFilesMax ?? share(2));
+  writeFiles.deferred.memoryBytesMax *= cacheScale;
   return {
     ports,
     tail: new TailPool(options.tailBytesMax),
@@ -67,7 +70,7 @@ export function createSegmentContext(
     ),
     writeFiles,
     producerBudget: new ProducerBudget(options.brokerProducersMax),
-    indexes: new IndexCache(indexCacheBytesMax),
+    indexes: new IndexCache(cacheScale * indexCacheBytesMax),
     producerExpiryMs: options.producerExpiryMs,
     checkpointIntervalBytes: options.checkpointIntervalBytes ?? checkpointIntervalBytes,
     onCorruption: () => {},

@@ -6,7 +6,7 @@ import { invariant } from "@varve/model";
 /** A segment that would defer more than this opens its file instead. */
 export const deferredFileBytesMax = 16_384;
 /** The memory that the deferred appends of all segments may take. */
-const deferredBytesMax = 33_554_432;
+export const deferredBytesMax = 33_554_432;
 /** About what the objects around one append take in memory. */
 const appendOverheadBytes = 256;
 /** Even a tiny append may take two new blocks of the file system: in its segment, and for its leader epoch. */
@@ -27,6 +27,7 @@ export class DeferredWrites {
   /** The deferred end of each segment, by path. */
   readonly #ranges = new Map<string, DeferredRange>();
   #memoryBytes = 0;
+  memoryBytesMax: number = deferredBytesMax;
   /** The paths of the new logs' segments that are not created yet. */
   readonly missing: Set<string> = new Set();
   /** The bound on `diskBytes`, which is the size of the ballast file. Recovery has none, since it acks nothing. */
@@ -46,7 +47,7 @@ export class DeferredWrites {
   hasCapacity(path: string, bytes: number): boolean {
     const range = this.#ranges.get(path);
     const deferredBytes = range === undefined ? 0 : range.end - range.position;
-    if (deferredBytes + bytes > deferredFileBytesMax || this.#memoryBytes + bytes > deferredBytesMax) return false;
+    if (deferredBytes + bytes > deferredFileBytesMax || this.#memoryBytes + bytes > this.memoryBytesMax) return false;
     this.onDemandChange();
     return this.coversAppend(bytes);
   }

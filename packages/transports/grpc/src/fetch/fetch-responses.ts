@@ -16,7 +16,7 @@ export function releaseBatches({ results }: FetchResponse): void {
 }
 
 /** The batch bytes that one response may hold, given the server's unsent bytes and the user's quota. */
-export function fetchBytesMaxNow({ fetches, limits }: ServedContext, quota: RateQuota): number {
-  const bytesMax = fetches.unsentBytes > limits.fetchUnsentBytesMax ? fetchBytesUnderPressureMax : fetchBytesMax;
+export function fetchBytesMaxNow({ fetches }: ServedContext, quota: RateQuota): number {
+  const bytesMax = fetches.unsentBytes.held > fetches.unsentBytes.max ? fetchBytesUnderPressureMax : fetchBytesMax;
   return Math.min(bytesMax, Math.ceil(quota.bytesPerSecond));
 }

@@ -265,7 +265,7 @@ export class FetchStream extends DataStream {
 
   /** Updates this stream's share of the process-wide count of unsent bytes. */
   #setBufferedBytes(unsentBytes: number, heldBytes: number): void {
-    this.context.fetches.unsentBytes += unsentBytes - this.#unsentBytes + heldBytes - this.#heldBytes;
+    this.context.fetches.unsentBytes.held += unsentBytes - this.#unsentBytes + heldBytes - this.#heldBytes;
     this.#unsentBytes = unsentBytes;
     this.#heldBytes = heldBytes;
   }

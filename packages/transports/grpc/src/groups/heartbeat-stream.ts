@@ -6,7 +6,6 @@ import type { contract } from "@varve/proto";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
 import {
   busyStreamsShare,
-  heartbeatBytesInProcessMax,
   heartbeatsInProcessMax,
   heartbeatsPerStreamMax,
   quietStreamHeartbeatBytesMax,
@@ -112,11 +111,11 @@ export class HeartbeatStream implements ServedStream {
     this.#pending += 1;
     this.#pendingBytes += byteLength;
     total.count += 1;
-    total.bytes += byteLength;
+    total.bytes.held += byteLength;
     let outcome: HeartbeatResult["outcome"];
     try {
       const isBusy = this.#pending > quietStreamHeartbeatsMax || this.#pendingBytes > quietStreamHeartbeatBytesMax;
-      const fill = Math.max(total.count / heartbeatsInProcessMax, total.bytes / heartbeatBytesInProcessMax);
+      const fill = Math.max(total.count / heartbeatsInProcessMax, total.bytes.held / total.bytes.max);
       if (this.#pending > heartbeatsPerStreamMax || fill > (isBusy ? busyStreamsShare : 1)) {
         metrics.rejections.add(1, { reason: "in-flight" });
         throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", "too many heartbeats are pending");
@@ -132,7 +131,7 @@ export class HeartbeatStream implements ServedStream {
     this.#pending -= 1;
     this.#pendingBytes -= byteLength;
     total.count -= 1;
-    total.bytes -= byteLength;
+    total.bytes.held -= byteLength;
     if (signal.aborted) return;
     if (this.#unsent.size === 0) clock.defer(() => this.#flush());
     this.#unsent.add({ correlation: heartbeat.correlation, outcome });

@@ -37,7 +37,7 @@ export class AcquireCall extends UnaryCall {
   }
 
   override closed(): void {
-    this.#context.fetches.unsentBytes -= this.#unsentBytes;
+    this.#context.fetches.unsentBytes.held -= this.#unsentBytes;
     this.#unsentBytes = 0;
     super.closed();
   }
@@ -59,7 +59,7 @@ export class AcquireCall extends UnaryCall {
     const { message, byteLength } = encodeAcquireResponse(outcomes);
     signal.throwIfAborted();
     this.#unsentBytes = byteLength;
-    fetches.unsentBytes += byteLength;
+    fetches.unsentBytes.held += byteLength;
     metrics.sentBytes.add(byteLength, { method: "acquire" });
     this.#stream.write(message);
     releaseAcquired(outcomes);

@@ -205,13 +205,13 @@ export class SubscriptionStream implements ServedStream {
     this.#activeAtMs = clock.monotonicMs();
     if (this.#stream.write(message)) return;
     this.#unsentBytes += byteLength;
-    fetches.unsentBytes += byteLength;
+    fetches.unsentBytes.held += byteLength;
     this.#fullSinceMs ??= this.#activeAtMs;
     this.#stream.pause();
   }
 
   #forgetUnsent(): void {
-    this.#context.fetches.unsentBytes -= this.#unsentBytes;
+    this.#context.fetches.unsentBytes.held -= this.#unsentBytes;
     this.#unsentBytes = 0;
   }
 

@@ -4,6 +4,7 @@
 import { TopicIds } from "@varve/model";
 import { gatewayMethods, healthMethods, securityMethods } from "@varve/proto";
 import {
+  Allowance,
   type Clock,
   type ConnectionOwner,
   connectionMemory,
@@ -27,7 +28,9 @@ import { type Gatekeeper, unauthenticatedBytesMax } from "@varve/security";
 import {
   adminRequestBytesMax,
   defaultGrpcLimits,
+  defaultInputLimits,
   type GrpcLimits,
+  heartbeatBytesInProcessMax,
   initialCreditBytes,
   messageBytesMax,
   produceWindowBytesMax,
@@ -62,7 +65,7 @@ export interface GrpcListenerOptions extends ClientEndpoint {
   readonly limits?: Partial<GrpcLimits>;
   /** Shared with other transports. Defaults to a private pool of `producePoolBytesMax`. */
   readonly pool?: MemoryPool;
-  /** The budget that counts the connections, and the produce and fetch streams. */
+  /** The budget that counts the connections and the produce and fetch streams, and sizes the limits on bytes. */
   readonly memory?: StateMemory | undefined;
   /** Gives the handlers of reflection and `Records` when a call needs them. Without it they are UNIMPLEMENTED. */
   readonly loadGateway?: () => Promise<GatewayRoute>;
@@ -158,6 +161,7 @@ class GrpcServer implements GrpcProtocolListener {
   readonly #streams = new Set<ServedStream>();
   readonly #admissions = new WeakMap<IncomingConnection, Pick<Admission, "admit">>();
   readonly #memory: MemoryGate | undefined;
+  readonly #input: ListenOptions["input"];
   #connectionCount = 0;
   #sweep: Timer | undefined;
   #draining: Promise<void> | undefined;
@@ -175,7 +179,16 @@ class GrpcServer implements GrpcProtocolListener {
       connectionMemory("gRPC", () => this.#connectionCount, connectionBytes),
     );
     memory?.add("clients", { use: () => ({ heapBytes: counts.dataStreams * streamHeapBytes }) });
-    const counts = new StreamCounts(limits, this.#memory);
+    const allowance = (bytesMax: number) => memory?.allowance(bytesMax) ?? new Allowance(bytesMax);
+    // A client within the credit that it was granted must not reach the limits on input.
+    const creditBytes = producePool.limits.poolBytesMax + messageBytesMax;
+    this.#input = memory && {
+      partial: memory.allowance(defaultInputLimits.partialMessageBytesMax, creditBytes),
+      paused: memory.allowance(defaultInputLimits.pausedInputBytesMax, creditBytes),
+    };
+    const fetches = { count: 0, unsentBytes: allowance(limits.fetchUnsentBytesMax), runStreams: 0 };
+    const heartbeats = { count: 0, bytes: allowance(heartbeatBytesInProcessMax) };
+    const counts = new StreamCounts(limits, fetches.unsentBytes, this.#memory);
     this.#resetWarnings = new ThrottledLogger(options, { intervalMs: resetsLogIntervalMs });
     const metrics = transportMetrics(options.metrics, `varve_${protocol?.name ?? "grpc"}`, {
       streams: () => this.#streams.size,
@@ -188,8 +201,6 @@ class GrpcServer implements GrpcProtocolListener {
     if (protocol === undefined) options.metrics.gauge(held, () => producePool.heldBytes);
     this.#options = options;
     this.metrics = metrics;
-    const fetches = { count: 0, unsentBytes: 0, runStreams: 0 };
-    const heartbeats = { count: 0, bytes: 0 };
     const context = {
       clock,
       limits,
@@ -238,8 +249,9 @@ class GrpcServer implements GrpcProtocolListener {
       for (const endpoint of this.#endpoints) {
         const { address, tls } = endpoint;
         const onConnection = (connection: IncomingConnection) => this.#connected(connection, endpoint);
-        endpoint.listener = await network.listen({ ...common, address, tls, onConnection, onHttp1 }, (stream) =>
-          this.#accept(stream),
+        endpoint.listener = await network.listen(
+          { ...common, address, tls, onConnection, onHttp1, input: this.#input },
+          (stream) => this.#accept(stream),
         );
         if (protocol === undefined) logger.info("gRPC listener started", { address: endpoint.listener.address });
       }

@@ -12,7 +12,7 @@ import type {
   TransactionApi,
 } from "@varve/api";
 import type { TopicIds } from "@varve/model";
-import type { Clock, MemoryPool, StreamEvents, StreamStatus } from "@varve/runtime";
+import type { Allowance, Clock, MemoryPool, StreamEvents, StreamStatus } from "@varve/runtime";
 import type { ExchangeApiFor, SchemaApiFor, Session } from "@varve/security";
 import type { GrpcLimits } from "../limits.ts";
 import type { Throttles } from "./throttle.ts";
@@ -54,9 +54,9 @@ export interface ServedContext {
   /** Maximum encoded size of a unary request. */
   readonly callBytesMax: number;
   /** Pending requests and unsent response bytes across all fetch streams and acquire calls. */
-  readonly fetches: { count: number; unsentBytes: number; runStreams: number };
+  readonly fetches: { count: number; readonly unsentBytes: Allowance; runStreams: number };
   /** Pending heartbeats of all streams, and their encoded size. */
-  readonly heartbeats: { count: number; bytes: number };
+  readonly heartbeats: { count: number; readonly bytes: Allowance };
 }
 
 export const startingMessage = "the server is starting";

@@ -1,6 +1,6 @@
 // Counts the open streams of authenticated clients against the connection and stream limits.
 
-import type { MemoryGate } from "@varve/runtime";
+import type { Allowance, MemoryGate } from "@varve/runtime";
 import { fetchBytesUnderPressureMax, type GrpcLimits, unsentBytesMax } from "../limits.ts";
 
 /** A connection may open this many data streams however full the memory budget is, so that its client can work. */
@@ -9,13 +9,15 @@ const assuredStreamCount = 8;
 export class StreamCounts {
   readonly #memory: MemoryGate | undefined;
   readonly #limits: GrpcLimits;
+  readonly #unsentBytes: Allowance;
   readonly #byPeer = new Map<string, { all: number; data: number }>();
   #streams = 0;
   #dataStreams = 0;
 
-  constructor(limits: GrpcLimits, memory?: MemoryGate) {
+  constructor(limits: GrpcLimits, unsentBytes: Allowance, memory?: MemoryGate) {
     this.#memory = memory;
     this.#limits = limits;
+    this.#unsentBytes = unsentBytes;
   }
 
   /** Connections with an open stream. */
@@ -30,7 +32,7 @@ export class StreamCounts {
 
   /** What a new produce or fetch stream may buffer for its client. It shrinks as the node gets more of them. */
   get unsentBytesShare(): number {
-    const shareBytes = Math.floor(this.#limits.fetchUnsentBytesMax / (this.#dataStreams + 1));
+    const shareBytes = Math.floor(this.#unsentBytes.max / (this.#dataStreams + 1));
     return Math.min(unsentBytesMax, Math.max(fetchBytesUnderPressureMax, shareBytes));
   }
 

@@ -1,28 +1,29 @@
 // Bounds the memory of request bodies, from their first byte until the response.
 
+import type { Allowance } from "@varve/runtime";
+
 export interface BodyOwner {
   /** Its incomplete body is no longer counted, and must be dropped. */
   evict(): void;
 }
 
 export class BodyMemory {
-  readonly #bytesMax: number;
+  readonly #bytes: Allowance;
   readonly #bodies = new Map<BodyOwner, number>();
   /** Oldest first, so that slow senders cannot keep the memory from fast ones. */
   readonly #uploading = new Set<BodyOwner>();
-  #heldBytes = 0;
 
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
+  constructor(bytes: Allowance) {
+    this.#bytes = bytes;
   }
 
   /** Records the size of an upload. Beyond the limit the oldest uploads are evicted, last of all this one. */
   keep(owner: BodyOwner, bytes: number): void {
-    this.#heldBytes += bytes - (this.#bodies.get(owner) ?? 0);
+    this.#bytes.held += bytes - (this.#bodies.get(owner) ?? 0);
     this.#bodies.set(owner, bytes);
     this.#uploading.add(owner);
     for (const oldest of this.#uploading) {
-      if (this.#heldBytes <= this.#bytesMax) return;
+      if (this.#bytes.held <= this.#bytes.max) return;
       this.release(oldest);
       oldest.evict();
     }
@@ -34,7 +35,7 @@ export class BodyMemory {
   }
 
   release(owner: BodyOwner): void {
-    this.#heldBytes -= this.#bodies.get(owner) ?? 0;
+    this.#bytes.held -= this.#bodies.get(owner) ?? 0;
     this.#bodies.delete(owner);
     this.#uploading.delete(owner);
   }

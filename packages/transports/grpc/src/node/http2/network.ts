@@ -1,13 +1,14 @@
 // Implements `MessageNetwork` with gRPC directly on HTTP/2.
 
-import type {
-  ConnectOptions,
-  IncomingStream,
-  ListenOptions,
-  MessageListener,
-  MessageNetwork,
-  StreamEvents,
-  StreamStatus,
+import {
+  Allowance,
+  type ConnectOptions,
+  type IncomingStream,
+  type ListenOptions,
+  type MessageListener,
+  type MessageNetwork,
+  type StreamEvents,
+  type StreamStatus,
 } from "@varve/runtime";
 import { defaultInputLimits, type InputLimits } from "../../limits.ts";
 import { connectMsMaxDefault, dataWindowBytes, flushStallMsMaxDefault } from "../settings.ts";
@@ -50,8 +51,8 @@ export function http2Network(options: GrpcNetworkOptions = {}): GrpcNetwork {
       listening: ListenOptions,
       accept: (stream: IncomingStream) => StreamEvents | StreamStatus,
     ): Promise<MessageListener> {
-      const partialMessages = new PartialMessages(partialMessageBytesMax);
-      const pausedInput = new PausedInput(pausedInputBytesMax);
+      const partialMessages = new PartialMessages(listening.input?.partial ?? new Allowance(partialMessageBytesMax));
+      const pausedInput = new PausedInput(listening.input?.paused ?? new Allowance(pausedInputBytesMax));
       return Http2Listener.bind(listening, accept, {
         receiveWindowBytes,
         onWidened,

@@ -1,6 +1,8 @@
 // Bounds the input that waits in a listener's paused streams. Each can hold a whole receive window,
 // which no request pool counts yet.
 
+import type { Allowance } from "@varve/runtime";
+
 export interface PausedStream {
   readonly unreadBytes: number;
   /** Ends the stream, and drops its input. */
@@ -11,12 +13,12 @@ export interface PausedStream {
 const checkIntervalMs = 100;
 
 export class PausedInput {
-  readonly #bytesMax: number;
+  readonly #bytes: Allowance;
   readonly #streams = new Set<PausedStream>();
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
+  constructor(bytes: Allowance) {
+    this.#bytes = bytes;
   }
 
   add(stream: PausedStream): void {
@@ -32,14 +34,15 @@ export class PausedInput {
   #check(): void {
     if (this.#streams.size === 0) this.#timer = undefined;
     else this.#timer!.refresh();
-    let excessBytes = -this.#bytesMax;
-    for (const stream of this.#streams) excessBytes += stream.unreadBytes;
-    if (excessBytes <= 0) return;
+    const bytes = this.#bytes;
+    bytes.held = 0;
+    for (const stream of this.#streams) bytes.held += stream.unreadBytes;
+    if (bytes.held <= bytes.max) return;
     for (const stream of [...this.#streams].sort((one, other) => other.unreadBytes - one.unreadBytes)) {
-      excessBytes -= stream.unreadBytes;
+      bytes.held -= stream.unreadBytes;
       this.delete(stream);
       stream.evict();
-      if (excessBytes <= 0) return;
+      if (bytes.held <= bytes.max) return;
     }
   }
 }

@@ -1,0 +1,72 @@
+// Divides the memory outside a node's budget between its caches and its requests in progress.
+
+import type { MemoryCapacity } from "./state-memory.ts";
+
+const mebibyte = 1_048_576;
+
+/** State takes half of a container, and up to 115% of that. This is the rest, per byte of the budget. */
+const outsideShare = 0.85;
+/** The caches and fixed buffers take `fixed`, and `scaled` times `cacheScale`. A test adds them up. */
+const cacheBytes = { fixed: 96 * mebibyte, scaled: 368 * mebibyte };
+/** The heap's budget with a heap of 1 GiB, rounded down. Below it, limits shrink in proportion. */
+const largeHeapBytes = 640 * mebibyte;
+/** The largest message fits into this. */
+const messageBytes = 16 * mebibyte;
+/** An allowance keeps this much however much the others hold, so that small requests go on. */
+const assuredBytes = mebibyte;
+
+/** The factor for the size of a cache: 1 in a container of 2 GiB or more, and 1/5 in one of 768 MiB. */
+export function cacheScale({ totalBytes }: MemoryCapacity): number {
+  return Math.min(1, Math.max(1 / 8, (totalBytes / mebibyte - 160) / 800));
+}
+
+/** A limit with its use. The owner keeps `held` up to date, and compares it with `max` each time. */
+export class Allowance {
+  held = 0;
+  readonly #max: number;
+  readonly #available: (() => number) | undefined;
+
+  /** @param available lowers `max` while memory is short. */
+  constructor(max: number, available?: () => number) {
+    this.#max = max;
+    this.#available = available;
+  }
+
+  get max(): number {
+    return this.#available === undefined ? this.#max : Math.min(this.#max, this.#available());
+  }
+}
+
+/**
+ * The limits on bytes in progress add up to several GiB, but few are ever reached at once. So they share one
+ * space, of which each may hold half of what the others leave. That also covers the owners that
+ * go up to twice their limit before they stop a client.
+ */
+export class RequestMemory {
+  readonly #capacity: MemoryCapacity;
+  readonly #spaceBytes: number;
+  readonly #allowances: Allowance[] = [];
+
+  constructor(capacity: MemoryCapacity) {
+    this.#capacity = capacity;
+    this.#spaceBytes = outsideShare * capacity.totalBytes - cacheBytes.fixed - cacheScale(capacity) * cacheBytes.scaled;
+  }
+
+  /** See `StateMemory.allowance`. */
+  allowance(bytesMax: number, bytesMin: number = messageBytes): Allowance {
+    const scaledBytes = Math.floor((bytesMax * this.#capacity.heapBytes) / largeHeapBytes);
+    const allowance = new Allowance(Math.min(bytesMax, Math.max(bytesMin, scaledBytes)), () => {
+      let freeBytes = Math.max(2 * bytesMin, this.#spaceBytes - assuredBytes * this.#allowances.length);
+      for (const other of this.#allowances)
+        if (other.held > assuredBytes && other !== allowance) freeBytes -= other.held - assuredBytes;
+      return Math.max(assuredBytes, Math.floor(freeBytes / 2));
+    });
+    this.#allowances.push(allowance);
+    return allowance;
+  }
+
+  /** See `StateMemory.cacheBytes`. */
+  cacheBytes(bytesMax: number): number {
+    return Math.floor(cacheScale(this.#capacity) * bytesMax);
+  }
+}

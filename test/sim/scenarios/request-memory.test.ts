@@ -1,0 +1,60 @@
+// Adds up all that a broker with every protocol may hold by default, and compares it with its container.
+
+import { defaults, type ProtocolName, protocols, serverConfigTable } from "@varve/model";
+import { cacheScale, RequestMemory } from "@varve/runtime";
+import { stateCapacity } from "@varve/runtime/node";
+import { withMemoryDefaults } from "@varve/server";
+import { messageBytesMax } from "@varve/transport-grpc";
+import { expect, test, vi } from "vitest";
+import { overdraftFactor } from "../../../packages/base/runtime/src/memory-pool.ts";
+import { baseTotalBytes } from "../../../packages/base/runtime/src/node/memory-capacity.ts";
+import { exhaustedRatio } from "../../../packages/broker/src/budget/pressure.ts";
+import { recordCacheBytesMax, taggedReadBytesMax } from "../../../packages/broker/src/queues/limits.ts";
+import { indexCacheBytesMax } from "../../../packages/storage/log/src/segments/context.ts";
+import { deferredBytesMax } from "../../../packages/storage/log/src/segments/deferred-writes.ts";
+import { Stage } from "../../support/protocols/stage.ts";
+
+const mebibyte = 1_048_576;
+const allowance = vi.spyOn(RequestMemory.prototype, "allowance");
+const cacheBytes = vi.spyOn(RequestMemory.prototype, "cacheBytes");
+await Stage.start(1, { "kafka.listener": ["n1:9092"] }, Object.keys(protocols) as ProtocolName[]);
+/** The simulator has no HTTP API, which has three. */
+const httpLimits = [128, 64, 32].map((size) => [size * mebibyte]);
+const limits = [...allowance.mock.calls, ...httpLimits];
+const caches = cacheBytes.mock.calls.flat();
+const sum = (amounts: number[]) => amounts.reduce((total, amount) => total + amount, 0);
+const capacityOf = (container: number) =>
+  stateCapacity({ heapBytes: (container / 2) * mebibyte, totalBytes: container * mebibyte });
+
+test.for([768, 1_024, 1_536, 2_048, 4_096, 16_384])("every limit can be reached at once in %i MiB", (container) => {
+  const capacity = capacityOf(container);
+  const config = withMemoryDefaults(defaults(serverConfigTable), () => false, capacity);
+  const memory = new RequestMemory(capacity);
+  const creditBytes = config["memory.pool.bytes"] + messageBytesMax;
+  const allowances = limits.map(([bytesMax, bytesMin]) => memory.allowance(bytesMax, bytesMin && creditBytes));
+  for (const { max } of allowances) expect(max).toBeGreaterThanOrEqual(16 * mebibyte);
+  for (const each of allowances) each.held = each.max;
+  const parts = {
+    process: baseTotalBytes,
+    state: exhaustedRatio * capacity.totalBytes,
+    inProgress: sum(allowances.map(({ held }) => held)),
+    pool: overdraftFactor * config["memory.pool.bytes"],
+    // One group commit is written while the next is collected.
+    journal: 2 * config["journal.waiting.bytes"],
+    tail: config["tail.bytes"],
+    cleaner: config["log.cleaner.dedupe.buffer.size"],
+    caches: cacheScale(capacity) * sum([...caches, indexCacheBytesMax, deferredBytesMax]),
+    queueCaches: recordCacheBytesMax + taggedReadBytesMax,
+  };
+  expect(sum(Object.values(parts))).toBeLessThanOrEqual(container * mebibyte);
+});
+
+test("a setting keeps the value that the operator gave it, and its default from 2 GiB", () => {
+  const config = defaults(serverConfigTable);
+  expect(withMemoryDefaults(config, () => false, capacityOf(2_048))).toEqual(config);
+  expect(withMemoryDefaults(config, (key) => key === "tail.bytes", capacityOf(768))).toMatchObject({
+    "tail.bytes": 16 * mebibyte,
+    "memory.pool.bytes": 16 * mebibyte,
+    "journal.waiting.bytes": Math.floor(6.4 * mebibyte),
+  });
+});
