@@ -105,7 +105,7 @@ export const producers: Kind = {
         const ends = await cluster.retry(() => cluster.varve.admin.listOffsets(topic, "latest"));
         expect(Math.min(...ends.map(({ offset }) => offset))).toBeGreaterThanOrEqual(count);
       },
-      settings: { "producer.id.expiration.ms": "5000" },
+      settings: { "producer.id.expiration.ms": "5000", "log.retention.check.interval.ms": "1000" },
       free: () => delay(0),
     };
   },

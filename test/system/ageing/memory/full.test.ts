@@ -4,7 +4,7 @@
 import { expect, test } from "vitest";
 import { grpcConnections } from "./client-kinds.ts";
 import { groups, producers, transactionalIds } from "./coordinator-kinds.ts";
-import { each, fill, type Kind, type State } from "./kind.ts";
+import { fill, type Kind, type State } from "./kind.ts";
 import { acls, partitions, schedules, topicSettings, users } from "./metadata-kinds.ts";
 import { retainedMessages, subscriptions } from "./mqtt-kinds.ts";
 import { jobs, queues } from "./queue-kinds.ts";
@@ -76,14 +76,14 @@ test.for(Object.keys(plans))("nodes that are full of %s survive a kill", { timeo
   const next = expect.stringContaining(last.remedy);
   await expect.poll(() => warnings(cluster), patiently).toContainEqual(expect.objectContaining({ next }));
 
-  const verify = () => each(filled, 1, ({ state, names }) => state.verify(names));
   for (const nodeId of cluster.nodeIds.slice(0, kills)) {
     await cluster.kill(nodeId);
-    await verify();
+    // A sample reaches every shard, which then has to load whole. A loss would last until the full check below.
+    for (const { state, names } of filled) await state.verify(state.loadsOnUse ? names : sampleOf(names));
     await checkHeaps(cluster, `without node ${nodeId}`);
     await restart(cluster, nodeId);
   }
-  await verify();
+  for (const { state, names } of filled) await state.verify(names);
   await checkHeaps(cluster, "after the kills");
 
   for (const { state, names } of filled) await state.free(names);
@@ -110,6 +110,12 @@ test("a node that is only a controller rejects metadata that it has no memory fo
   await state.free(names);
   expect(await fill(cluster, state, [], 3)).toBeUndefined();
 });
+
+/** At least 100 names, or all. The last one is among them. */
+function sampleOf(names: readonly string[]): string[] {
+  const step = Math.max(1, Math.floor(names.length / 100));
+  return names.filter((_, at) => (names.length - 1 - at) % step === 0);
+}
 
 async function warnings({ varve, retry }: SmallCluster) {
   const { findings = [] } = await retry(() => varve.admin.describeHealth());

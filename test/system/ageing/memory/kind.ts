@@ -22,6 +22,8 @@ export interface State {
   add(name: string): Promise<unknown>;
   /** Fails unless the cluster has all of these. */
   verify(names: readonly string[]): Promise<void>;
+  /** A node loads only the entities that are used, so a failover is complete only once all have been verified. */
+  readonly loadsOnUse?: boolean;
   /** Applies the remedy. */
   free(names: readonly string[]): Promise<unknown>;
   /** Closes a few of the connections that have filled a node, so that others fit. */

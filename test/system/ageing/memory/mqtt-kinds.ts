@@ -36,7 +36,7 @@ async function logIn({ nodeIds, supervisor, portsOf }: SmallCluster, name: strin
 function throwIfRejected(client: MqttClient): void {
   if (!client.isRejected) return;
   client.wire.destroy();
-  throw new Error(`rejected or closed: ${client.errors}`);
+  throw new Error(`rejected or closed: ${[...new Set(client.errors)]}`);
 }
 
 function clientKind(name: string, filtersOf: (name: string, isLarge: boolean) => string[]): Kind {

@@ -31,6 +31,7 @@ export const queues: Kind = {
     return {
       entities: 1,
       depth: 4,
+      loadsOnUse: true,
       add: (groupId) => admin.queues.create(groupId, { topics: [topic] }).then(() => acquire(groupId)),
       async verify(names) {
         const stored = (await cluster.retry(() => admin.queues.list())).map(({ groupId }) => groupId);
