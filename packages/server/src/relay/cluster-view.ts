@@ -29,12 +29,8 @@ export function clusterView(
     leadersOf: (topicName) => topicByName(broker.image, topicName),
     collides: (topicName) => broker.image.collidingNames.has(unifiedName(topicName)),
     async *topicChanges(signal) {
-      for (let before = broker.image; ; ) {
-        if (broker.image === before) await broker.nextImage(signal);
-        const { after, topicsAdded, topicsRemoved, topicsChanged } = deltaBetween(before, broker.image);
-        before = after;
-        yield [...topicsAdded, ...topicsRemoved, ...topicsChanged.map((topic) => topic.after)].map(({ name }) => name);
-      }
+      const nextChanges = followTopics(broker);
+      for (;;) yield await nextChanges(signal);
     },
     unavailable: () => broker.redirects.rejectionOf("gateway"),
     watchRequest: (fail) => broker.redirects.watchRequest(fail),
@@ -80,5 +76,19 @@ export function clusterView(
     async growLater(name, signal) {
       await broker.catalog.write(growingTopicsTable, [{ kind: "put", key: name, value: new Uint8Array(0) }], signal);
     },
+  };
+}
+
+/**
+ * A suspended generator keeps the old values of its variables, which would pin an image for good. So this holds it.
+ * @returns a function that waits for the next image, and resolves to the names of the topics that it changed.
+ */
+function followTopics(broker: Broker): (signal: AbortSignal) => Promise<string[]> {
+  let before = broker.image;
+  return async (signal) => {
+    if (broker.image === before) await broker.nextImage(signal);
+    const { after, topicsAdded, topicsRemoved, topicsChanged } = deltaBetween(before, broker.image);
+    before = after;
+    return [...topicsAdded, ...topicsRemoved, ...topicsChanged.map((topic) => topic.after)].map(({ name }) => name);
   };
 }

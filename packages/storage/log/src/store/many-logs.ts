@@ -32,9 +32,9 @@ export class ManyLogs {
     context.beforeDiscard = () => this.#settled.revoke();
   }
 
-  async start(): Promise<void> {
+  async start(logs: Iterable<{ readonly segments: { readonly isDirty: boolean } }>): Promise<void> {
     // A log is dirty if opening it after a clean shutdown had to change its files.
-    if (this.#options.opened.recovery.logs.some(({ segments }) => segments.isDirty)) await this.#settled.revoke();
+    if ([...logs].some(({ segments }) => segments.isDirty)) await this.#settled.revoke();
     await this.ballast.adjust();
   }
 

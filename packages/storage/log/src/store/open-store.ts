@@ -97,11 +97,11 @@ async function open(ports: LogPorts, options: LogStoreOptions, lock: DiskLock, s
     startedClean,
     mayLackUnsynced,
     generation,
-    recovery,
+    recovery: { nextLsn: recovery.nextLsn, lost: recovery.lost },
     incomplete: directories.incomplete,
     starts,
   };
-  const store = await JournaledLogStore.start({ ...opened, generations });
+  const store = await JournaledLogStore.start({ ...opened, generations }, recovery.logs);
   if (hasPeers) await writeGenerations(ports, identity.directoryId, generations);
   await removeCleanMarker(disk);
   // Both branches sync the directory, which makes the marker's removal durable.

@@ -30,8 +30,8 @@ export interface OpenedDirectory {
   readonly generation: Generation;
   /** See `LogStore.generations`. */
   readonly generations: readonly Generation[];
-  /** The recovered logs, already durable. */
-  readonly recovery: Recovery;
+  /** Without the recovered logs, which would stay in memory after their deletion. */
+  readonly recovery: Omit<Recovery, "logs">;
   /** The partition directories that were incomplete at startup. Those with records may still exist. */
   readonly incomplete: readonly string[];
   /** The content of the log start checkpoint, by partition key. */

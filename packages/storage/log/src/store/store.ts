@@ -20,6 +20,7 @@ import type { CompactionGate, ExpiryGate, LogStore, LogStoreIdentity, PartitionL
 import type { OffsetRange } from "../log-repair.ts";
 import { JournaledLog } from "../partition-log/journaled-log.ts";
 import type { JournaledLogOptions } from "../partition-log/options.ts";
+import type { RecoveredLog } from "../recovery/recovery.ts";
 import { readQuarantined } from "../repair/read-quarantined.ts";
 import { emptyLogBytes } from "../segments/deferred-writes.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
@@ -132,8 +133,9 @@ export class JournaledLogStore implements LogStore {
   /**
    * Starts a generation. Its first checkpoint, durable when this resolves, makes all older frames
    * obsolete.
+   * @param recovered already durable.
    */
-  static async start(opened: OpenedDirectory): Promise<JournaledLogStore> {
+  static async start(opened: OpenedDirectory, recovered: readonly RecoveredLog[]): Promise<JournaledLogStore> {
     const { ports, options, recovery, generation } = opened;
     const { nextLsn } = recovery;
     const holder: { store?: JournaledLogStore } = {};
@@ -153,7 +155,7 @@ export class JournaledLogStore implements LogStore {
     });
     const store = new JournaledLogStore(opened, journal);
     holder.store = store;
-    for (const { id, segments } of recovery.logs) store.#add(id, segments, options.configOf(id), nextLsn - 1);
+    for (const { id, segments } of recovered) store.#add(id, segments, options.configOf(id), nextLsn - 1);
     await store.#checkpoints.save(() => nextLsn);
     return store;
   }
@@ -197,7 +199,7 @@ export class JournaledLogStore implements LogStore {
 
   /** Starts background work, once the data directory is ready for appends. */
   async startBackgroundTasks(): Promise<void> {
-    await this.#manyLogs.start();
+    await this.#manyLogs.start(this.#logs.values());
     if (this.#failure !== undefined) throw this.#failure;
     await this.#space.check();
     this.#journal.grow();
