@@ -10,6 +10,7 @@ import { TopicsApplier } from "./appliers/topics.ts";
 import { attempt } from "./attempt.ts";
 import { monitorBackupAge } from "./backup/backup-age.ts";
 import { restoreFindings } from "./backup/backup-api.ts";
+import { controllerBudgetFindings } from "./budget/controller-budget.ts";
 import { LimitMonitor } from "./budget/limit-monitor.ts";
 import { MemoryMonitor } from "./budget/memory-monitor.ts";
 import { MetadataMemory } from "./budget/metadata-memory.ts";
@@ -254,8 +255,9 @@ export function createBroker(
   context.health.add((signal) => idleDiskFindings(context, signal));
   const { connect } = cluster;
   if (connect !== undefined) {
-    const waiting = { nodeId, clock, link, metadata, view, connect };
-    context.health.add((signal) => waitingFindings({ ...waiting, controllers: controllers.endpoints }, signal));
+    const known = () => ({ nodeId, clock, link, metadata, view, connect, controllers: controllers.endpoints });
+    context.health.add((signal) => waitingFindings(known(), signal));
+    context.health.add((signal) => controllerBudgetFindings(known(), signal));
   }
   context.health.add(() => corruptionFindings(context));
   context.health.add(() => replication.findings());

@@ -3,7 +3,7 @@
 export { type OffsetPlace, offsetPlaceOf } from "@varve/coordinators";
 export { attempt } from "./attempt.ts";
 export { createBroker } from "./broker.ts";
-export { startControllerBudget } from "./budget/controller-budget.ts";
+export { type ControllerBudget, startControllerBudget } from "./budget/controller-budget.ts";
 export type { BrokerCluster, KnownController, MetadataListener } from "./cluster.ts";
 export type { AdvertisedAddresses, Broker, BrokerOptions } from "./contract.ts";
 export { addedReplicas } from "./coordinators/state-topic.ts";

@@ -17,7 +17,7 @@ import { startComparingClocks } from "./clocks/start-comparing.ts";
 import { votersOf } from "./config/voters.ts";
 import { descriptorBudget } from "./connection-limits.ts";
 import type { RunningServer, ServerHooks } from "./contract.ts";
-import { servedControllerApi } from "./controller-api.ts";
+import { controllerBudgetOf } from "./controller-budget.ts";
 import { parseCron } from "./cron/cron.ts";
 import { reportedFeatureLevels, watchFeatureLevel } from "./feature-level.ts";
 import { Gateways } from "./gateways.ts";
@@ -225,8 +225,8 @@ async function start(
   const figures = nodeFigures(ports, { identity, version, broker, tap, protocolAddresses: () => protocolAddresses });
   const links = broker && new PeerLinks(config, clock, { broker, connect: peers?.connect });
   const closing = components.add(new AbortController(), (closed) => closed.abort()).signal;
-  const controllerApi = controller && servedControllerApi(controller, config, ports, hooks, closing);
-  const api = peerApi({ quorum, controller, controllerApi, broker, figures, links }, describe);
+  const controllerBudget = controller && controllerBudgetOf(controller, config, ports, hooks, closing);
+  const api = peerApi({ quorum, controller, controllerBudget, broker, figures, links }, describe);
   const clusterListener =
     peers && components.add(await listenForPeers(config, ports, identity, relay, api), (listener) => listener.close(0));
   status.waitsFor(quorumWait);

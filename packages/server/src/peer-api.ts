@@ -1,7 +1,7 @@
 // Builds a node's `PeerApi`, rejecting calls for roles that it lacks.
 
 import type { ControllerApi, LinkPeerApi, NodeDescription, PeerApi } from "@varve/api";
-import type { Broker } from "@varve/broker";
+import type { Broker, ControllerBudget } from "@varve/broker";
 import type { Controller, Quorum } from "@varve/controller";
 import { ClusterError } from "@varve/model";
 import { addressesOf } from "./lifecycle/duplicate-id.ts";
@@ -10,24 +10,24 @@ import type { FiguresApi } from "./monitoring/node-figures.ts";
 export interface NodeRoles {
   readonly quorum: Quorum | undefined;
   readonly controller: Controller | undefined;
-  readonly controllerApi: ControllerApi | undefined;
+  readonly controllerBudget: ControllerBudget | undefined;
   readonly broker: Broker | undefined;
   readonly figures: FiguresApi;
   readonly links: LinkPeerApi | undefined;
 }
 
 export function peerApi(
-  { quorum, controller, controllerApi, broker, figures, links }: NodeRoles,
+  { quorum, controller, controllerBudget, broker, figures, links }: NodeRoles,
   describe: () => NodeDescription,
 ): PeerApi {
   const mirrors = () => requireRole(broker, "broker").mirrorPeerApi;
   return {
-    controller: controllerApi ?? noController,
+    controller: controller === undefined ? noController : { ...controller.api, ...controllerBudget?.changes },
     node: {
       ...figures,
       describeNode: async () => describe(),
       probeLink: async (padding) => padding,
-      healthFindings: async (signal) => requireRole(broker, "broker").healthFindings(signal),
+      healthFindings: async (signal) => (controllerBudget ?? requireRole(broker, "broker")).healthFindings(signal),
       logBounds: async (ids) => requireRole(broker, "broker").logBounds(ids),
       logSizes: async (ids) => requireRole(broker, "broker").logSizes(ids),
       producerState: async (query) => requireRole(broker, "broker").producerState(query),

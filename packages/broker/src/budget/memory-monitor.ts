@@ -99,16 +99,16 @@ export class MemoryMonitor {
   }
 
   async findings(): Promise<LocalFinding[]> {
-    const { nodeId, clock } = this.#options;
+    const { nodeId, role, clock } = this.#options;
     // A successor's budget is this broker's concern only if this broker adds to its largest owner.
     const forecast = this.budget.assess().forecasts.find((one) => one.localOwners?.has(largestOwner(one)) ?? true)!;
     const ratio = fillRatio(forecast);
     if (ratio < limitWarningRatio) return [];
     const owner = largestOwner(forecast);
     const rejected = ratio < closedRatio ? "that owner's new state" : "new state of every large owner";
-    const what = `${forecastText(forecast, "broker")}; ${ratio < 1 ? "at 100%, " : ""}broker ${nodeId} rejects ${rejected}`;
-    const remedy = remedyText(forecast, "broker");
-    const subject = { text: `the memory for ${owner} on broker ${nodeId}`, remedy };
+    const what = `${forecastText(forecast, role)}; ${ratio < 1 ? "at 100%, " : ""}${role} ${nodeId} rejects ${rejected}`;
+    const remedy = remedyText(forecast, role);
+    const subject = { text: `the memory for ${owner} on ${role} ${nodeId}`, remedy };
     return [
       ...this.loads.findings(),
       { kind: "memory-budget", severity: ratio < 1 ? "warning" : "problem", what, next: remedy, resources: [] },

@@ -119,11 +119,12 @@ async function clusterFindings(context: BrokerContext, signal: AbortSignal): Pro
 }
 
 /**
- * Each node finds the same shared names, cluster limits, waiting brokers and blocked controller. Both the
+ * Each node finds the same shared names, cluster limits, waiting brokers and blocked or full controller. Both the
  * controller and a broker report its disk.
  */
 function subjectOf(finding: HealthFinding): unknown {
-  if (["node-disk", "node-link", "broker-waiting"].includes(finding.kind)) return `${finding.kind} ${finding.brokerId}`;
+  if (["node-disk", "node-link", "broker-waiting", "memory-budget"].includes(finding.kind))
+    return `${finding.kind} ${finding.brokerId}`;
   return ["shared-name", "limit", "largest-holders"].includes(finding.kind) ? finding.what : finding;
 }
 

@@ -107,7 +107,10 @@ test("a node that is only a controller rejects metadata that it has no memory fo
   const state = await topicSettings.open(cluster, true);
   const names: string[] = [];
   expect((await fill(cluster, state, names))?.message).toMatch(/controller \d+ uses 9\d% of its memory budget/);
+  const what = expect.stringMatching(/^controller \d+ uses/);
+  expect(await warnings(cluster)).toMatchObject([{ kind: "memory-budget", what }]);
   await state.free(names);
+  await expect.poll(() => warnings(cluster), patiently).toEqual([]);
   expect(await fill(cluster, state, [], 3)).toBeUndefined();
 });
 
