@@ -44,6 +44,7 @@ export async function listenForClients(
   const { health, loadGateway } = served;
   const { memory } = served.broker;
   const { clock, logger, metrics } = ports;
+  served.access.shareMemory(memory.gate("clients"));
   const pool = requestPool(config["memory.pool.bytes"]);
   const [endpoint, ...additionalEndpoints] = config.listener.map((address, at) =>
     endpointOf(address, at, ports, served),

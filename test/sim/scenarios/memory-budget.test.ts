@@ -192,8 +192,27 @@ test("groups are rejected while there is still space for a failover, and each no
   await stage.run(commit("later"));
 });
 
-test("dead-letter topics count as growth, and that of an existing queue as essential", async () => {
-  const create = (name: string) => stage.run(admin.createTopic({ name }));
+/** Leaves the fullest node at this fill, from which each owner's growth then counts. */
+async function resetFill(ratio: number): Promise<void> {
+  await setBudget(2 ** 30);
+  // The peers' reports of the small budget expire, which ends the count of what each owner has taken.
+  await world.runFor(30_000);
+  await setBudget((stage.budgetBytes * fillRatio()) / ratio);
+}
+
+/** A client of a new user who may do anything with topics and groups. */
+async function clientOf(name: string) {
+  const username = await stage.user(name);
+  for (const resourceType of ["topic", "group"] as const)
+    await stage.grant({ principal: `User:${username}`, operation: "all", resourceType, resourceName: "*" });
+  const [{ address }] = (await stage.run(admin.describeHealth())).brokers;
+  const ports = { ...world.node(name).ports, hashing: simulatedHashing };
+  const open = () => connect(address, { ports, auth: { username, password }, onWarning() {} });
+  return { open, client: await stage.run(open()) };
+}
+
+test("a flood of dead-letter topics leaves space for those of existing queues, and of other users", async () => {
+  const create = (name: string, client = varve) => stage.run(client.admin.createTopic({ name, partitions: 1 }));
   async function work(group: string, deadLetter: string): Promise<void> {
     const worker = varve.work("orders", { group, deadLetter }, () => {});
     await world.runFor(3_000);
@@ -201,20 +220,51 @@ test("dead-letter topics count as growth, and that of an existing queue as essen
     await stage.run(worker);
   }
   await setBudget(2 ** 30);
+  // The budget must be large enough for one topic to be a small share of it.
+  await stage.run(admin.createTopic({ name: "ballast", partitions: 200 }));
+  const { client: other } = await clientOf("runner");
   await work("emails", "dlq.emails");
   await work("texts", "dlq.texts");
   await stage.run(admin.deleteTopic("dlq.emails"));
-  await setBudget(2 ** 30);
-  await setBudget((stage.budgetBytes * Math.min(...[1, 2, 3].map((node) => fillRatio([node])))) / 1.03);
+  await resetFill(1.03);
   await expect(create("plain")).rejects.toMatchObject(noMemory("topic plain"));
   await work("texts", "failed-texts");
   await expect(create("failed-texts")).rejects.toMatchObject({ code: "TOPIC_ALREADY_EXISTS" });
 
-  const halfBytes = stage.budgetBytes / 2;
-  await setBudget(2 ** 30);
-  // The peers' reports of the small budget expire, which ends the count of what each owner has taken.
-  await world.runFor(30_000);
-  await setBudget(halfBytes);
-  await expect(create("dlq.unknown")).rejects.toMatchObject(noMemory("topic dlq.unknown"));
+  const names: string[] = [];
+  const flood = async () => {
+    while (names.length < 100) names.push((await create(stage.name("dlq.flood"))).name);
+  };
+  await expect(flood()).rejects.toMatchObject(noMemory("topic dlq.flood"));
   expect(await create("dlq.emails")).toMatchObject({ name: "dlq.emails" });
+  expect(await create("dlq.reports", other)).toMatchObject({ name: "dlq.reports" });
+  await stage.run(Promise.all([other.close(), ...names.map((name) => admin.deleteTopic(name))]));
+});
+
+test("one user's flood of redrive groups leaves space for another's", async () => {
+  await setBudget(2 ** 30);
+  const { client: other } = await clientOf("redriver");
+  await resetFill(1.03);
+  const commit = (name: string, client = varve) =>
+    client.admin.groups.seek(`${name}.redrive`, "end", { topics: ["orders"] });
+  const { names, error } = await fill(commit);
+  expect(error).toMatchObject(noMemory("redrive"));
+  await stage.run(commit("reports", other));
+  await stage.run(Promise.all([other.close(), ...names.map((name) => admin.groups.delete(`${name}.redrive`))]));
+});
+
+test("one user's flood of gRPC connections leaves space for those of another", async () => {
+  await setBudget(2 ** 30);
+  const [greedy, other] = [await clientOf("greedy"), await clientOf("modest")];
+  await stage.run(other.client.close());
+  await resetFill(1);
+  const clients = [greedy.client];
+  const flood = async () => {
+    while (clients.length < 100) clients.push(await stage.run(greedy.open()));
+  };
+  await expect(flood()).rejects.toThrow(/no memory for another connection of user/);
+  await stage.settle();
+  const later = await stage.run(other.open());
+  expect(await stage.run(later.admin.describeTopic("orders"))).toMatchObject({ name: "orders" });
+  await stage.run(Promise.all([later, ...clients].map((client) => client.close())));
 });

@@ -221,6 +221,8 @@ export interface NewTopic {
   readonly config: ReadonlyMap<string, string>;
   /** Replaces automatic placement, and the defaults of both counts. */
   readonly assignments?: ReplicaAssignments;
+  /** The caller, for the memory budget. The broker that receives the request sets it. */
+  readonly user?: string | undefined;
 }
 
 export interface DeletedTopic {

@@ -77,6 +77,8 @@ export interface AssignedTopic extends TopicPartitions {
 
 export interface GroupHeartbeatRequest {
   readonly groupId: string;
+  /** The caller, for the memory budget. The broker that receives the request sets it. */
+  readonly user?: string | undefined;
   /** Chosen by the client. A retried join keeps its id; a rejoin after fencing takes a new one. */
   readonly memberId: string;
   /** The latest epoch received, or `joinEpoch`, `leaveEpoch` or `staticLeaveEpoch`. */
@@ -133,6 +135,8 @@ export interface CommitOffsetsRequest {
    * single offset, of a redrive's progress group. Ignored below feature level 7.
    */
   readonly redriveTargets?: readonly RedriveTarget[] | undefined;
+  /** The caller, for the memory budget. The broker that receives the request sets it. */
+  readonly user?: string | undefined;
 }
 
 /** A partition to which a redrive has copied dead letters. */

@@ -5,6 +5,7 @@ export * from "./address-cache.ts";
 export * from "./backoff.ts";
 export * from "./bulk-copy.ts";
 export * from "./clock.ts";
+export * from "./connection-shares.ts";
 export * from "./dial-failure.ts";
 export * from "./disk.ts";
 export * from "./entity-amounts.ts";

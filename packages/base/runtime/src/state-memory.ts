@@ -61,7 +61,13 @@ export interface MemoryGate {
    * grown by a good part of a full budget first, so this stops only a flood of such additions.
    */
   rejectionOfEssential(what: string): Failure | undefined;
-  /** Whether the matching call above would fail. It does not count as a rejection, so it may be polled. */
+  /**
+   * Why a new entity is rejected that existing work may depend on, if so. Nothing tells it from a flood of such
+   * names. So it counts as growth, and where that is rejected, as essential until the user has added a small share.
+   * @param user may be any name under which such additions are counted together.
+   */
+  rejectionOfDependency(what: string, user: string, use: MemoryUse): Failure | undefined;
+  /** Whether `rejectionOfNew` or `rejectionOfGrowth` would fail. It does not count as a rejection, so it may be polled. */
   wouldReject(kind: "new" | "growth"): boolean;
   /** Whether the reserve for existing work is used up too, here or on a broker that may inherit the state. */
   isExhausted(): boolean;

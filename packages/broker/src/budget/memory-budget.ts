@@ -19,6 +19,7 @@ import { bytesOf, type Forecast, fillRatio, forecasts, type Succession } from ".
 import {
   type Addition,
   closedRatio,
+  dependencyShare,
   exhaustedRatio,
   forbids,
   forecastText,
@@ -62,6 +63,8 @@ export class MemoryBudget implements StateMemory {
   #latest: Assessment | undefined;
   /** The use from which each owner's growth counts. Loading or unloading one of its partitions resets it. */
   readonly #baselines = new Map<MemoryOwner, Required<MemoryUse> & { readonly ledCount: number }>();
+  /** The essential dependencies that each user has added since new entities were stopped. */
+  readonly #dependencies = new Map<string, { bytes: number; readonly names: Set<string> }>();
 
   constructor(options: MemoryBudgetOptions) {
     this.#options = options;
@@ -77,6 +80,7 @@ export class MemoryBudget implements StateMemory {
       rejectionOfNew: (what, use) => this.#rejection(owner, "new", what, use),
       rejectionOfGrowth: (what) => this.#rejection(owner, "growth", what, undefined),
       rejectionOfEssential: (what) => this.#rejection(owner, "essential", what, undefined),
+      rejectionOfDependency: (what, user, use) => this.#rejectionOfDependency(owner, what, user, use),
       wouldReject: (kind) => this.#forbidding(owner, kind) !== undefined,
       isExhausted: () => fillRatio(this.current.forecasts[0]!) >= exhaustedRatio,
     };
@@ -115,6 +119,7 @@ export class MemoryBudget implements StateMemory {
     const report = { nodeId, heapBudgetBytes: heapBytes, totalBudgetBytes: totalBytes, ...this.#entries() };
     const all = forecasts(report, this.#peers, succession);
     const isClosed = fillRatio(all[0]!) >= closedRatio;
+    if (!isClosed) this.#dependencies.clear();
     const grown = new Map(memoryOwners.map((owner) => [owner, this.#growthOf(owner, report, isClosed)]));
     this.#latest = { use, grown, report, forecasts: all, own: all.find((forecast) => forecast.nodeId === nodeId)! };
     return this.#latest;
@@ -173,6 +178,20 @@ export class MemoryBudget implements StateMemory {
     onRejection(owner);
     const message = `there is no memory for ${what}: ${forecastText(full, role)}. To free memory, ${remedyText(full, role)}`;
     return { code: "POLICY_VIOLATION", message };
+  }
+
+  #rejectionOfDependency(owner: MemoryOwner, what: string, user: string, use: MemoryUse): Failure | undefined {
+    const full = this.#forbidding(owner, "growth");
+    if (full === undefined) return undefined;
+    const key = `${owner} ${user}`;
+    const added = this.#dependencies.get(key) ?? { bytes: 0, names: new Set() };
+    // Many clients may add the same one at once.
+    const isRepeated = added.names.has(what);
+    const isEssential = isRepeated || added.bytes < dependencyShare * full.budgetBytes;
+    const rejection = this.#rejection(owner, isEssential ? "essential" : "growth", what, undefined);
+    if (rejection === undefined && !isRepeated)
+      this.#dependencies.set(key, { bytes: added.bytes + bytesOf(full.bound, use), names: added.names.add(what) });
+    return rejection;
   }
 
   #entries(): Pick<MemoryReport, "resident" | "led"> {

@@ -94,14 +94,17 @@ export class MetadataMemory implements MetadataChanges {
     validateOnly: boolean,
     signal: AbortSignal,
   ): ReturnType<MetadataChanges["createTopics"]> {
-    const { controller, metadata } = this.#options;
+    const { controller, metadata, broker } = this.#options;
     // An existing queue or group needs its dead-letter topic to go on. Clients create each one by itself.
-    const isGrowth = topics.length === 1 && isDeadLetterTopic(topics[0]!);
-    const isEssential =
-      isGrowth && this.#gate.wouldReject("growth") && (await this.#isNamedByQueue(topics[0]!, signal));
-    const rejectionOf = (what: string, use: MemoryUse) => {
-      if (isEssential) return this.#gate.rejectionOfEssential(what);
-      return isGrowth ? this.#gate.rejectionOfGrowth(what) : this.#gate.rejectionOfNew(what, use);
+    const deadLetters = topics.length === 1 && isDeadLetterTopic(topics[0]!) ? topics[0] : undefined;
+    // A user's flood of names must not stop its own queues either, so those are counted apart.
+    const isOfQueue =
+      deadLetters && this.#gate.wouldReject("growth") && (await this.#isNamedByQueue(deadLetters, signal));
+    const rejectionOf = (what: string, own: MemoryUse, total: MemoryUse) => {
+      if (deadLetters === undefined) return this.#gate.rejectionOfNew(what, total);
+      // A controller knows no users or queues. The broker that forwards the request has asked its own budget.
+      if (broker === undefined) return this.#gate.rejectionOfEssential(what);
+      return this.#gate.rejectionOfDependency(what, `${isOfQueue ? "queues" : "names"} of ${deadLetters.user}`, own);
     };
     const admitted: Addition[] = [];
     const rejections = new Map<NewTopic, Failure>();
@@ -110,7 +113,11 @@ export class MetadataMemory implements MetadataChanges {
       if (metadata.image.topicIds.has(topic.name)) continue;
       const addition = this.#creation(topic);
       const use = totalUse([promised, addition.use], (part) => part);
-      const rejection = rejectionOf(`topic ${topic.name} with ${addition.partitionCount} partitions`, use);
+      const rejection = rejectionOf(
+        `topic ${topic.name} with ${addition.partitionCount} partitions`,
+        addition.use,
+        use,
+      );
       if (rejection !== undefined) rejections.set(topic, rejection);
       else {
         admitted.push(addition);
@@ -152,10 +159,8 @@ export class MetadataMemory implements MetadataChanges {
 
   /** A worker also creates `dlq.GROUP` for a new queue, so the name alone would let a flood of queues through. */
   async #isNamedByQueue({ name }: NewTopic, signal: AbortSignal): Promise<boolean> {
-    if (!name.startsWith(deadLetterPrefix) || name === deadLetterPrefix) return false;
     const { broker } = this.#options;
-    // A controller knows no queues. The broker that forwards the request has asked its own budget.
-    if (broker === undefined) return true;
+    if (broker === undefined || !name.startsWith(deadLetterPrefix) || name === deadLetterPrefix) return false;
     const config = await broker.describeQueueConfig(name.slice(deadLetterPrefix.length), signal);
     return config.get("errors.deadletterqueue.topic.name") === name;
   }

@@ -17,6 +17,8 @@ export const exhaustedRatio = 1.15;
  * Essential additions, clients, and any growth that only a failover would not hold, may always take this share.
  */
 const assuredGrowthShare = 0.03;
+/** What each user may add as essential dependencies, such as dead-letter topics, where growth is rejected. */
+export const dependencyShare = 0.01;
 /** An owner below this share of the budget endangers nothing, and is never rejected or shed. */
 export const harmlessShare = 0.02;
 

@@ -57,7 +57,7 @@ export class Connections {
     return this.#open.size;
   }
 
-  /** Counts the connections in the node's memory budget. A full budget then acts as `httpConnectionsMax` does. */
+  /** Counts the connections in the node's memory budget. While that is full, new ones replace idle ones. */
   chargeTo(memory: StateMemory): void {
     this.#memory = memory.gate("clients");
     memory.add(
@@ -159,8 +159,9 @@ export class Connections {
   }
 
   #add(socket: Socket, security: ConnectionSecurity): boolean {
-    const isFull = this.size >= httpConnectionsMax || this.#memory?.rejectionOfGrowth("a connection") !== undefined;
-    if (isFull && !this.#evict()) return false;
+    const isAtLimit = this.size >= httpConnectionsMax;
+    const hasReplaced = (isAtLimit || this.#memory?.wouldReject("growth")) && this.#evict();
+    if (!hasReplaced && (isAtLimit || this.#memory?.rejectionOfEssential("a connection") !== undefined)) return false;
     this.#open.set(socket, { security, gate: undefined, requests: 0 });
     setSocketIdle(socket, true);
     // Each request in progress listens for the close, and `track` bounds their number.

@@ -42,7 +42,7 @@ beforeAll(async () => {
     cluster: {},
     memory: {
       add() {},
-      gate: () => ({ rejectionOfGrowth() {} }),
+      gate: () => ({ wouldReject: () => false, rejectionOfEssential() {} }),
       allowance: (bytesMax: number) => new Allowance(bytesMax),
     },
     topic: async () => ({ partitionCount: 1, config: defaults(topicConfigTable) }),

@@ -3,10 +3,12 @@
 import { type Acl, clusterResource, type QuotaValues, type ServerConfig, superUsersOf, type User } from "@varve/model";
 import {
   type Clock,
+  ConnectionShares,
   type Entropy,
   formatAddress,
   type Hashing,
   type Logger,
+  type MemoryGate,
   type Metrics,
   type Timer,
 } from "@varve/runtime";
@@ -92,6 +94,11 @@ export class AccessControl {
       help: "Client connections that have not logged in yet.",
     } as const;
     metrics.gauge(unauthenticated, () => this.#unauthenticated.gateways.size + this.#unauthenticated.others.size);
+  }
+
+  /** Shares the budget for gRPC, Kafka and HTTP connections between users. Call before those listeners open. */
+  shareMemory(gate: MemoryGate): void {
+    this.#host.shares = new ConnectionShares(gate);
   }
 
   /** For a client listener. */

@@ -1,13 +1,13 @@
 // Implements `Gate`: turns one connection's logins into sessions, and ends them.
 
 import { anonymousUser, ClusterError, isProtocolName, type SaslMechanism, userNameProblem } from "@varve/model";
-import type { Clock } from "@varve/runtime";
+import type { Clock, ConnectionShares } from "@varve/runtime";
 import { type AccessPolicy, Caller } from "./acl/caller.ts";
 import { isNodePrincipal } from "./acl/node-principals.ts";
 import { ConnectionCount } from "./connection-count.ts";
 import type { ListedGate } from "./connection-registry.ts";
 import type { ClientConnection, Gate, Login, RequestSignature, Session } from "./gatekeeper.ts";
-import { loginMsMax, sessionsPerConnectionMax } from "./limits.ts";
+import { loginMsMax, rejectedLoginMs, sessionsPerConnectionMax } from "./limits.ts";
 import type { Authenticator } from "./login/authenticator.ts";
 import { loginFailure } from "./login/encoding.ts";
 import type { Identity, VerifyToken } from "./login/exchange.ts";
@@ -25,6 +25,8 @@ export interface GateHost {
   readonly directory: UserDirectory;
   readonly tokens: SessionTokens;
   readonly quotas: Quotas;
+  /** Of the connections that are not a gateway's, which has its own. Undefined without a memory budget. */
+  shares?: ConnectionShares<ManagedGate>;
   /** The gate has gained or lost its authentication, or has closed. */
   changed(gate: ManagedGate): void;
 }
@@ -107,6 +109,10 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     let user = "";
     for (const { identity } of this.#sessions.values()) user = identity.user;
     return user;
+  }
+
+  get hasLargeShare(): boolean {
+    return !this.#isRelayed && this.#host.shares?.hasLargeShare(this.user) === true;
   }
 
   get isClosed(): boolean {
@@ -244,6 +250,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#counted.clear();
+    this.#host.shares?.remove(this);
     this.#sessions.clear();
     this.#headers?.clear();
     this.#host.changed(this);
@@ -309,6 +316,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
       return known.session;
     }
 
+    this.#requireMemory(user);
     const usage = this.#count(identity);
     const caller = new Caller(policy, this.#connection, identity);
     const isNode = isNodePrincipal(this.#connection.relayed);
@@ -367,6 +375,19 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
         if (this.#sessions.has(key)) this.#end(key, "the connection has too many sessions");
       }
     });
+  }
+
+  /** A rejected connection is dropped, since it would otherwise keep the memory that other users need. */
+  #requireMemory(user: string): void {
+    if (this.isOfGateway || this.#isRelayed || this.#isClosed) return;
+    try {
+      this.#host.shares?.admit(this, user);
+    } catch (error) {
+      this.#host.clock.setTimer(rejectedLoginMs, () => {
+        if (this.#sessions.size === 0) this.drop("the node has no memory for the connection");
+      });
+      throw error;
+    }
   }
 
   /** Counts the connection once per user. */

@@ -77,7 +77,7 @@ export interface RequestSignature {
 export interface Gatekeeper<Services> {
   /**
    * @param drop must close the connection: it missed the login deadline, was evicted by newer ones,
-   * or its certificate expired. Never called from inside this connection's `accept`.
+   * found no memory, or its certificate expired. Never called from inside this connection's `accept`.
    */
   accept(connection: ClientConnection, drop: (cause: string) => void): Gate<Services>;
 }
@@ -92,6 +92,8 @@ export interface Gate<Services> {
   readonly mechanisms: readonly SaslMechanism[];
   /** While false, the transport buffers at most `unauthenticatedBytesMax`. */
   readonly isAuthenticated: boolean;
+  /** Whether the connection's user has a large share of the node's connections, and is stopped first. */
+  readonly hasLargeShare?: boolean;
   /** The session without a login: the certificate's user, or the anonymous one if that is allowed. */
   implicitSession(): Session<Services>;
   /**

@@ -62,3 +62,6 @@ export const auditEventsMax = 100;
 export const auditSourcesMax = 1_000;
 /** Client ids whose bytes a broker counts apart. Further ones under a default quota share one count. */
 export const clientMetersMax = 10_000;
+
+/** How long a connection stays open after the memory budget has rejected its login, so that the error arrives. */
+export const rejectedLoginMs = 100;

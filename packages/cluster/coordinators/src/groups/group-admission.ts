@@ -14,8 +14,9 @@ export function admitGroup(
   store: ReplicatedState<Groups, GroupRecord>,
   groupId: string,
   { memory, topics }: Pick<DecisionContext, "memory" | "topics">,
+  user?: string,
 ): void {
-  if (!store.state.has(groupId)) requireMemoryForGroup(memory, groupId);
+  if (!store.state.has(groupId)) requireMemoryForGroup(memory, groupId, user);
   evictIfFull(store, groupId, topics);
 }
 

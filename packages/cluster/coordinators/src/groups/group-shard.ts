@@ -153,7 +153,8 @@ export class GroupShard {
   }
 
   commitOffsets(request: CommitOffsetsRequest, transaction?: CommitTransaction): Promise<readonly Outcome<void>[]> {
-    return this.#commit(request.groupId, transaction, (groups) => commitOffsets(groups, request, this.#context()));
+    const decide = (groups: Groups) => commitOffsets(groups, request, this.#context());
+    return this.#commit(request.groupId, transaction, decide, request.user);
   }
 
   async fetchOffsets(
@@ -320,10 +321,17 @@ export class GroupShard {
     groupId: string,
     transaction: CommitTransaction | undefined,
     decide: (groups: Groups) => Decision<OffsetRecord, Outcome<void>[]>,
+    user?: string,
   ): Promise<Outcome<void>[]> {
     return this.#commitUnbudgeted(groupId, transaction, (groups) => {
       const decision = decide(groups);
-      requireMemoryForCommit(this.#options.memory, groups.get(groupId), decision.records, transaction !== undefined);
+      requireMemoryForCommit(
+        this.#options.memory,
+        groups.get(groupId),
+        decision.records,
+        transaction !== undefined,
+        user,
+      );
       return decision;
     });
   }

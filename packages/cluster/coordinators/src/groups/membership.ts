@@ -209,7 +209,7 @@ export class Membership {
     const { groupId, memberId } = request;
     store.signal.throwIfAborted();
     if (request.memberEpoch === joinEpoch) {
-      admitGroup(store, groupId, context());
+      admitGroup(store, groupId, context(), request.user);
       const stored = store.state.get(groupId);
       if (stored !== undefined && hasClassicMembers(stored)) upgrade(stored, request);
     }

@@ -55,7 +55,7 @@ class Rig {
   featureLevel = featureLevels.mixedGroups;
   groupSettings = {};
   batches = [];
-  memory = { rejectionOfNew() {}, rejectionOfGrowth() {}, rejectionOfEssential() {} };
+  memory = { rejectionOfNew() {}, rejectionOfGrowth() {}, rejectionOfEssential() {}, rejectionOfDependency() {} };
   topicsCreated = 0;
   idsIssued = 0;
   log = {

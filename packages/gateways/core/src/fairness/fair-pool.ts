@@ -1,7 +1,7 @@
 // Shares a node-wide limit between callers, so that none of them can use it up.
 
 import { ClusterError, type Failure } from "@varve/model";
-import { Allowance, type Holder, type LimitUse, type MemoryGate, type StateMemory } from "@varve/runtime";
+import { Allowance, type Holder, isLargeShare, type LimitUse, type MemoryGate, type StateMemory } from "@varve/runtime";
 import type { Principal } from "@varve/security";
 import { poolReserveShare } from "../limits.ts";
 
@@ -76,7 +76,7 @@ export class FairPool {
   }
 
   #holdsLittle(holder: string): boolean {
-    return this.#heldBy(holder) * 4 < this.total;
+    return !isLargeShare(this.#heldBy(holder), this.total);
   }
 
   /**

@@ -1,10 +1,11 @@
 // Counts the open streams of authenticated clients against the connection and stream limits.
 
 import type { Allowance, MemoryGate } from "@varve/runtime";
+import type { Gate } from "@varve/security";
 import { fetchBytesUnderPressureMax, type GrpcLimits, unsentBytesMax } from "../limits.ts";
 
-/** A connection may open this many data streams however full the memory budget is, so that its client can work. */
-const assuredStreamCount = 8;
+/** This many data streams of a connection are essential, unless its user has a large share of the connections. */
+const essentialStreamCount = 8;
 
 export class StreamCounts {
   readonly #memory: MemoryGate | undefined;
@@ -37,7 +38,7 @@ export class StreamCounts {
   }
 
   /** Describes the limit that another stream from `peer` would exceed, if any. */
-  exceededLimit(peer: string, isData: boolean): string | undefined {
+  exceededLimit(peer: string, isData: boolean, gate: Pick<Gate<unknown>, "hasLargeShare">): string | undefined {
     const { connectionsMax, dataStreamsPerConnectionMax, streamsMax, streamsPerConnectionMax } = this.#limits;
     const counts = this.#byPeer.get(peer);
     if (this.#streams >= streamsMax) return `the server has ${streamsMax} open streams, which is the limit`;
@@ -51,8 +52,10 @@ export class StreamCounts {
       return `the connection has ${dataStreamsPerConnectionMax} produce and fetch streams, which is the limit`;
     }
     // Other calls include acks and deletions, which a full budget must not stop.
-    if (!isData || counts.data < assuredStreamCount) return undefined;
-    return this.#memory?.rejectionOfGrowth("another stream")?.message;
+    if (!isData || this.#memory === undefined) return undefined;
+    const isEssential = counts.data < essentialStreamCount && !gate.hasLargeShare;
+    const what = "another stream";
+    return (isEssential ? this.#memory.rejectionOfEssential(what) : this.#memory.rejectionOfGrowth(what))?.message;
   }
 
   add(peer: string, isData: boolean, change: 1 | -1): void {

@@ -116,7 +116,9 @@ export class Admission {
     const { counts } = this.#host;
     const isData = isDataMethod(method);
     if (isData) stream.limitUnsentBytes?.(counts.unsentBytesShare);
-    return this.#open(counts.exceededLimit(peer, isData), serve, (change) => counts.add(peer, isData, change));
+    return this.#open(counts.exceededLimit(peer, isData, this.#gate), serve, (change) =>
+      counts.add(peer, isData, change),
+    );
   }
 
   /** Only the transport's limit per connection applies, so that a flood of such streams blocks no other client. */

@@ -112,7 +112,11 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
             caller,
             "create-topic",
             validateOnly ? [] : allowed.map(({ name }) => name),
-            api.createTopics(allowed, validateOnly, signal),
+            api.createTopics(
+              allowed.map((topic) => ({ ...topic, user: caller.user })),
+              validateOnly,
+              signal,
+            ),
           ),
       );
     },

@@ -1,7 +1,14 @@
 // The permission that each group operation needs. A topic pattern matches on the coordinator without
 // regard to ACLs, so hidden topics are removed from every response that could name them.
 
-import type { CommitOffsetsRequest, CoordinatorApi, GroupDescription, GroupSummary, TopicPartitions } from "@varve/api";
+import {
+  type CommitOffsetsRequest,
+  type CoordinatorApi,
+  type GroupDescription,
+  type GroupSummary,
+  joinEpoch,
+  type TopicPartitions,
+} from "@varve/api";
 import { type AclOperation, clusterResource } from "@varve/model";
 import { type Caller, throwIfFailed } from "../acl/caller.ts";
 import { auditEach, auditOne, runAllowed } from "./batches.ts";
@@ -31,7 +38,12 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
       signal,
     );
     for (const { id } of request.offsets) throwIfFailed(topics.check("read", id));
-    return auditOne(caller, "set-offsets", request.groupId, groups.commitOffsets(request, signal));
+    return auditOne(
+      caller,
+      "set-offsets",
+      request.groupId,
+      groups.commitOffsets({ ...request, user: caller.user }, signal),
+    );
   }
 
   /** Describing the cluster lists every group, but gives no right to the offsets that these figures come from. */
@@ -68,7 +80,8 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
     },
     async heartbeat(request, signal) {
       requireMember(request.groupId, request.settings?.topicNames);
-      const response = await groups.heartbeat(request, signal);
+      const isJoin = request.memberEpoch === joinEpoch;
+      const response = await groups.heartbeat(isJoin ? { ...request, user: caller.user } : request, signal);
       return { ...response, assignment: response.assignment && visible(response.assignment) };
     },
     async consumerHeartbeat(request, connection) {

@@ -8,13 +8,19 @@ import { type Group, hasClassicMembers } from "../state.ts";
 /** This much metadata in a member's commit is essential, since a pipeline's notes vary in length. */
 const freeMetadataLength = 512;
 
+/** A redrive's group with its member and its progress. */
+const redriveGroupUse = { heapBytes: 4_000 };
+
 /**
- * The group that records a redrive's progress belongs to an existing queue or group, so it counts as growth.
+ * The group that records a redrive's progress belongs to an existing queue or group, so it counts as a dependency.
+ * @param user known in the calls that a redrive makes. All other callers count as one user.
  * @throws {ClusterError} POLICY_VIOLATION
  */
-export function requireMemoryForGroup(memory: MemoryGate, groupId: string): void {
+export function requireMemoryForGroup(memory: MemoryGate, groupId: string, user = ""): void {
   const what = `group ${JSON.stringify(groupId)}`;
-  throwIfRejected(isRedrive(groupId) ? memory.rejectionOfGrowth(what) : memory.rejectionOfNew(what));
+  throwIfRejected(
+    isRedrive(groupId) ? memory.rejectionOfDependency(what, user, redriveGroupUse) : memory.rejectionOfNew(what),
+  );
 }
 
 /** @param addition as in "another member". @throws {ClusterError} POLICY_VIOLATION */
@@ -53,9 +59,10 @@ export function requireMemoryForCommit(
   group: Group | undefined,
   commits: readonly OffsetRecord[],
   isTransactional: boolean,
+  user?: string,
 ): void {
   if (commits.length === 0) return;
-  if (group === undefined) return requireMemoryForGroup(memory, commits[0]!.groupId);
+  if (group === undefined) return requireMemoryForGroup(memory, commits[0]!.groupId, user);
   const { groupId, offsets, pending } = group;
   const hasMembers = group.members.size > 0 || hasClassicMembers(group);
   const growing = commits.filter(({ topicName, partition, value }) =>

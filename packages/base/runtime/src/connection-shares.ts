@@ -1,0 +1,53 @@
+// Shares a full memory budget between the users who have connections.
+
+import { ClusterError } from "@varve/model";
+import type { MemoryGate } from "./state-memory.ts";
+
+/** A user with this much of something is stopped first, so that the others can go on. */
+export function isLargeShare(held: number, total: number): boolean {
+  return 4 * held >= total;
+}
+
+/**
+ * A connection may belong to existing work, such as a consumer whose node has failed. So a listener accepts it as
+ * essential. It counts as growth if its login then shows a user who already has a large share of the connections.
+ */
+export class ConnectionShares<Connection> {
+  readonly #gate: MemoryGate;
+  readonly #users = new Map<Connection, string>();
+  readonly #counts = new Map<string, number>();
+
+  constructor(gate: MemoryGate) {
+    this.#gate = gate;
+  }
+
+  /** By user. */
+  get counts(): ReadonlyMap<string, number> {
+    return this.#counts;
+  }
+
+  hasLargeShare(user: string): boolean {
+    const count = this.#counts.get(user);
+    return count !== undefined && isLargeShare(count, this.#users.size);
+  }
+
+  /** Counts a connection for the user of its first login. @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED */
+  admit(connection: Connection, user: string): void {
+    if (this.#users.has(connection)) return;
+    const what = `another connection of user ${user}`;
+    const rejection = this.hasLargeShare(user) ? this.#gate.rejectionOfGrowth(what) : undefined;
+    if (rejection !== undefined) throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", rejection.message);
+    this.#users.set(connection, user);
+    this.#counts.set(user, (this.#counts.get(user) ?? 0) + 1);
+  }
+
+  /** Idempotent. */
+  remove(connection: Connection): void {
+    const user = this.#users.get(connection);
+    if (user === undefined) return;
+    this.#users.delete(connection);
+    const count = this.#counts.get(user)! - 1;
+    if (count === 0) this.#counts.delete(user);
+    else this.#counts.set(user, count);
+  }
+}
