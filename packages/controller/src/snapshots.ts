@@ -1,5 +1,5 @@
-// Takes a snapshot once the log has grown by as many records as the snapshot would hold. That
-// bounds both store size and write amplification to about 2x.
+// Takes a snapshot once the log has grown by as many records as the snapshot would hold, or by as many
+// bytes as the last one had. That bounds store size, memory and write amplification to about 2x.
 
 import { decodeRecords, emptyImage, type MetadataRecord, snapshotLength, snapshotRecords } from "@varve/metadata";
 import { ClusterError, InvariantError } from "@varve/model";
@@ -11,6 +11,8 @@ import type { StateMachine } from "./state-machine.ts";
 
 /** A value of this size is read, checked and decoded in a few milliseconds. */
 const partBytesMin = 65_536;
+/** The log since the last snapshot stays in memory, and a single record can have a megabyte of settings. */
+const logBytesMin = 8_388_608;
 
 export class Snapshots {
   private readonly log: MetadataLog;
@@ -20,6 +22,8 @@ export class Snapshots {
   private readonly recordsMin: number;
   private running: Promise<void> | undefined;
   private isClosed = false;
+  /** Of the last snapshot that this process took. */
+  private snapshotBytes = 0;
 
   /** @param recordsMin minimum number of records between snapshots. */
   constructor(log: MetadataLog, state: StateMachine, clock: Clock, logger: Logger, recordsMin: number) {
@@ -33,7 +37,11 @@ export class Snapshots {
   /** Starts a snapshot if one is due and none is running. */
   maybeSnapshot(): void {
     if (this.isClosed || this.running !== undefined) return;
-    if (this.state.recordsSinceSnapshot < Math.max(this.recordsMin, snapshotLength(this.state.committed))) return;
+    const { recordsSinceSnapshot, bytesSinceSnapshot, committed } = this.state;
+    const isDue =
+      recordsSinceSnapshot >= Math.max(this.recordsMin, snapshotLength(committed)) ||
+      bytesSinceSnapshot >= Math.max(logBytesMin, this.snapshotBytes);
+    if (!isDue) return;
     this.running = this.take().finally(() => {
       this.running = undefined;
     });
@@ -48,6 +56,7 @@ export class Snapshots {
     const { committed, committedIndex, committedTerm } = this.state;
     this.state.noteSnapshot();
     const parts = await encodeInSteps(this.untilClosed(snapshotRecords(committed)), partBytesMin, this.clock);
+    this.snapshotBytes = parts.reduce((sum, part) => sum + part.length, 0);
     if (!(await this.isLoadable(parts)) || this.isClosed) return;
     try {
       await this.log.saveSnapshot({ index: committedIndex, term: committedTerm, parts });

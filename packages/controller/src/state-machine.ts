@@ -28,6 +28,7 @@ export class StateMachine {
   private index = 0;
   private term = 0;
   private records = 0;
+  private bytes = 0;
 
   get committed(): MetadataImage {
     return this.committedImage;
@@ -52,9 +53,15 @@ export class StateMachine {
     return this.records;
   }
 
+  /** The size of their entries. */
+  get bytesSinceSnapshot(): number {
+    return this.bytes;
+  }
+
   /** Call when starting a snapshot of the current state. */
   noteSnapshot(): void {
     this.records = 0;
+    this.bytes = 0;
   }
 
   /**
@@ -95,6 +102,7 @@ export class StateMachine {
     invariant(entry.index === this.index + 1, `entry ${entry.index} of the metadata log follows ${this.index}`);
     this.index = entry.index;
     this.term = entry.term;
+    this.bytes += entry.payload.length;
     if (entry.payload.length > 0) this.apply(entry);
     if (this.steps.length === 0) this.revertToCommitted();
   }
@@ -112,7 +120,7 @@ export class StateMachine {
     this.committedImage = image;
     this.index = snapshot.index;
     this.term = snapshot.term;
-    this.records = 0;
+    this.noteSnapshot();
     this.revertToCommitted();
   }
 

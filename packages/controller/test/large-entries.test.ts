@@ -9,6 +9,7 @@ import { expect, test } from "vitest";
 import { fenceBroker } from "../src/decide/fence-broker.ts";
 import { DecisionLoop } from "../src/decision-loop.ts";
 import { Delivery } from "../src/quorum/delivery.ts";
+import { Snapshots } from "../src/snapshots.ts";
 import { StateMachine } from "../src/state-machine.ts";
 import { clusterOf, newTopic, uuidOf, withTopics } from "./images.ts";
 import { inProcess, patient } from "./platform.ts";
@@ -128,3 +129,19 @@ test.each(["active", "standby"])("the %s controller yields while a default reach
     expect(countHeirs(state.committed)).toBe(narrowTopics.length);
   }),
 );
+
+test("a snapshot is due after 8 MiB of entries, however few records they have", () =>
+  inProcess(async ({ clock, logger }) => {
+    const [log, state] = [new ScriptedLog(), new StateMachine()];
+    const snapshots = new Snapshots(log, state, clock, logger, 1_000);
+    async function snapshotsAfter(bytes: number) {
+      state.accept([], 1, clusterOf(1));
+      state.commit({ index: state.committedIndex + 1, term: 1, payload: new Uint8Array(bytes) });
+      snapshots.maybeSnapshot();
+      await new Promise<void>((resolve) => clock.setTimer(1_000, resolve));
+      return log.snapshots.length;
+    }
+    expect(await snapshotsAfter(8_000_000)).toBe(0);
+    expect(await snapshotsAfter(400_000)).toBe(1);
+    expect(await snapshotsAfter(400_000)).toBe(1);
+  }));

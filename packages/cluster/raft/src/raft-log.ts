@@ -217,10 +217,10 @@ export class RaftLog {
   }
 
   /**
-   * Discards entries up to `snapshot.index`, except the last `kept`, which spare slightly lagging
-   * followers a snapshot.
+   * Discards entries up to `snapshot.index`, except the last `kept` that fit into `keptBytesMax`.
+   * Those spare slightly lagging followers a snapshot.
    */
-  compact(snapshot: Snapshot, kept: number): void {
+  compact(snapshot: Snapshot, kept: number, keptBytesMax: number = Number.POSITIVE_INFINITY): void {
     const { index, term } = snapshot;
     invariant(
       index > this.#snapshot.index && index <= this.#deliveredIndex,
@@ -230,7 +230,11 @@ export class RaftLog {
       this.termAt(index) === term,
       `a snapshot of entry ${index} in term ${term}, its term is ${this.termAt(index)}`,
     );
-    const base = Math.max(this.#base.index, index - kept);
+    let base = index;
+    for (let bytes = 0; base > Math.max(this.#base.index, index - kept); base -= 1) {
+      bytes += entryBytes(this.#entries[base - this.firstIndex]!);
+      if (bytes > keptBytesMax) break;
+    }
     const baseTerm = this.termAt(base)!;
     this.#entries.splice(0, base - this.#base.index);
     this.#base = { index: base, term: baseTerm };

@@ -265,7 +265,7 @@ export class Raft {
   /** Discards the entries covered by a durable snapshot. */
   compact(snapshot: Snapshot): void {
     const { log, options } = this.#state;
-    if (snapshot.index > log.snapshot.index) log.compact(snapshot, options.keptEntries);
+    if (snapshot.index > log.snapshot.index) log.compact(snapshot, options.keptEntries, options.keptBytesMax);
   }
 
   get hasReady(): boolean {

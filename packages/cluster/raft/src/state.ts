@@ -21,6 +21,8 @@ export interface RaftOptions extends FlowLimits {
   readonly uncommittedBytesMax: number;
   /** Entries kept below a snapshot for slightly lagging followers. */
   readonly keptEntries: number;
+  /** The most bytes of those entries. Unlimited by default. */
+  readonly keptBytesMax?: number;
   /** @returns an integer in [0, bound). */
   readonly random: (bound: number) => number;
 }

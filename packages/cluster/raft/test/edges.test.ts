@@ -2,6 +2,7 @@
 
 import { type Message, Raft } from "@varve/raft";
 import { expect, test } from "vitest";
+import { RaftLog } from "../src/raft-log.ts";
 import { optionsOf, payload } from "./member.ts";
 import { Quorum } from "./quorum.ts";
 import { generator } from "./random-history.ts";
@@ -127,4 +128,21 @@ test("removing a voter completes the reads that waited for it", () => {
   leader.raft.proposeChange({ kind: "remove", node: 4 });
   quorum.settle();
   expect(quorum.counts.get("read")).toBe(1);
+});
+
+test.for([
+  { kept: 2, keptBytesMax: 10_000, firstIndex: 4 },
+  { kept: 9, keptBytesMax: 3_500, firstIndex: 3 },
+  { kept: 9, keptBytesMax: 500, firstIndex: 6 },
+])("a compaction keeps at most $kept entries and $keptBytesMax bytes", ({ kept, keptBytesMax, firstIndex }) => {
+  const snapshot = { index: 0, term: 0, configuration: { voters: [1], learners: [] }, parts: [] };
+  const content = { kind: "payload", bytes: new Uint8Array(1_000) } as const;
+  const log = new RaftLog(
+    snapshot,
+    [1, 2, 3, 4, 5].map((index) => ({ index, term: 1, content })),
+    5,
+  );
+  log.delivered(5);
+  log.compact({ ...snapshot, index: 5, term: 1 }, kept, keptBytesMax);
+  expect(log.firstIndex).toBe(firstIndex);
 });

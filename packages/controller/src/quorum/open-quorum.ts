@@ -17,6 +17,7 @@ const raftLimits: Omit<RaftOptions, "id" | "keptEntries" | "random"> = {
   inFlightMessagesMax: 64,
   inFlightBytesMax: 4_194_304,
   uncommittedBytesMax: 67_108_864,
+  keptBytesMax: 4_194_304,
 };
 
 /** Entries kept in memory below a snapshot, for slightly lagging followers. */
