@@ -15,6 +15,8 @@ import { ImageSize, partitionBytes, textsBytes, topicBytes } from "./image-size.
 
 /** An open log with its partition and its replication state. */
 const replicaBytes = { heap: 12_000, buffers: 4_000 };
+/** A controller replays each snapshot before it saves it, and a broker loads one beside its old image. */
+const imageCopies = 2;
 /** A change of settings up to this size is essential, so that a queue can be paused or a retention lowered. */
 const essentialSettingsBytes = 8_192;
 const deadLetterPrefix = "dlq.";
@@ -227,7 +229,10 @@ function isDeadLetterTopic({ name, partitionCount, assignments, config }: NewTop
 }
 
 function useOf(imageBytes: number, replicaCount: number): Required<MemoryUse> {
-  return { heapBytes: imageBytes + replicaCount * replicaBytes.heap, bufferBytes: replicaCount * replicaBytes.buffers };
+  return {
+    heapBytes: imageCopies * imageBytes + replicaCount * replicaBytes.heap,
+    bufferBytes: replicaCount * replicaBytes.buffers,
+  };
 }
 
 function failedOr(outcome: Outcome<unknown> | undefined, failure: Failure): Outcome<never> {
