@@ -37,7 +37,8 @@ const cases = samples.flatMap(([kind, small, large]) => [
 ]);
 
 test.for(cases)("the estimate covers the heap of $title", async ({ kind, title, count, isLarge }) => {
-  await using cluster = await startSmallCluster({ nodes: 1 });
+  // V8 would drop about 5 MB of the code that ran at the start, and so hide as much growth.
+  await using cluster = await startSmallCluster({ nodes: 1, extraNodeFlags: ["--no-flush-bytecode"] });
   const state = await kind.open(cluster, isLarge);
   async function measureAfter(additions: number) {
     expect(await fill(cluster, state, [], additions)).toBeUndefined();

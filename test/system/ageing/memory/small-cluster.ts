@@ -34,6 +34,7 @@ export async function startSmallCluster({
   heapMebibytes = 256,
   areRolesApart = false,
   controllerMebibytes = 0,
+  extraNodeFlags = [] as string[],
 } = {}) {
   await using stack = new AsyncDisposableStack();
   const directory = mkdtempSync(join(tmpdir(), "varve-memory-"));
@@ -52,6 +53,7 @@ export async function startSmallCluster({
     "--expose-gc",
     `--import=${new URL(`probe.ts?${query}`, import.meta.url)}`,
     `--env-file=${settingsFile}`,
+    ...extraNodeFlags,
   ];
   const options = {
     nodes,
