@@ -110,10 +110,10 @@ test(
 );
 
 test(
-  "a full budget stores a mirror's offsets, and counts a redrive's progress as growth",
+  "a full budget stores a mirror's offsets, and counts a redrive's progress as a dependency",
   withShard(async (rig) => {
     await stableGroup(rig, { groupId: "active" });
-    Object.assign(rig.memory, { rejectionOfNew: full, rejectionOfGrowth: full });
+    Object.assign(rig.memory, { rejectionOfNew: full, rejectionOfGrowth: full, rejectionOfDependency: full });
     const offsets = [{ topicName: "t", partition: 0, offset: 7, metadata: "" }];
     for (const method of ["commitOffsets", "commitUnreadOffsets", "resetOffsets"]) {
       await rig.shard.mirror[method](method, offsets);
@@ -121,7 +121,7 @@ test(
     }
     expect(await codeOf(rig.shard.mirror.commitOffsets("active", offsets))).toBe("UNKNOWN_MEMBER_ID");
     expect(await commit(rig, "emails.redrive", 1)).toBe("POLICY_VIOLATION");
-    rig.memory.rejectionOfGrowth = () => undefined;
+    rig.memory.rejectionOfDependency = () => undefined;
     expect(await commit(rig, "emails.redrive", 1)).toBe("ok");
   }),
 );
