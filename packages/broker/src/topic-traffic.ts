@@ -20,7 +20,7 @@ export class TopicTraffic {
   readonly #byTopic = new Map<TopicId, TopicTotals>();
   #overflow: TopicTotals | undefined;
   /** The topics that existed at the last search for deleted ones. */
-  #checked: MetadataImage["topics"] | undefined;
+  #checked: WeakSet<MetadataImage["topics"]> | undefined;
 
   constructor(metrics: Metrics, image: () => MetadataImage) {
     this.#image = image;
@@ -53,8 +53,8 @@ export class TopicTraffic {
 
   #dropDeleted(): void {
     const { topics } = this.#image();
-    if (topics === this.#checked) return;
-    this.#checked = topics;
+    if (this.#checked?.has(topics)) return;
+    this.#checked = new WeakSet([topics]);
     for (const topicId of this.#byTopic.keys()) if (!topics.has(topicId)) this.#byTopic.delete(topicId);
   }
 

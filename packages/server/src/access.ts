@@ -33,7 +33,8 @@ export function createAccessControl(config: ServerConfig, ports: ServerPorts): A
 
 /** Returns a listener for committed images. */
 export function followAccess(access: AccessControl): (image: MetadataImage) => void {
-  let before = emptyImage;
+  // Not the whole image, whose topics would stay in memory until the next change of access.
+  let before: Pick<MetadataImage, "users" | "acls" | "quotas"> = emptyImage;
   return (image) => {
     // No client API reveals the quorum id, and it exists before any user does.
     const { users, acls, quotas, quorumId: clusterSecret = "" } = image;
@@ -51,7 +52,7 @@ export function followAccess(access: AccessControl): (image: MetadataImage) => v
       if (change.kind === "added") addedUsers.push(change.after.name);
       else changedUsers.add(change.before.name);
     }
-    before = image;
+    before = { users, acls, quotas };
     access.update({ users, quotas, clusterSecret, addedAcls, removedAcls, addedUsers, changedUsers });
   };
 }

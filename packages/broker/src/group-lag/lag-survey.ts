@@ -27,7 +27,7 @@ export class LagSurvey {
   /** The bounds of `partitions`, by topic and partition number. Null stands for unknown ones. */
   readonly #bounds = new Map<TopicId, (LogBounds | null)[]>();
   #lists: readonly GroupList[] = [];
-  #topics: MetadataImage["topics"] | undefined;
+  #topics: WeakSet<MetadataImage["topics"]> | undefined;
   #isStale = false;
 
   constructor(options: Pick<BoundsCacheOptions, "clock" | "image">, cache: BoundsCache, stalls: StallTracker) {
@@ -41,9 +41,9 @@ export class LagSurvey {
   async select(lists: readonly GroupList[]): Promise<void> {
     const { topics } = this.#options.image();
     const hasSameGroups = lists.length === this.#lists.length && lists.every((list, at) => list === this.#lists[at]);
-    if (hasSameGroups && topics === this.#topics) return;
+    if (hasSameGroups && this.#topics?.has(topics)) return;
     this.#lists = lists;
-    this.#topics = topics;
+    this.#topics = new WeakSet([topics]);
     this.#isStale = true;
     this.partitions.clear();
     this.#bounds.clear();

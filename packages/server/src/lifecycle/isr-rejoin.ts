@@ -30,7 +30,8 @@ export class IsrRejoin {
   readonly #options: IsrRejoinOptions;
   /** Keys of the partitions whose leader has no intact log. */
   readonly #uncopyable = new Set<string>();
-  #scan: { readonly topics: MetadataImage["topics"]; readonly behind: Behind } | undefined;
+  /** The last scan stays for good, so it must not keep its topics in memory. */
+  #scan: { readonly topics: WeakSet<MetadataImage["topics"]>; readonly behind: Behind } | undefined;
 
   constructor(options: IsrRejoinOptions) {
     this.#options = options;
@@ -71,8 +72,9 @@ export class IsrRejoin {
     const { nodeId, image } = this.#options;
     const { topics, brokers } = image();
     // A broker that an operator has demoted is not meant to rejoin.
-    if (brokers.get(nodeId)?.demotion?.cause === "operator") this.#scan = { topics, behind: { count: 0, first: [] } };
-    if (this.#scan !== undefined && (this.#scan.behind.count === 0 || this.#scan.topics === topics))
+    if (brokers.get(nodeId)?.demotion?.cause === "operator")
+      this.#scan = { topics: new WeakSet([topics]), behind: { count: 0, first: [] } };
+    if (this.#scan !== undefined && (this.#scan.behind.count === 0 || this.#scan.topics.has(topics)))
       return this.#scan.behind;
     const first: Behind["first"][number][] = [];
     let count = 0;
@@ -86,7 +88,7 @@ export class IsrRejoin {
         if (first.length < examinedMax) first.push({ id: { topicId, partition }, leader });
       }
     }
-    this.#scan = { topics, behind: { count, first } };
+    this.#scan = { topics: new WeakSet([topics]), behind: { count, first } };
     return this.#scan.behind;
   }
 

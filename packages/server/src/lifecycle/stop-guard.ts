@@ -45,8 +45,11 @@ export class StopGuard {
   #phase: "waiting" | "leaving" | undefined;
   #shared: { readonly survey: Promise<Survey>; expiresMs: number } | undefined;
   /** The last scans, which hold until the topics or the peers change. */
-  #peers: { readonly topics: MetadataImage["topics"]; readonly ids: ReadonlySet<NodeId> } | undefined;
-  #risk: { readonly topics: MetadataImage["topics"]; readonly key: string; readonly risk: ReplicaRisk } | undefined;
+  /** Both caches hold their topics weakly, since the next use may be months away. */
+  #peers: { readonly topics: WeakSet<MetadataImage["topics"]>; readonly ids: ReadonlySet<NodeId> } | undefined;
+  #risk:
+    | { readonly topics: WeakSet<MetadataImage["topics"]>; readonly key: string; readonly risk: ReplicaRisk }
+    | undefined;
 
   constructor(options: StopGuardOptions) {
     this.#options = options;
@@ -203,7 +206,8 @@ export class StopGuard {
   #replicaPeers(): ReadonlySet<NodeId> {
     const image = this.#options.image();
     const { topics } = image;
-    if (this.#peers?.topics !== topics) this.#peers = { topics, ids: replicaPeers(image, this.#options.nodeId) };
+    if (!this.#peers?.topics.has(topics))
+      this.#peers = { topics: new WeakSet([topics]), ids: replicaPeers(image, this.#options.nodeId) };
     return this.#peers.ids;
   }
 
@@ -211,8 +215,8 @@ export class StopGuard {
     const image = this.#options.image();
     const { topics } = image;
     const key = `${[...others.available]}/${[...others.expected]}`;
-    if (this.#risk?.topics !== topics || this.#risk.key !== key)
-      this.#risk = { topics, key, risk: replicaRisk(image, this.#options.nodeId, others) };
+    if (!this.#risk?.topics.has(topics) || this.#risk.key !== key)
+      this.#risk = { topics: new WeakSet([topics]), key, risk: replicaRisk(image, this.#options.nodeId, others) };
     return this.#risk.risk;
   }
 }
