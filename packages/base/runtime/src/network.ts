@@ -2,8 +2,8 @@
 // half-close and a final status. A unary call has one message in each direction.
 
 import type { ErrorReason } from "@varve/model";
+import type { Allowance } from "./allowance.ts";
 import type { OutgoingMessage } from "./outgoing-message.ts";
-import type { Allowance } from "./request-memory.ts";
 import type { TcpEvents, TcpSocket } from "./tcp.ts";
 import type { ClientTls, ConnectionSecurity, ServerTls } from "./tls.ts";
 

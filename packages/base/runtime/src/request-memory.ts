@@ -1,5 +1,6 @@
 // Divides the memory outside a node's budget between its caches and its requests in progress.
 
+import { Allowance } from "./allowance.ts";
 import type { MemoryCapacity } from "./state-memory.ts";
 
 const mebibyte = 1_048_576;
@@ -18,23 +19,6 @@ const assuredBytes = mebibyte;
 /** The factor for the size of a cache: 1 in a container of 2 GiB or more, and 1/5 in one of 768 MiB. */
 export function cacheScale({ totalBytes }: MemoryCapacity): number {
   return Math.min(1, Math.max(1 / 8, (totalBytes / mebibyte - 160) / 800));
-}
-
-/** A limit with its use. The owner keeps `held` up to date, and compares it with `max` each time. */
-export class Allowance {
-  held = 0;
-  readonly #max: number;
-  readonly #available: (() => number) | undefined;
-
-  /** @param available lowers `max` while memory is short. */
-  constructor(max: number, available?: () => number) {
-    this.#max = max;
-    this.#available = available;
-  }
-
-  get max(): number {
-    return this.#available === undefined ? this.#max : Math.min(this.#max, this.#available());
-  }
 }
 
 /**

@@ -1,7 +1,7 @@
 // The contract between a node's memory budget and the owners of long-lived state that clients can grow.
 
 import type { AclResource, Failure, PartitionId } from "@varve/model";
-import type { Allowance } from "./request-memory.ts";
+import type { Allowance } from "./allowance.ts";
 
 export const memoryOwners = [
   "groups",

@@ -6,6 +6,8 @@ export * from "./log.ts";
 export type * from "./log-repair.ts";
 export type * from "./log-tiering.ts";
 export type * from "./producer-usage.ts";
+export { indexCacheBytesMax } from "./segments/context.ts";
+export { deferredBytesMax } from "./segments/deferred-writes.ts";
 export { producersMax } from "./segments/producers.ts";
 export { openLogStore } from "./store/open-store.ts";
 export type { LogPorts } from "./store/opened-directory.ts";

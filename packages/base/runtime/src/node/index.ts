@@ -21,7 +21,7 @@ export { LogOutput } from "./log-output.ts";
 export { type LogLevel, type LogOptions, logLevels, type NodeLogger, nodeLogger } from "./logger.ts";
 export { LoopDelay, loopDelayWindowMs } from "./loop-delay.ts";
 export { startMallocTrim } from "./malloc-trim.ts";
-export { nodeMemoryCapacity, processMemoryLimits, stateCapacity } from "./memory-capacity.ts";
+export { baseTotalBytes, nodeMemoryCapacity, processMemoryLimits, stateCapacity } from "./memory-capacity.ts";
 export { type NodeMetrics, nodeMetrics } from "./metrics.ts";
 export { registeredOpenTelemetry } from "./open-telemetry.ts";
 export { type NodePortsOptions, nodePorts } from "./ports.ts";

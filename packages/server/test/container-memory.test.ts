@@ -1,18 +1,14 @@
 // Adds up all that a broker with every protocol may hold by default, and compares it with its container.
 
+import { exhaustedRatio, recordCacheBytesMax, taggedReadBytesMax } from "@varve/broker";
+import { deferredBytesMax, indexCacheBytesMax } from "@varve/log";
 import { defaults, type ProtocolName, protocols, serverConfigTable } from "@varve/model";
-import { cacheScale, RequestMemory } from "@varve/runtime";
-import { stateCapacity } from "@varve/runtime/node";
+import { cacheScale, overdraftFactor, RequestMemory } from "@varve/runtime";
+import { baseTotalBytes, stateCapacity } from "@varve/runtime/node";
 import { withMemoryDefaults } from "@varve/server";
 import { messageBytesMax } from "@varve/transport-grpc";
 import { expect, test, vi } from "vitest";
-import { overdraftFactor } from "../../../packages/base/runtime/src/memory-pool.ts";
-import { baseTotalBytes } from "../../../packages/base/runtime/src/node/memory-capacity.ts";
-import { exhaustedRatio } from "../../../packages/broker/src/budget/pressure.ts";
-import { recordCacheBytesMax, taggedReadBytesMax } from "../../../packages/broker/src/queues/limits.ts";
-import { indexCacheBytesMax } from "../../../packages/storage/log/src/segments/context.ts";
-import { deferredBytesMax } from "../../../packages/storage/log/src/segments/deferred-writes.ts";
-import { Stage } from "../../support/protocols/stage.ts";
+import { Stage } from "../../../test/support/protocols/stage.ts";
 
 const mebibyte = 1_048_576;
 const allowance = vi.spyOn(RequestMemory.prototype, "allowance");

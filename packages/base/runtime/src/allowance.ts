@@ -1,0 +1,18 @@
+// A limit that can shrink while the node is short of memory. See request-memory.ts.
+
+/** A limit with its use. The owner keeps `held` up to date, and compares it with `max` each time. */
+export class Allowance {
+  held = 0;
+  readonly #max: number;
+  readonly #available: (() => number) | undefined;
+
+  /** @param available lowers `max` while memory is short. */
+  constructor(max: number, available?: () => number) {
+    this.#max = max;
+    this.#available = available;
+  }
+
+  get max(): number {
+    return this.#available === undefined ? this.#max : Math.min(this.#max, this.#available());
+  }
+}
