@@ -9,6 +9,7 @@ import { signal } from "./small-cluster.ts";
 
 const clients = { remedy: "close unused clients" } as const;
 
+/** Connections to node 1. With a `streamCount`, the entities are their produce and fetch streams. */
 function grpcKind(name: string, streamCount: number): Kind {
   return {
     ...clients,
@@ -22,7 +23,6 @@ function grpcKind(name: string, streamCount: number): Kind {
         depth: 8,
         async add() {
           const caller = grpcCaller({ network, address, clock: nodeClock, isData: true });
-          callers.push(caller);
           const events = { ready() {}, closed() {} };
           for (let at = 0; at < streamCount; at += 2) {
             caller.openProduce(events);
@@ -32,9 +32,15 @@ function grpcKind(name: string, streamCount: number): Kind {
             await caller.close();
             throw error;
           });
+          callers.push(caller);
         },
-        verify: async () => void (await cluster.retry(() => cluster.varve.admin.listTopics())),
-        makeWay: () => each(callers.splice(-200), 8, (caller) => caller.close()),
+        // All clients must get back in once their node has returned.
+        async verify() {
+          await cluster.retry(() => cluster.varve.admin.listTopics());
+          if (cluster.supervisor.stateOf(1).kind !== "serving") return;
+          await each(callers, 8, (caller) => cluster.retry(() => caller.admin.describeCluster(signal())));
+        },
+        makeWay: () => each(callers.splice(-100), 8, (caller) => caller.close()),
         free: () => each(callers, 8, (caller) => caller.close()),
       };
     },
@@ -44,6 +50,7 @@ function grpcKind(name: string, streamCount: number): Kind {
 export const grpcConnections = grpcKind("gRPC connections", 0);
 export const grpcStreams = grpcKind("gRPC streams", 50);
 
+/** Connections to node 1 that send one request, and stay open. */
 function socketKind(name: string, listener: "kafka" | "gateway", request: Buffer): Kind {
   return {
     ...clients,

@@ -1,6 +1,5 @@
 // Groups, transactional ids and idempotent producers.
 
-import { setTimeout as delay } from "node:timers/promises";
 import { offsetZero } from "@varve/model";
 import { stampProducer } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
@@ -9,6 +8,7 @@ import { batchOf } from "../../../support/clients/batches.ts";
 import { createTopic, each, type Kind, throwIfAnyFailed } from "./kind.ts";
 import { type SmallCluster, signal } from "./small-cluster.ts";
 
+/** Groups without members, with an offset in each of 50 partitions. */
 export const groups: Kind = {
   name: "groups",
   remedy: "varve group rm",
@@ -61,7 +61,6 @@ export const transactionalIds: Kind = {
         expect(names.filter((name) => !stored.has(idOf(name))).length).toBe(0);
       },
       settings: { "transactional.id.expiration.ms": "5000" },
-      free: () => delay(0),
     };
   },
 };
@@ -106,7 +105,6 @@ export const producers: Kind = {
         expect(Math.min(...ends.map(({ offset }) => offset))).toBeGreaterThanOrEqual(count);
       },
       settings: { "producer.id.expiration.ms": "5000", "log.retention.check.interval.ms": "1000" },
-      free: () => delay(0),
     };
   },
 };

@@ -54,6 +54,6 @@ test.for(cases)("the estimate covers the heap of $title", async ({ kind, title, 
     Math.round((after[key] - before[key]) / (count * state.entities)),
   );
   console.log(`${title}: ${heap} B of heap and ${buffers} B of buffers each; the estimate is ${estimate} B`);
-  await state.free([]);
+  await state.free?.([]);
   expect(estimate).toBeGreaterThan(0.8 * heap);
 });

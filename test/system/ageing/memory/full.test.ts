@@ -86,7 +86,7 @@ test.for(Object.keys(plans))("nodes that are full of %s survive a kill", { timeo
   for (const { state, names } of filled) await state.verify(names);
   await checkHeaps(cluster, "after the kills");
 
-  for (const { state, names } of filled) await state.free(names);
+  for (const { state, names } of filled) await state.free?.(names);
   const settings = Object.assign({}, ...filled.map(({ state }) => state.settings));
   if (Object.keys(settings).length > 0) {
     cluster.changeSettings(settings);
@@ -99,7 +99,7 @@ test.for(Object.keys(plans))("nodes that are full of %s survive a kill", { timeo
       .toBeLessThan(freedHeapBytesMax);
   expect(await fill(cluster, lastState, [], 3)).toBeUndefined();
   await checkHeaps(cluster, "after the remedy");
-  await lastState.free([]);
+  await lastState.free?.([]);
 });
 
 test("a node that is only a controller rejects metadata that it has no memory for", async () => {
@@ -109,7 +109,7 @@ test("a node that is only a controller rejects metadata that it has no memory fo
   expect((await fill(cluster, state, names))?.message).toMatch(/controller \d+ uses 9\d% of its memory budget/);
   const what = expect.stringMatching(/^controller \d+ uses/);
   expect(await warnings(cluster)).toMatchObject([{ kind: "memory-budget", what }]);
-  await state.free(names);
+  await state.free?.(names);
   await expect.poll(() => warnings(cluster), patiently).toEqual([]);
   expect(await fill(cluster, state, [], 3)).toBeUndefined();
 });

@@ -24,14 +24,15 @@ export interface State {
   verify(names: readonly string[]): Promise<void>;
   /** A node loads only the entities that are used, so a failover is complete only once all have been verified. */
   readonly loadsOnUse?: boolean;
-  /** Applies the remedy. */
-  free(names: readonly string[]): Promise<unknown>;
+  /** Applies the remedy, unless that consists of `settings`. */
+  free?(names: readonly string[]): Promise<unknown>;
   /** Closes a few of the connections that have filled a node, so that others fit. */
   makeWay?(): Promise<unknown>;
   /** The settings that the remedy needs. */
   readonly settings?: Record<string, string>;
 }
 
+/** Whether the budget or a limit has rejected the call, in any protocol. */
 export function isRejection({ message }: Error): boolean {
   return /there is no memory for|is full|SUBACK 0x97|PUBACK 0x97|CONNACK 0x(89|97)/.test(message);
 }
@@ -46,7 +47,7 @@ export async function each<Item>(items: Iterable<Item>, depth: number, call: (it
 }
 
 /**
- * Adds to `names` until `count` more are acked, or a dozen rounds of additions in a row are rejected.
+ * Adds to `names` until `count` more are acked, or a dozen times `depth` additions in a row are rejected.
  * Those are enough to have reached every node.
  * @returns the last error in that case.
  */

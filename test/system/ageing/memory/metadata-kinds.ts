@@ -6,6 +6,7 @@ import { signal } from "./small-cluster.ts";
 
 const metadata = { remedy: "varve topic rm" } as const;
 
+/** The entity is the topic if additions are large, and else each of its partitions. */
 function topicKind(name: string, partitions: number, config: Record<string, string>): Kind {
   return {
     ...metadata,
@@ -32,6 +33,7 @@ function topicKind(name: string, partitions: number, config: Record<string, stri
 export const partitions = topicKind("partitions", 100, {});
 export const topics = topicKind("topics", 1, {});
 
+/** A list of 4,000 replicas, which makes a setting of 27 kB. */
 const throttled = numbers(4_000)
   .map((at) => `${at}:1`)
   .join();
@@ -41,7 +43,8 @@ export const topicSettings = topicKind("topic settings", 1, {
 });
 
 const batchLength = 100;
-const batchOf = (name: string, isLarge: boolean) =>
+/** The names of one addition's users or ACLs. */
+const namesOf = (name: string, isLarge: boolean) =>
   numbers(batchLength).map((at) => `${at}-${name}`.slice(0, 36).padEnd(isLarge ? 255 : 0, "x"));
 
 export const users: Kind = {
@@ -57,7 +60,7 @@ export const users: Kind = {
     });
     const set = [credential("SCRAM-SHA-256", 32), credential("SCRAM-SHA-512", 64)];
     async function alter(batch: string, change: object): Promise<void> {
-      const changes = batchOf(batch, isLarge).map((name) => ({ name, set: [], remove: [], ...change }));
+      const changes = namesOf(batch, isLarge).map((name) => ({ name, set: [], remove: [], ...change }));
       throwIfAnyFailed(await anyCaller().security.alterUsers(changes, signal()));
     }
     return {
@@ -66,7 +69,7 @@ export const users: Kind = {
       add: (name) => alter(name, { set }),
       async verify(names) {
         const stored = new Set((await retry(() => anyCaller().security.listUsers(signal()))).map(({ name }) => name));
-        expect(names.flatMap((name) => batchOf(name, isLarge)).filter((name) => !stored.has(name)).length).toBe(0);
+        expect(names.flatMap((name) => namesOf(name, isLarge)).filter((name) => !stored.has(name)).length).toBe(0);
       },
       free: (names) => each(names, 1, (name) => retry(() => alter(name, { remove: "all" }))),
     };
@@ -91,16 +94,16 @@ export const acls: Kind = {
       entities: batchLength,
       depth: 1,
       add: (name) =>
-        anyCaller().security.createAcls(batchOf(name, isLarge).map(aclOf), signal()).then(throwIfAnyFailed),
+        anyCaller().security.createAcls(namesOf(name, isLarge).map(aclOf), signal()).then(throwIfAnyFailed),
       async verify(names) {
         for (const name of names) {
-          const principal = `User:${batchOf(name, isLarge).at(-1)}`;
+          const principal = `User:${namesOf(name, isLarge).at(-1)}`;
           expect(await retry(() => anyCaller().security.listAcls({ principal }, signal()))).toHaveLength(1);
         }
       },
       free: (names) =>
         each(names, 1, (name) =>
-          retry(() => anyCaller().security.deleteAcls(batchOf(name, isLarge).map(aclOf), signal())),
+          retry(() => anyCaller().security.deleteAcls(namesOf(name, isLarge).map(aclOf), signal())),
         ),
     };
   },

@@ -39,6 +39,7 @@ function throwIfRejected(client: MqttClient): void {
   throw new Error(`rejected or closed: ${[...new Set(client.errors)]}`);
 }
 
+/** One connection for each addition. The entities are its subscriptions, or else the connection itself. */
 function clientKind(name: string, filtersOf: (name: string, isLarge: boolean) => string[]): Kind {
   return {
     name,
@@ -91,6 +92,7 @@ export const retainedMessages: Kind = {
       const client = await logIn(cluster, name);
       for (const subject of subjectsOf(name)) client.publish(subject, payload, { isRetained: true });
       await realTime.until(() => client.acks + client.errors.length === messagesPerAddition || client.isClosed);
+      // A rejected addition is not freed later, so it must leave nothing. An empty payload deletes a message.
       const isPartial = payload !== "" && client.errors.length > 0 && client.acks > 0;
       if (isPartial) await publish(name, "");
       throwIfRejected(client);

@@ -39,7 +39,7 @@ export const queues: Kind = {
         await each(names, 4, (groupId) => cluster.retry(() => acquire(groupId)));
       },
       async free() {
-        // A rejected addition may have created its queue.
+        // A rejected addition may have created its queue. Those named `jobs-` belong to the kind below.
         const stored = (await admin.queues.list()).filter(({ groupId }) => !groupId.startsWith("jobs-"));
         await each(stored, 8, ({ groupId }) => cluster.retry(() => admin.queues.delete(groupId)));
       },
