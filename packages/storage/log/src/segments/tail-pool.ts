@@ -13,8 +13,8 @@ const sharedBlockBytesMax = 262_144;
 const sharedBlocksMin = 16;
 
 export interface TailOwner {
-  /** The pool has dropped this batch. The owner may have dropped it before. */
-  evict(serial: number): void;
+  /** The pool has dropped the owner's oldest batch. */
+  evict(): void;
 }
 
 interface Block {
@@ -83,6 +83,11 @@ export class TailPool {
     return this.#next++;
   }
 
+  /** The owner has dropped this batch. Its bytes stay until their turn, but a deleted log's owner must not. */
+  disown(serial: number): void {
+    this.#owners[serial % this.#owners.length] = undefined;
+  }
+
   /** Borrows a batch that has not been evicted. */
   view(serial: number, length: number): Uint8Array {
     const slot = serial % this.#owners.length;
@@ -104,7 +109,7 @@ export class TailPool {
   #evictOldest(): void {
     const slot = this.#oldest % this.#owners.length;
     const block = this.#blocks[slot]!;
-    this.#owners[slot]!.evict(this.#oldest);
+    this.#owners[slot]?.evict();
     this.#owners[slot] = undefined;
     this.#blocks[slot] = undefined;
     this.#oldest += 1;

@@ -94,8 +94,7 @@ export class LogTail implements TailOwner {
     return { kind: "batches", chunks, byteLength, nextOffset: nextOffset as Offset };
   }
 
-  evict(serial: number): void {
-    if (this.#count === 0 || this.#serials[this.#head] !== serial) return;
+  evict(): void {
     if (this.#unreadCount >= this.#count) this.#hasReaders = false;
     this.#start = this.#ends[this.#head]!;
     this.#head = (this.#head + 1) & (this.#ends.length - 1);
@@ -104,17 +103,25 @@ export class LogTail implements TailOwner {
 
   /** Drops the batches below `offset`, which compaction has rewritten. */
   evictBelow(offset: number): void {
-    while (this.#count > 0 && this.#start < offset) this.evict(this.#serials[this.#head]!);
+    while (this.#count > 0 && this.#start < offset) {
+      this.#pool.disown(this.#serials[this.#head]!);
+      this.evict();
+    }
   }
 
   /** Drops the batches at and above `end`, which must be a batch boundary. */
   truncate(end: number): void {
     while (this.#count > 0 && this.#ends[(this.#head + this.#count - 1) & (this.#ends.length - 1)]! > end)
-      this.#count -= 1;
+      this.#dropLast();
   }
 
   clear(): void {
-    this.#count = 0;
+    while (this.#count > 0) this.#dropLast();
+  }
+
+  #dropLast(): void {
+    this.#count -= 1;
+    this.#pool.disown(this.#serials[(this.#head + this.#count) & (this.#ends.length - 1)]!);
   }
 
   #view(index: number): Uint8Array {

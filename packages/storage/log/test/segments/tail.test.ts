@@ -1,7 +1,7 @@
 // The tail cache: reads, eviction and truncation.
 
 import { isLeased, release, releaseAll, slabs } from "@varve/runtime";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { LogTail } from "../../src/segments/tail.ts";
 import { sharedSlabsMax, TailCopies } from "../../src/segments/tail-copies.ts";
 import { TailPool } from "../../src/segments/tail-pool.ts";
@@ -193,4 +193,18 @@ test("a log that nobody reads stops evicting the others, until it is read", () =
   expect(bytesRead(unread, end - 1)).toBeUndefined();
   unread.add(batch(5_000, 3), end, end + 1);
   expect(bytesRead(unread, end)).toEqual([...batch(5_000, 3)]);
+});
+
+test("the pool forgets a log that has dropped its batches", () => {
+  const pool = new TailPool(4);
+  const [cleared, truncated, compacted, other] = [0, 1, 2, 3].map(() => new LogTail(pool));
+  const dropped = [cleared!, truncated!, compacted!];
+  for (const tail of dropped) tail.add(batch(1, 1), 0, 1);
+  cleared!.clear();
+  truncated!.truncate(0);
+  compacted!.evictBelow(1);
+  const evictions = dropped.map((tail) => vi.spyOn(tail, "evict"));
+  for (let offset = 0; offset < 8; offset += 1) other!.add(batch(1, 2), offset, offset + 1);
+  for (const evict of evictions) expect(evict).not.toHaveBeenCalled();
+  expect(bytesRead(other!, 4)).toEqual([2, 2, 2, 2]);
 });
