@@ -193,7 +193,7 @@ export class Varve implements AsyncDisposable {
   }
 
   /**
-   * Sends one or more records through a shared producer. Order is preserved per partition. Job options
+   * Sends one or more records through a shared producer. A key's records are stored in call order. Job options
    * in `options`, such as `delayMs` or `jobId`, apply to all records. To set them for one record, use
    * that record's `jobOptions` field.
    * @returns a receipt for each record.

@@ -112,10 +112,9 @@ export class Accumulator implements QueueOwner, RecordBuffer {
   }
 
   /** Adds records to one batch of a partition, even if the buffer is full. `settled` gets the first's receipt. */
-  addWhole(topicName: string, partition: number, whole: WholeBatch, settled: Settled): void {
+  addWhole(topicName: string, partition: number, whole: WholeBatch, settled: Settled, generation: number): void {
     const topic = this.#topics.get(topicName) ?? this.#newTopic(topicName);
     const timestamp = this.#options.clock.wallMs();
-    const { generation } = this.flushes;
     const ticket = ticketOf(topic.recordCount++, true);
     const mustWait = this.#options.queue.stopOnError && topic.held.length > 0;
     if (mustWait || topic.partitionOf(partition, null, null) === undefined)

@@ -43,16 +43,22 @@ export class BufferWaiters {
     return undefined;
   }
 
-  /** @throws {DeliveryError} THROTTLING_QUOTA_EXCEEDED if too many sends are waiting. */
-  waitToSend(send: WaitingSend): void {
-    if (this.#sends.size >= this.#sendsMax) {
-      const message = `topic ${send.topic}: the buffer is full, and ${this.#sendsMax} sends are already waiting; await some of them`;
+  /**
+   * @param otherCount sends that are waiting elsewhere.
+   * @throws {DeliveryError} THROTTLING_QUOTA_EXCEEDED if too many sends are waiting.
+   */
+  checkCapacity(topic: string, otherCount = 0): void {
+    if (this.#sends.size + otherCount >= this.#sendsMax) {
+      const message = `topic ${topic}: the buffer is full, and ${this.#sendsMax} sends are already waiting; await some of them`;
       throw new DeliveryError("THROTTLING_QUOTA_EXCEEDED", message, {
-        topic: send.topic,
+        topic,
         partition: undefined,
         outcome: "refused",
       });
     }
+  }
+
+  waitToSend(send: WaitingSend): void {
     this.#sends.add(send);
   }
 

@@ -1,4 +1,5 @@
-// Passes a producer's records with job options on in call order, once their topic is checked.
+// Passes a producer's records with job options on once their topic is checked. The topic's later records
+// wait behind them, with or without job options.
 
 import { toFailure } from "@varve/model";
 import { CallOrder } from "../../base/async/call-order.ts";
@@ -23,6 +24,35 @@ export class JobSends {
     this.#accumulator = accumulator;
     this.#ending = ending;
     this.#jobChecks = new JobChecks(context);
+  }
+
+  /** Whether records of this topic are waiting, so that a new one must `follow` them. */
+  isHolding(topic: string): boolean {
+    return this.#order.hasWaiting(topic);
+  }
+
+  /** The number of waiting calls, over all topics. */
+  get waiting(): number {
+    return this.#order.waiting;
+  }
+
+  /**
+   * Calls `pass` once the topic's waiting records have been passed on or have failed.
+   * @param bytes count as buffered until then.
+   * @param pass gets the flush generation of this call. It must not throw.
+   */
+  follow(topic: string, bytes: number, pass: (generation: number) => void): void {
+    const accumulator = this.#accumulator;
+    const { generation } = accumulator.flushes;
+    accumulator.flushes.enter(generation);
+    accumulator.chargeHeld(bytes);
+    void this.#order.enqueue(topic, undefined, {
+      pass: async () => {
+        pass(generation);
+        accumulator.charged(-bytes);
+        accumulator.flushes.leave(generation);
+      },
+    });
   }
 
   /** A flush or close that starts during the check waits for the records. */

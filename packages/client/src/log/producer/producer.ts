@@ -1,9 +1,10 @@
 // The producer's public API. Records flow through accumulator.ts, batch-queue.ts and sender.ts.
 
 import { ClusterError, type Failure, type TopicId, toFailure } from "@varve/model";
+import { recordBytesBound } from "@varve/record";
 import type { DeliveryError } from "../../base/errors/errors.ts";
 import { hasJobOptions, hasOwnJobOptions } from "../../base/records/job-options.ts";
-import { checkIsRecord, copyOf, type ProducerRecord } from "../../base/records/producer-record.ts";
+import { checkedHeaders, checkIsRecord, copyOf, type ProducerRecord } from "../../base/records/producer-record.ts";
 import type { Receipt, Settled } from "../../base/records/receipt.ts";
 import { abandonable } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -16,7 +17,7 @@ import { createSendPath } from "./send-path.ts";
 import type { Sender } from "./sender.ts";
 import { unplacedError } from "./settlement.ts";
 import type { TransactionLink } from "./transaction-link.ts";
-import { traceWhole, wholeBatchOf } from "./whole-batch.ts";
+import { traceWhole, type WholeBatch, wholeBatchOf } from "./whole-batch.ts";
 
 const ignoredJobOptions = "post: a record's jobOptions are ignored; use send or varve.delayed";
 
@@ -107,8 +108,7 @@ export class Producer implements AsyncDisposable {
   }
 
   /**
-   * Sends a record. Records for the same partition are stored in call order, except that one with
-   * job options may first wait for a check of the topic.
+   * Sends a record. Records for the same partition are stored in call order.
    * @returns its partition and offset, once it is acknowledged according to `acks`.
    * @throws {DeliveryError} whose `outcome` says whether the record may be stored; {ClusterError}
    * such as INVALID_RECORD if it fails validation; the signal's reason.
@@ -147,17 +147,31 @@ export class Producer implements AsyncDisposable {
     const send = (traced: readonly ProducerRecord[]) =>
       new Promise<Receipt>((resolve, reject) => {
         this.#assertOpen();
-        // These records cannot wait for space one by one, and must not overtake the sends that do.
-        this.#waiters.released(
-          () => this.#waiters.hasSends,
-          (waiting) => this.#admit(waiting),
-        );
+        const whole = wholeBatchOf(traced.map(copyOf));
         const settled: Settled = (error, receipt) => (receipt === undefined ? reject(error) : resolve(receipt));
-        this.#accumulator.addWhole(topic, records[0]!.partition!, wholeBatchOf(traced.map(copyOf)), settled);
-        // If the records wait for metadata, no batch queue has a timer for them.
-        this.#sender.setDeadline(this.#context.ports.clock.monotonicMs() + this.#settings.deliveryTimeoutMs);
+        const add = (generation: number) => {
+          try {
+            this.#ending.signal.throwIfAborted();
+            this.#addWhole(topic, records[0]!.partition!, whole, settled, generation);
+          } catch (error) {
+            reject(error);
+          }
+        };
+        if (this.#jobSends?.isHolding(topic)) this.#jobSends.follow(topic, whole.bytes, add);
+        else add(this.#accumulator.flushes.generation);
       });
     return traceWhole(this.#context.tracing, topic, records, send);
+  }
+
+  #addWhole(topic: string, partition: number, whole: WholeBatch, settled: Settled, generation: number): void {
+    // These records cannot wait for space one by one, and must not overtake the sends that do.
+    this.#waiters.released(
+      () => this.#waiters.hasSends,
+      (waiting) => this.#admit(waiting),
+    );
+    this.#accumulator.addWhole(topic, partition, whole, settled, generation);
+    // If the records wait for metadata, no batch queue has a timer for them.
+    this.#sender.setDeadline(this.#context.ports.clock.monotonicMs() + this.#settings.deliveryTimeoutMs);
   }
 
   async #sendJobs(
@@ -197,7 +211,9 @@ export class Producer implements AsyncDisposable {
         else resolve(receipt);
       };
       const generation = acceptedIn ?? this.#accumulator.flushes.generation;
-      if (this.#accumulator.hasSpace && !this.#waiters.hasSends) {
+      if (acceptedIn === undefined && this.#jobSends?.isHolding(topic)) {
+        this.#follow(this.#jobSends, topic, record, settled);
+      } else if (this.#accumulator.hasSpace && !this.#waiters.hasSends) {
         this.#add(topic, record, settled, generation);
       } else {
         waiting = this.#waitToAdd(topic, record, settled, generation);
@@ -233,7 +249,8 @@ export class Producer implements AsyncDisposable {
     const { tracing } = this.#context;
     if (tracing.wants(record, accumulator.usedBytes === 0))
       return tracing.post(this, topic, record, settled, this.#onUnreported);
-    this.#add(topic, record, settled, accumulator.flushes.generation);
+    if (this.#jobSends?.isHolding(topic)) this.#follow(this.#jobSends, topic, record, settled ?? this.#reportLater);
+    else this.#add(topic, record, settled, accumulator.flushes.generation);
     return accumulator.hasSpace;
   }
 
@@ -322,19 +339,45 @@ export class Producer implements AsyncDisposable {
   }
 
   #waitToAdd(topic: string, record: ProducerRecord, settled: Settled, generation: number): WaitingSend {
-    const deadlineMs = this.#context.ports.clock.monotonicMs() + this.#settings.deliveryTimeoutMs;
+    return this.#wait(topic, this.#copyToWait(topic, record, 0), settled, generation);
+  }
+
+  /** Takes a record without job options while earlier ones of its topic wait for their check. */
+  #follow(jobSends: JobSends, topic: string, record: ProducerRecord, settled: Settled): void {
+    const copy = this.#copyToWait(topic, record, this.#accumulator.hasSpace ? undefined : jobSends.waiting);
+    const bytes = recordBytesBound(copy.key ?? null, copy.value, copy.headers && checkedHeaders(copy.headers));
+    // The record goes through the waiting sends, which `follow` wakes as it frees these bytes.
+    jobSends.follow(topic, bytes, (generation) => {
+      if (this.#ending.signal.aborted) settled(this.#rejectRecord(topic, this.#ending.signal.reason), undefined);
+      else this.#wait(topic, copy, settled, generation);
+    });
+  }
+
+  /** @param waitingCount the sends that wait outside `#waiters`; undefined if the buffer has space for this one. */
+  #copyToWait(topic: string, record: ProducerRecord, waitingCount: number | undefined): ProducerRecord {
     this.#accumulator.register(topic);
     try {
-      const waiting = { topic, record: copyOf(record), settled, generation, deadlineMs };
-      this.#waiters.waitToSend(waiting);
-      this.#accumulator.flushes.enter(generation);
-      this.#sender.setDeadline(deadlineMs);
-      return waiting;
+      const copy = copyOf(record);
+      if (waitingCount !== undefined) this.#waiters.checkCapacity(topic, waitingCount);
+      return copy;
     } catch (error) {
       this.#accumulator.stop(topic, toFailure(error));
       throw error;
     }
   }
+
+  #wait(topic: string, record: ProducerRecord, settled: Settled, generation: number): WaitingSend {
+    const deadlineMs = this.#context.ports.clock.monotonicMs() + this.#settings.deliveryTimeoutMs;
+    const waiting = { topic, record, settled, generation, deadlineMs };
+    this.#waiters.waitToSend(waiting);
+    this.#accumulator.flushes.enter(generation);
+    this.#sender.setDeadline(deadlineMs);
+    return waiting;
+  }
+
+  readonly #reportLater: Settled = (error) => {
+    if (error !== undefined) this.#onUnreported(error);
+  };
 
   #rejectRecord(topic: string, cause: ClusterError): DeliveryError {
     this.#accumulator.stop(topic, cause);

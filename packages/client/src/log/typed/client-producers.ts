@@ -13,6 +13,7 @@ import {
   sendOptionsOf,
   type WaitOptions,
 } from "../producer/producer-options.ts";
+import { KeyOrder } from "./key-order.ts";
 import { Producer } from "./producer.ts";
 
 export interface VarveSendOptions extends SendOptions {
@@ -27,10 +28,12 @@ export class ClientProducers {
   /** The shared producers, keyed by acks and compression. */
   readonly #senders = new Map<string, Producer>();
   readonly #producers = new Set<UntypedProducer>();
+  readonly #keyOrder: KeyOrder;
   #isClosed = false;
 
   constructor(context: ClientContext) {
     this.#context = context;
+    this.#keyOrder = new KeyOrder(context.ports.clock);
   }
 
   create(options: ProducerOptions): Producer {
@@ -53,12 +56,15 @@ export class ClientProducers {
     const producer = this.#senders.get(key) ?? this.create({ acks, compression });
     this.#senders.set(key, producer);
     const own = sendOptionsOf(options);
-    return isSeveral(records) ? producer.sendAll(topic, records, own, sends) : producer.send(topic, records, own);
+    return this.#keyOrder.send<Receipt | readonly Receipt[]>(producer, topic, records, own.signal, (ready) =>
+      isSeveral(ready) ? producer.sendAll(topic, ready, own, sends) : producer.send(topic, ready, own),
+    );
   }
 
   /** Flushes and closes each producer. */
-  close(options: WaitOptions): Promise<PromiseSettledResult<void>[]> {
+  async close(options: WaitOptions): Promise<PromiseSettledResult<void>[]> {
     this.#isClosed = true;
+    if (this.#keyOrder.hasWaiting) await this.#keyOrder.close(options.signal);
     return Promise.allSettled([...this.#producers].map((producer) => producer.close(options)));
   }
 
