@@ -1,6 +1,6 @@
 // Rebalances, topic changes and failures, as group consumers see them.
 
-import { ProcessingTimeoutError, type Varve } from "@varve/client";
+import { type ConsumerRecord, ProcessingTimeoutError, type Varve } from "@varve/client";
 import type { TestCluster } from "@varve/testing";
 import { expect, test } from "vitest";
 import { aborted, scenario, values } from "./fixture.ts";
@@ -178,4 +178,31 @@ test("a coordinator outage does not use up a static member's wait for its instan
     await cluster.restart(1);
     await successor.consumer.ready();
     expect(successor.events).toEqual(["assigned 0"]);
+  }));
+
+test("a record or batch of a topic's earlier incarnation cannot be committed", () =>
+  scenario({}, async ({ cluster, varve, write, join, until, readRest }) => {
+    await write(0, 0, 50);
+    const [batch] = await Array.fromAsync(varve.consume("orders", { from: "earliest", until: "end" }).batches());
+    let kept: ConsumerRecord | undefined;
+    const member = join({ commit: "manual" }, (record) => {
+      if (member.seen.length < 50) kept = record;
+    });
+    await until(() => member.seen.length === 50);
+    const other = await cluster.connect();
+    await other.admin.deleteTopic("orders");
+    await other.admin.createTopic({ name: "orders", partitions: 1 });
+    await other.send(
+      "orders",
+      values(0, 0, 80).map((value) => ({ value })),
+    );
+    await until(() => member.seen.length === 130);
+    for (const stale of [kept, batch])
+      await expect(member.consumer.commit(stale)).rejects.toMatchObject({
+        code: "STALE_MEMBER_EPOCH",
+        message: expect.stringContaining("deleted and created again"),
+      });
+    member.consumer.close();
+    await member.ended;
+    expect(await readRest()).toHaveLength(80);
   }));

@@ -1,6 +1,6 @@
 // A consumed record. Its key, value and header values are views into the fetch response.
 
-import { brandClass, type Offset } from "@varve/model";
+import { brandClass, type Offset, type TopicId } from "@varve/model";
 import type { RecordHeader } from "@varve/record";
 
 const decoder = new TextDecoder();
@@ -42,6 +42,7 @@ export class ConsumerRecord {
   /** The record's headers, in the order sent. Keys may repeat. */
   readonly headers: readonly RecordHeader[];
   readonly #leaderEpoch: number | undefined;
+  readonly #topicId: TopicId | undefined;
 
   constructor(
     topic: string,
@@ -52,6 +53,7 @@ export class ConsumerRecord {
     value: Uint8Array | null,
     headers: readonly RecordHeader[],
     leaderEpoch?: number,
+    topicId?: TopicId,
   ) {
     this.topic = topic;
     this.partition = partition;
@@ -61,11 +63,17 @@ export class ConsumerRecord {
     this.value = value;
     this.headers = headers;
     this.#leaderEpoch = leaderEpoch;
+    this.#topicId = topicId;
   }
 
   /** The leader epoch in which the record was written. */
   get leaderEpoch(): number | undefined {
     return this.#leaderEpoch;
+  }
+
+  /** The id of the topic that a consumer read the record from. A recreated topic has another. */
+  get topicId(): TopicId | undefined {
+    return this.#topicId;
   }
 
   /** The value as UTF-8; "" for null. */

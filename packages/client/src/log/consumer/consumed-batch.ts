@@ -2,7 +2,7 @@
 // malformed ones surface during iteration.
 
 import type { AbortedTransaction } from "@varve/api";
-import { ClusterError, type Compression, codecs, type Offset, queueHeaders } from "@varve/model";
+import { ClusterError, type Compression, codecs, type Offset, queueHeaders, type TopicId } from "@varve/model";
 import {
   attributesOf,
   baseOffsetOf,
@@ -32,6 +32,7 @@ export type OnDamage = (error: DamagedRecordsError) => void;
 
 export interface ConsumedBatchFields {
   readonly topic: string;
+  readonly topicId?: TopicId | undefined;
   readonly partition: number;
   /** Records below this offset are skipped. */
   readonly from: Offset;
@@ -93,6 +94,11 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
     return this.#fields.bytes.length;
   }
 
+  /** The id of the topic that the batch was read from. A recreated topic has another. */
+  get topicId(): TopicId | undefined {
+    return this.#fields.topicId;
+  }
+
   /** The leader epoch of the offset before `nextOffset`, unless compaction has removed it. */
   get leaderEpoch(): number | undefined {
     return epochAt(this.#fields.bytes, (this.nextOffset - 1) as Offset);
@@ -136,7 +142,7 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
    */
   [Symbol.iterator](): Iterator<ConsumerRecord> {
     const cursor = new RecordCursor(this.#fields);
-    const { topic, partition } = this;
+    const { topic, partition, topicId } = this;
     return {
       next: () => {
         if (!cursor.next()) return { done: true, value: undefined };
@@ -152,6 +158,7 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
             value,
             cursor.headers(),
             cursor.leaderEpoch,
+            topicId,
           ),
         };
       },

@@ -271,6 +271,7 @@ export class PartitionReader implements BatchSource {
     const batch = new ConsumedBatch({
       heap: this.#heap,
       topic,
+      topicId: position.topicId,
       partition,
       from: fetchFrom,
       nextOffset,

@@ -20,7 +20,12 @@ import { Member } from "./member.ts";
 export type Committable =
   | ConsumerRecord
   | ConsumedBatch
-  | (TopicPartition & { readonly offset: number; readonly leaderEpoch?: number | undefined });
+  | (TopicPartition & {
+      readonly offset: number;
+      readonly leaderEpoch?: number | undefined;
+      /** Rejects the commit if the topic has been recreated since. Records and batches carry it. */
+      readonly topicId?: string | undefined;
+    });
 
 export interface CommitOptions extends CallOptions {
   /** Text to store with each committed offset; at most 4,096 bytes. */
@@ -97,7 +102,7 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
    * Commits now and resolves on the coordinator's ack.
    * @param what By default every record whose loop body has completed, so not the current one.
    * @throws {ClusterError} STALE_MEMBER_EPOCH or UNKNOWN_MEMBER_ID if a partition is no longer
-   * assigned to this member; OFFSET_METADATA_TOO_LARGE.
+   * assigned to this member, as when its topic was recreated; OFFSET_METADATA_TOO_LARGE.
    */
   async commit(
     what?: Committable | readonly Committable[],
@@ -117,6 +122,7 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
     const commits = [what ?? this.#finished].flat().map((item) => {
       const partition = ownership?.get(item);
       if (partition === undefined) throw notAssigned(item);
+      if (item.topicId !== undefined && item.topicId !== partition.id.topicId) throw recreated(item);
       return { partition, checkpoint: { offset: offsetToCommit(item), leaderEpoch: item.leaderEpoch, metadata } };
     });
     for (const { partition, checkpoint } of commits) partition.store(checkpoint);
@@ -207,4 +213,9 @@ function offsetToCommit(item: Committable): Offset {
 
 function notAssigned({ topic, partition }: TopicPartition): ClusterError {
   return new ClusterError("STALE_MEMBER_EPOCH", `${topic}-${partition} is not assigned to this consumer`);
+}
+
+function recreated({ topic, partition }: TopicPartition): ClusterError {
+  const message = `the offset is of an earlier ${topic}-${partition}: the topic has been deleted and created again`;
+  return new ClusterError("STALE_MEMBER_EPOCH", message);
 }

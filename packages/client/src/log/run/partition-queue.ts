@@ -166,10 +166,21 @@ function detach({
   value,
   headers,
   leaderEpoch,
+  topicId,
 }: ConsumerRecord): ConsumerRecord {
   const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes);
   const ownHeaders = headers.map((header) => ({ key: header.key, value: copy(header.value) }));
-  return new ConsumerRecord(topic, partition, offset, timestamp, copy(key), copy(value), ownHeaders, leaderEpoch);
+  return new ConsumerRecord(
+    topic,
+    partition,
+    offset,
+    timestamp,
+    copy(key),
+    copy(value),
+    ownHeaders,
+    leaderEpoch,
+    topicId,
+  );
 }
 
 function heapBytes({ key, value, headers }: ConsumerRecord): number {

@@ -36,7 +36,17 @@ class DecodedRecord extends ConsumerRecord {
   readonly #raw: ConsumerRecord;
 
   constructor(raw: ConsumerRecord, value: unknown) {
-    super(raw.topic, raw.partition, raw.offset, raw.timestamp, raw.key, value as null, raw.headers, raw.leaderEpoch);
+    super(
+      raw.topic,
+      raw.partition,
+      raw.offset,
+      raw.timestamp,
+      raw.key,
+      value as null,
+      raw.headers,
+      raw.leaderEpoch,
+      raw.topicId,
+    );
     this.#raw = raw;
   }
 
