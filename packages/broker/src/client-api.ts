@@ -1,6 +1,6 @@
 // Implements `BrokerApi` for one listener by routing each call to a handler or the controller.
 
-import type { BrokerApi, NewTopic } from "@varve/api";
+import type { BrokerApi, NewTopic, Outcome, TopicSummary } from "@varve/api";
 import type { WriteClass } from "@varve/log";
 import { ClusterError, countNodes, type ListenerId } from "@varve/model";
 import type { Logger } from "@varve/runtime";
@@ -24,7 +24,14 @@ import { produce } from "./handlers/produce.ts";
 import { removeBroker } from "./handlers/remove-broker.ts";
 import { describeReplicas } from "./handlers/replica-sizes.ts";
 import { logDeletions, logGrowth } from "./handlers/topic-warnings.ts";
-import { describeCluster, describeConfigs, describeTopics, findTopic, listTopics } from "./handlers/topics.ts";
+import {
+  describeCluster,
+  describeConfigs,
+  describeTopics,
+  findTopic,
+  listTopics,
+  withVersion,
+} from "./handlers/topics.ts";
 import { describeTraffic } from "./handlers/traffic.ts";
 import { readBarrier } from "./metadata/read-barrier.ts";
 import { isPipelineCopy } from "./mirror/read-only.ts";
@@ -44,7 +51,7 @@ export function clientApi(context: BrokerContext, gate: WriteGate, listener: Lis
     fetch: (request, signal) => fetch(context, request, signal, listener),
     describeCluster: async () => describeCluster(context, listener),
     listTopics: async (after, limit) => listTopics(context, after, limit),
-    describeTopics: async (topics) => describeTopics(context, topics),
+    describeTopics: async (topics) => withVersion(context, describeTopics(context, topics)),
     findTopic: (topic) => findTopic(context, topic),
     async describeConfigs(topicName, signal) {
       if (isPipelineCopy(metadata.image, topicName)) await readBarrier(context, signal);
@@ -62,16 +69,17 @@ export function clientApi(context: BrokerContext, gate: WriteGate, listener: Lis
           signal,
         )),
       ];
-      return topics.map((topic) => {
+      const inOrder = topics.map((topic): Outcome<TopicSummary> => {
         const failure = failureOf(topic);
         return failure === undefined ? outcomes.shift()! : { kind: "failed", failure };
       });
+      return withVersion(context, inOrder);
     },
     deleteTopics: async (topics, signal) => {
       const { image } = metadata;
       const outcomes = await link.deleteTopics(topics, signal);
       logDeletions(logger, image, outcomes);
-      return outcomes;
+      return withVersion(context, outcomes);
     },
     createPartitions: async (name, target, validateOnly, signal) => {
       rejectIfDiskFull(context, "user");

@@ -6,13 +6,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { type MissingTopic, mergeTopic, type TopicMetadata } from "../src/connection/metadata/topic-metadata.ts";
 
-const brokers = ["a", "b", "c"];
 const oldId = "AAAAAAAAAAAAAAAAAAAAAQ" as TopicId;
-const newId = "AAAAAAAAAAAAAAAAAAAAAg" as TopicId;
-const missing: Outcome<TopicDescription> = {
-  kind: "failed",
-  failure: { code: "UNKNOWN_TOPIC_OR_PARTITION", message: "no such topic" },
-};
 
 function response(
   topicId: TopicId,
@@ -33,7 +27,7 @@ function response(
 function after(...responses: readonly Outcome<TopicDescription>[]): TopicMetadata | MissingTopic {
   let known: TopicMetadata | MissingTopic | undefined;
   responses.forEach((one, at) => {
-    known = mergeTopic(known, "orders", one, { address: "a", atMs: at * 1_000, advertised: brokers }, 3_000).topic;
+    known = mergeTopic(known, "orders", one, at * 1_000, 3_000).topic;
   });
   return known!;
 }
@@ -67,45 +61,9 @@ test("each partition keeps its newest leader in any order of responses", () => {
 
 test("a response with nothing newer reports no change", () => {
   const known = after(response(oldId, [[1, 5]])) as TopicMetadata;
-  const { hasChanged, topic } = mergeTopic(
-    known,
-    "orders",
-    response(oldId, [[2, 4]]),
-    { address: "a", atMs: 9_000, advertised: brokers },
-    3_000,
-  );
+  const { hasChanged, topic } = mergeTopic(known, "orders", response(oldId, [[2, 4]]), 9_000, 3_000);
   expect(hasChanged).toBe(false);
   expect((topic as TopicMetadata).partitions).toBe(known.partitions);
-});
-
-test("a missing topic or changed id is accepted only after a second response agrees", () => {
-  const known = response(oldId, [[1, 5]]);
-  const recreated = response(newId, [[2, 1]]);
-  expect(after(known, missing)).toMatchObject({ kind: "known", topicId: oldId });
-  expect(after(known, missing, known)).toMatchObject({ kind: "known", topicId: oldId });
-  expect(after(known, missing, known, missing)).toMatchObject({ kind: "known", topicId: oldId });
-  expect(after(known, missing, missing)).toMatchObject({ kind: "missing", sinceMs: 2_000 });
-  expect(after(known, recreated)).toMatchObject({ topicId: oldId });
-  expect(after(known, recreated, missing)).toMatchObject({ topicId: oldId });
-  expect(after(known, recreated, recreated)).toMatchObject({
-    topicId: newId,
-    partitions: [{ leader: 2, leaderEpoch: 1 }],
-  });
-});
-
-test.each([
-  ["one broker repeats it", ["b", "b", "b"], brokers, oldId],
-  ["a second broker agrees", ["b", "b", "c"], brokers, newId],
-  ["the broker that knew the old id agrees", ["b", "a"], brokers, newId],
-  ["one broker also responds at an alias", ["alias", "b", "alias", "b"], brokers, oldId],
-  ["two brokers agree after an alias", ["alias", "b", "c"], brokers, newId],
-  ["the cluster has one broker", ["b", "b"], ["b"], newId],
-  ["one broker repeats it for 15 s", Array(16).fill("b"), brokers, newId],
-])("another topic id, when %s", (_, addresses, advertised, topicId) => {
-  let known = after(response(oldId, [[1, 5]]));
-  for (const [at, address] of addresses.entries())
-    known = mergeTopic(known, "orders", response(newId, [[2, 1]]), { address, atMs: at * 1_000, advertised }, 0).topic;
-  expect(known).toMatchObject({ topicId });
 });
 
 test("an authorization failure is accepted at once", () => {

@@ -2,6 +2,7 @@
 
 import type { AclResource, DemotionCause, NodeId, Offset, PartitionId, PipelineTopic, TopicId } from "@varve/model";
 import type { Isolation } from "./data.ts";
+import type { Outcome } from "./outcome.ts";
 import type { SettingSource } from "./settings.ts";
 
 export interface BrokerDescription {
@@ -203,6 +204,18 @@ export interface TopicDescription {
   /** The pipeline that owns the topic, if it is a changelog or a repartition topic. */
   readonly pipeline?: PipelineTopic | undefined;
 }
+
+/** Says how new a broker's response about topics is. Topic ids have no order, so they cannot. */
+export interface MetadataVersion {
+  /** Indexes of different quorums have no order. */
+  readonly quorumId: string;
+  /** The last entry of the metadata log that the broker had applied. */
+  readonly index: number;
+  readonly brokerId: NodeId;
+}
+
+/** The result of looking up, creating or deleting a topic. An older broker, and feature level 1, give no version. */
+export type TopicOutcome<T> = Outcome<T> & { readonly metadataVersion?: MetadataVersion | undefined };
 
 export type TopicReference = { readonly name: string } | { readonly topicId: TopicId };
 

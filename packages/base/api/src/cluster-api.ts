@@ -17,6 +17,7 @@ import type {
   ReplicaRange,
   ReplicaSize,
   TopicDescription,
+  TopicOutcome,
   TopicPage,
   TopicReference,
   TopicSummary,
@@ -48,13 +49,16 @@ export interface ClusterApi extends BackupApi, BalancingApi, MirrorApi, RestoreA
   describeCluster(signal: AbortSignal): Promise<ClusterDescription>;
   /** Lists topics whose names sort after `after`, in code unit order. */
   listTopics(after: string, limit: number | undefined, signal: AbortSignal): Promise<TopicPage>;
-  describeTopics(topics: readonly TopicReference[], signal: AbortSignal): Promise<readonly Outcome<TopicDescription>[]>;
+  describeTopics(
+    topics: readonly TopicReference[],
+    signal: AbortSignal,
+  ): Promise<readonly TopicOutcome<TopicDescription>[]>;
   createTopics(
     topics: readonly NewTopic[],
     validateOnly: boolean,
     signal: AbortSignal,
-  ): Promise<readonly Outcome<TopicSummary>[]>;
-  deleteTopics(topics: readonly TopicReference[], signal: AbortSignal): Promise<readonly Outcome<DeletedTopic>[]>;
+  ): Promise<readonly TopicOutcome<TopicSummary>[]>;
+  deleteTopics(topics: readonly TopicReference[], signal: AbortSignal): Promise<readonly TopicOutcome<DeletedTopic>[]>;
   createPartitions(
     topicName: string,
     target: PartitionTarget,

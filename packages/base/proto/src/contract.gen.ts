@@ -676,10 +676,12 @@ export interface CreateTopicsRequest {
 
 export interface CreateTopicsResponseInput {
   topics?: readonly CreatedTopicInput[] | undefined;
+  metadataVersion?: MetadataVersionInput | null | undefined;
 }
 
 export interface CreateTopicsResponse {
   topics: readonly CreatedTopic[];
+  metadataVersion: MetadataVersion | null;
 }
 
 export interface CreatedTopicInput {
@@ -756,10 +758,12 @@ export interface DeleteTopicsRequest {
 
 export interface DeleteTopicsResponseInput {
   topics?: readonly DeletedTopicInput[] | undefined;
+  metadataVersion?: MetadataVersionInput | null | undefined;
 }
 
 export interface DeleteTopicsResponse {
   topics: readonly DeletedTopic[];
+  metadataVersion: MetadataVersion | null;
 }
 
 export interface DeletedTopicInput {
@@ -1099,6 +1103,7 @@ export interface DescribeTopicsResponseInput {
    * In the order of the request, names first.
    */
   topics?: readonly TopicDescriptionInput[] | undefined;
+  metadataVersion?: MetadataVersionInput | null | undefined;
 }
 
 export interface DescribeTopicsResponse {
@@ -1106,6 +1111,7 @@ export interface DescribeTopicsResponse {
    * In the order of the request, names first.
    */
   topics: readonly TopicDescription[];
+  metadataVersion: MetadataVersion | null;
 }
 
 export interface DescribeTrafficRequestInput {
@@ -1702,6 +1708,30 @@ export interface LogExtentResult {
    */
   endOffset: number;
   leaderEpoch: number;
+}
+
+/**
+ * The metadata from which a broker responded. Absent at feature level 1, and before 0.5.0.
+ */
+export interface MetadataVersionInput {
+  /**
+   * Indexes of different quorums have no order.
+   */
+  quorumId?: string | undefined;
+  index?: number | undefined;
+  brokerId?: number | undefined;
+}
+
+/**
+ * The metadata from which a broker responded. Absent at feature level 1, and before 0.5.0.
+ */
+export interface MetadataVersion {
+  /**
+   * Indexes of different quorums have no order.
+   */
+  quorumId: string;
+  index: number;
+  brokerId: number;
 }
 
 export interface MirrorStatusInput {

@@ -759,6 +759,7 @@ if (p[ks[i]] != null && ks[i] !== "__proto__")
 this[ks[i]] = p[ks[i]];
 }
 DescribeTopicsResponse.prototype.topics = $util.emptyArray;
+DescribeTopicsResponse.prototype.metadataVersion = null;
 DescribeTopicsResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -770,6 +771,8 @@ if (m.topics != null && m.topics.length) {
 for (var i = 0; i < m.topics.length; ++i)
 $root.varve.v1.TopicDescription.encode(m.topics[i], w.uint32(10).fork(), q + 1).ldelim();
 }
+if (m.metadataVersion != null && Object.hasOwnProperty.call(m, "metadataVersion"))
+$root.varve.v1.MetadataVersion.encode(m.metadataVersion, w.uint32(18).fork(), q + 1).ldelim();
 return w;
 };
 DescribeTopicsResponse.decode = function decode(r, l, e, n) {
@@ -791,6 +794,10 @@ m.topics = [];
 m.topics.push($root.varve.v1.TopicDescription.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
+case 2: {
+m.metadataVersion = $root.varve.v1.MetadataVersion.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -809,15 +816,113 @@ var d = {};
 if (o.arrays || o.defaults) {
 d.topics = [];
 }
+if (o.defaults) {
+d.metadataVersion = null;
+}
 if (m.topics && m.topics.length) {
 d.topics = [];
 for (var j = 0; j < m.topics.length; ++j) {
 d.topics[j] = $root.varve.v1.TopicDescription.toObject(m.topics[j], o, q + 1);
 }
 }
+if (m.metadataVersion != null && Object.hasOwnProperty.call(m, "metadataVersion")) {
+d.metadataVersion = $root.varve.v1.MetadataVersion.toObject(m.metadataVersion, o, q + 1);
+}
 return d;
 };
 return DescribeTopicsResponse;
+})();
+v1.MetadataVersion = (function() {
+function MetadataVersion(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+MetadataVersion.prototype.quorumId = "";
+MetadataVersion.prototype.index = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+MetadataVersion.prototype.brokerId = 0;
+MetadataVersion.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.quorumId != null && Object.hasOwnProperty.call(m, "quorumId"))
+w.uint32(10).string(m.quorumId);
+if (m.index != null && Object.hasOwnProperty.call(m, "index"))
+w.uint32(16).int64(m.index);
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId"))
+w.uint32(24).int32(m.brokerId);
+return w;
+};
+MetadataVersion.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MetadataVersion();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.quorumId = r.string();
+break;
+}
+case 2: {
+m.index = r.int64();
+break;
+}
+case 3: {
+m.brokerId = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+MetadataVersion.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.quorumId = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.index = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.index = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.brokerId = 0;
+}
+if (m.quorumId != null && Object.hasOwnProperty.call(m, "quorumId")) {
+d.quorumId = m.quorumId;
+}
+if (m.index != null && Object.hasOwnProperty.call(m, "index")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.index = typeof m.index === "number" ? BigInt(m.index) : $util.Long.fromBits(m.index.low >>> 0, m.index.high >>> 0, false).toBigInt();
+else if (typeof m.index === "number")
+d.index = o.longs === String ? String(m.index) : m.index;
+else
+d.index = o.longs === String ? $util.Long.prototype.toString.call(m.index) : o.longs === Number ? new $util.LongBits(m.index.low >>> 0, m.index.high >>> 0).toNumber() : m.index;
+}
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
+d.brokerId = m.brokerId;
+}
+return d;
+};
+return MetadataVersion;
 })();
 v1.TopicDescription = (function() {
 function TopicDescription(p) {
@@ -1425,6 +1530,7 @@ if (p[ks[i]] != null && ks[i] !== "__proto__")
 this[ks[i]] = p[ks[i]];
 }
 CreateTopicsResponse.prototype.topics = $util.emptyArray;
+CreateTopicsResponse.prototype.metadataVersion = null;
 CreateTopicsResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -1436,6 +1542,8 @@ if (m.topics != null && m.topics.length) {
 for (var i = 0; i < m.topics.length; ++i)
 $root.varve.v1.CreatedTopic.encode(m.topics[i], w.uint32(10).fork(), q + 1).ldelim();
 }
+if (m.metadataVersion != null && Object.hasOwnProperty.call(m, "metadataVersion"))
+$root.varve.v1.MetadataVersion.encode(m.metadataVersion, w.uint32(18).fork(), q + 1).ldelim();
 return w;
 };
 CreateTopicsResponse.decode = function decode(r, l, e, n) {
@@ -1457,6 +1565,10 @@ m.topics = [];
 m.topics.push($root.varve.v1.CreatedTopic.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
+case 2: {
+m.metadataVersion = $root.varve.v1.MetadataVersion.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -1475,11 +1587,17 @@ var d = {};
 if (o.arrays || o.defaults) {
 d.topics = [];
 }
+if (o.defaults) {
+d.metadataVersion = null;
+}
 if (m.topics && m.topics.length) {
 d.topics = [];
 for (var j = 0; j < m.topics.length; ++j) {
 d.topics[j] = $root.varve.v1.CreatedTopic.toObject(m.topics[j], o, q + 1);
 }
+}
+if (m.metadataVersion != null && Object.hasOwnProperty.call(m, "metadataVersion")) {
+d.metadataVersion = $root.varve.v1.MetadataVersion.toObject(m.metadataVersion, o, q + 1);
 }
 return d;
 };
@@ -1693,6 +1811,7 @@ if (p[ks[i]] != null && ks[i] !== "__proto__")
 this[ks[i]] = p[ks[i]];
 }
 DeleteTopicsResponse.prototype.topics = $util.emptyArray;
+DeleteTopicsResponse.prototype.metadataVersion = null;
 DeleteTopicsResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -1704,6 +1823,8 @@ if (m.topics != null && m.topics.length) {
 for (var i = 0; i < m.topics.length; ++i)
 $root.varve.v1.DeletedTopic.encode(m.topics[i], w.uint32(10).fork(), q + 1).ldelim();
 }
+if (m.metadataVersion != null && Object.hasOwnProperty.call(m, "metadataVersion"))
+$root.varve.v1.MetadataVersion.encode(m.metadataVersion, w.uint32(18).fork(), q + 1).ldelim();
 return w;
 };
 DeleteTopicsResponse.decode = function decode(r, l, e, n) {
@@ -1725,6 +1846,10 @@ m.topics = [];
 m.topics.push($root.varve.v1.DeletedTopic.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
+case 2: {
+m.metadataVersion = $root.varve.v1.MetadataVersion.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -1743,11 +1868,17 @@ var d = {};
 if (o.arrays || o.defaults) {
 d.topics = [];
 }
+if (o.defaults) {
+d.metadataVersion = null;
+}
 if (m.topics && m.topics.length) {
 d.topics = [];
 for (var j = 0; j < m.topics.length; ++j) {
 d.topics[j] = $root.varve.v1.DeletedTopic.toObject(m.topics[j], o, q + 1);
 }
+}
+if (m.metadataVersion != null && Object.hasOwnProperty.call(m, "metadataVersion")) {
+d.metadataVersion = $root.varve.v1.MetadataVersion.toObject(m.metadataVersion, o, q + 1);
 }
 return d;
 };

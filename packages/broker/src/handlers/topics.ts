@@ -5,6 +5,7 @@ import type {
   ConfigEntry,
   Outcome,
   TopicDescription,
+  TopicOutcome,
   TopicPage,
   TopicReference,
   TopicSummary,
@@ -78,6 +79,17 @@ export function describeTopics(
     const found = find(metadata.image, reference);
     return "code" in found ? { kind: "failed", failure: found } : { kind: "ok", value: describe(found) };
   });
+}
+
+/** Adds this broker's current metadata version. After a change, the broker must have applied it. */
+export function withVersion<T>(
+  { metadata, nodeId }: BrokerContext,
+  outcomes: readonly Outcome<T>[],
+): readonly TopicOutcome<T>[] {
+  const { quorumId } = metadata.image;
+  if (quorumId === undefined) return outcomes;
+  const metadataVersion = { quorumId, index: metadata.index, brokerId: nodeId };
+  return outcomes.map((outcome) => ({ ...outcome, metadataVersion }));
 }
 
 /** Throttle lists and settings without effect are listed only if they are set. */

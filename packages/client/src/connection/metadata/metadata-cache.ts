@@ -1,18 +1,18 @@
 // Caches topic ids, partition leaders and leader epochs. Refreshes on first use, after leader
 // errors and when an expired entry is used, but never on a background timer.
 
-import type { Outcome, TopicDescription } from "@varve/api";
+import type { DeletedTopic, Outcome, TopicDescription, TopicOutcome, TopicSummary } from "@varve/api";
 import { ClusterError, type TopicId } from "@varve/model";
 import { type Clock, type Entropy, withJitter } from "@varve/runtime";
 import { isAccessError } from "@varve/transport-grpc";
 import { Alarm } from "../../base/retries/alarm.ts";
 import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
 import { type BrokerCall, type Brokers, isTransient } from "../brokers/brokers.ts";
-import { TopicIds } from "./topic-ids.ts";
+import { setRecent } from "./recent-entries.ts";
+import type { Claim } from "./topic-id-vote.ts";
+import { type Origin, TopicIds } from "./topic-ids.ts";
 import { type MissingTopic, mergeTopic, type TopicMetadata } from "./topic-metadata.ts";
 
-/** Beyond this, the least recently refreshed topic is evicted. */
-export const topicsMax = 10_000;
 const topicsPerLookUpMax = 500;
 /** The minimum delay between lookups, which avoids a busy loop during an election. */
 const lookupBackoffMs = 100;
@@ -94,9 +94,16 @@ export class MetadataCache {
     return () => this.#invalidateListeners.delete(listener);
   }
 
-  /** Records that this client deleted the topic through `address`. Other brokers' responses with its id are stale. */
-  deleted(topicId: TopicId, address: string): void {
-    this.#ids.deleted(topicId, address, this.#options.clock.monotonicMs());
+  /** Records the result of this client's creation of a topic through `address`, so that older responses are ignored. */
+  created(outcome: TopicOutcome<TopicSummary>, address: string): void {
+    if (outcome.kind === "ok")
+      this.#ids.created(outcome.value.name, outcome.value.topicId, this.#originOf(outcome, address));
+  }
+
+  /** As `created`, for a topic that this client has deleted, or has found to be deleted already. */
+  deleted(topicId: TopicId, outcome: TopicOutcome<DeletedTopic>, address: string): void {
+    const name = outcome.kind === "ok" ? outcome.value.name : undefined;
+    this.#ids.deleted(name, topicId, this.#originOf(outcome, address));
   }
 
   /** The error of the last lookup, if it failed. */
@@ -167,15 +174,13 @@ export class MetadataCache {
     return this.resolve(name, signal);
   }
 
-  /** A response with another topic id may be stale, so lookups continue until one confirms or refutes it. */
+  /** An older broker's response with another topic id may be stale, so lookups continue until one confirms or refutes it. */
   async #refreshAndConfirm(name: string, signal: AbortSignal | undefined): Promise<void> {
     const { clock, requestTimeoutMs } = this.#options;
     const sinceMs = clock.monotonicMs();
     for (let waitedMs = 0; waitedMs < requestTimeoutMs; waitedMs = clock.monotonicMs() - sinceMs) {
       await abandonable(this.refresh(name, waitedMs), signal);
-      const topic = this.#topics.get(name);
-      const claim = topic?.kind === "known" ? topic.contradiction?.claim : undefined;
-      if (claim === undefined || claim === "missing") return;
+      if (this.#topics.get(name)?.kind !== "known" || !this.#ids.isUnconfirmed(name)) return;
       if (this.#lastError !== undefined && !isTransient(this.#lastError)) throw this.#lastError;
     }
     throw (
@@ -218,9 +223,10 @@ export class MetadataCache {
   }
 
   async #fetch(names: readonly string[]): Promise<void> {
-    const { brokers, clock, unknownTopicMs } = this.#options;
+    const { brokers, clock } = this.#options;
+    const sentAtMs = clock.monotonicMs();
     const references = names.map((name) => ({ name }));
-    const lookUp: BrokerCall<readonly Outcome<TopicDescription>[]> = async ({ address, admin }, signal) => {
+    const lookUp: BrokerCall<readonly TopicOutcome<TopicDescription>[]> = async ({ address, admin }, signal) => {
       const [cluster, outcomes] = await Promise.all([
         admin.describeCluster(signal),
         admin.describeTopics(references, signal),
@@ -236,32 +242,44 @@ export class MetadataCache {
       brokers.signal,
       send,
     );
-    const nowMs = clock.monotonicMs();
-    // Must exceed the interval at which a missing topic is polled.
-    const missingResetMs = Math.max(unknownTopicMs, 2 * lookupBackoffMsMax);
-    const origin = { address, atMs: nowMs, advertised: brokers.advertised };
     let anyChanged = false;
     names.forEach((name, at) => {
-      const known = this.#topics.get(name);
       const response = value[at]!;
-      const isStale = response.kind === "ok" && this.#ids.isStale(address, response.value.topicId, nowMs);
-      if (isStale && known?.kind === "known") return;
-      const outcome = isStale ? deletedTopic : response;
-      const { hasChanged, topic, isDoubted } = mergeTopic(known, name, outcome, origin, missingResetMs);
-      if (isDoubted) brokers.doubt(address);
-      if (topic.kind === "known") this.#ids.found(name, topic.topicId, address, nowMs);
-      this.#topics.delete(name);
-      this.#topics.set(name, topic);
-      anyChanged ||= hasChanged;
+      if (this.#merge(name, response, this.#originOf(response, address, sentAtMs))) anyChanged = true;
     });
     if (anyChanged) this.#possiblyStale.clear();
     this.#possiblyStale.delete(address);
     if (!anyChanged) this.#possiblyStale.add(address);
-    for (const oldest of this.#topics.keys()) {
-      if (this.#topics.size <= topicsMax) break;
-      this.#topics.delete(oldest);
-    }
   }
+
+  /** @returns whether the topic's entry has changed. */
+  #merge(name: string, response: Outcome<TopicDescription>, origin: Origin): boolean {
+    const { brokers, unknownTopicMs } = this.#options;
+    const known = this.#topics.get(name);
+    const cachedId = known?.kind === "known" ? known.topicId : undefined;
+    const claim = claimOf(response);
+    const judgement = claim === undefined ? "current" : this.#ids.judge(name, cachedId, claim, origin);
+    if (judgement === "stale" || judgement === "doubted") brokers.doubt(origin.address);
+    if (judgement !== "current" && cachedId !== undefined) return false;
+    // Must exceed the interval at which a missing topic is polled.
+    const missingResetMs = Math.max(unknownTopicMs, 2 * lookupBackoffMsMax);
+    const outcome = judgement === "current" || response.kind === "failed" ? response : deletedTopic;
+    const { hasChanged, topic } = mergeTopic(known, name, outcome, origin.atMs, missingResetMs);
+    setRecent(this.#topics, name, topic);
+    return hasChanged;
+  }
+
+  /** @param sentAtMs by default, the response is taken to be as old as any. */
+  #originOf({ metadataVersion }: TopicOutcome<unknown>, address: string, sentAtMs = Number.NEGATIVE_INFINITY): Origin {
+    const { brokers, clock } = this.#options;
+    return { address, advertised: brokers.advertised, atMs: clock.monotonicMs(), sentAtMs, version: metadataVersion };
+  }
+}
+
+/** Undefined for an error that says nothing about the topic's existence. */
+function claimOf(response: Outcome<TopicDescription>): Claim | undefined {
+  if (response.kind === "ok") return response.value.topicId;
+  return response.failure.code === "UNKNOWN_TOPIC_OR_PARTITION" ? "missing" : undefined;
 }
 
 /** Substituted for a stale response that describes a deleted topic. */

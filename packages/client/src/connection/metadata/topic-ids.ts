@@ -1,58 +1,83 @@
-// Tracks the ids of deleted topics, to recognize stale metadata after a topic is recreated. Ids are
-// unordered, so their order is inferred from one broker's responses, which only get newer.
+// Decides which topic a name stands for when brokers disagree, as they do after a topic is deleted or
+// recreated. The response with the higher metadata index wins. Responses that cannot be ordered
+// that way go to a vote.
 
+import type { MetadataVersion } from "@varve/api";
 import type { TopicId } from "@varve/model";
+import { setRecent } from "./recent-entries.ts";
+import { type Claim, type Judgement, TopicIdVote, type Voter } from "./topic-id-vote.ts";
 
-/** The size limit of each map. The oldest entries are evicted. */
-export const topicIdsMax = 10_000;
-/** Retirement expires, so that the client recovers if it retired the newer id by mistake. */
-export const retiredMsMax = 600_000;
+/** Where a response came from. Times are monotonic. */
+export interface Origin extends Voter {
+  readonly version: MetadataVersion | undefined;
+  /** When the request was sent. */
+  readonly sentAtMs: number;
+}
 
-interface Retirement {
+/** The newest response about a name that had a version. */
+interface Sighting {
+  readonly claim: Claim;
+  readonly version: MetadataVersion;
+  /** When the response arrived (monotonic). */
   readonly atMs: number;
-  /** The broker that reported the replacement id, or that took the deletion. */
-  readonly address: string;
 }
 
 export class TopicIds {
-  readonly #last = new Map<string, TopicId>();
-  readonly #retired = new Map<TopicId, Retirement>();
+  readonly #newest = new Map<string, Sighting>();
+  readonly #vote = new TopicIdVote();
 
-  /** Records the id that `address` reported for the topic, and retires the previous one. */
-  found(name: string, topicId: TopicId, address: string, nowMs: number): void {
-    const before = this.#last.get(name);
-    if (before === topicId) return;
-    if (before !== undefined) this.#retire(before, { atMs: nowMs, address });
-    this.#last.delete(name);
-    this.#last.set(name, topicId);
-    dropOldest(this.#last);
+  /**
+   * Judges a lookup's response, and remembers it if it is current.
+   * @param cachedId the id that the client uses for this name.
+   */
+  judge(name: string, cachedId: TopicId | undefined, claim: Claim, origin: Origin): Judgement {
+    const judgement = this.#judgeByVersion(name, claim, origin) ?? this.#vote.judge(name, cachedId, claim, origin);
+    if (judgement === "current") this.#accept(name, claim, origin);
+    return judgement;
   }
 
-  /** This client has deleted the topic through `address`. The id can still return, since a mirror's new copy keeps it. */
-  deleted(topicId: TopicId, address: string, nowMs: number): void {
-    this.#retire(topicId, { atMs: nowMs, address });
+  /** Whether the vote still needs a second broker to confirm that the topic has another id. */
+  isUnconfirmed(name: string): boolean {
+    return this.#vote.isUnconfirmed(name);
   }
 
-  /** Whether `address` is reporting a retired id. */
-  isStale(address: string, topicId: TopicId, nowMs: number): boolean {
-    const retirement = this.#retired.get(topicId);
-    if (retirement === undefined) return false;
-    if (retirement.address !== address && nowMs - retirement.atMs < retiredMsMax) return true;
-    // The retirement expired, or this broker had seen the end of the id before, so its report is newer.
-    this.#retired.delete(topicId);
-    return false;
+  /** This client has created the topic. */
+  created(name: string, topicId: TopicId, origin: Origin): void {
+    this.#accept(name, topicId, origin);
   }
 
-  #retire(topicId: TopicId, retirement: Retirement): void {
-    this.#retired.delete(topicId);
-    this.#retired.set(topicId, retirement);
-    dropOldest(this.#retired);
+  /** This client has deleted the topic, or found it deleted. In that case the response has no name. */
+  deleted(name: string | undefined, topicId: TopicId, origin: Origin): void {
+    this.#vote.retire(topicId, origin);
+    const knownName = name ?? this.#nameOf(topicId);
+    if (knownName !== undefined) this.#accept(knownName, "missing", origin);
+  }
+
+  #nameOf(topicId: TopicId): string | undefined {
+    for (const [name, { claim }] of this.#newest) if (claim === topicId) return name;
+    return undefined;
+  }
+
+  #judgeByVersion(name: string, claim: Claim, origin: Origin): Judgement | undefined {
+    const newest = this.#newest.get(name);
+    if (newest === undefined || origin.version?.quorumId !== newest.version.quorumId) return undefined;
+    return claim === newest.claim || supersedes(origin, newest) ? "current" : "stale";
+  }
+
+  #accept(name: string, claim: Claim, origin: Origin): void {
+    const { version, atMs } = origin;
+    const newest = this.#newest.get(name);
+    this.#vote.accept(name, claim, origin);
+    if (version === undefined) {
+      if (claim !== newest?.claim) this.#newest.delete(name);
+    } else if (newest === undefined || supersedes(origin, newest))
+      setRecent(this.#newest, name, { claim, version, atMs });
   }
 }
 
-function dropOldest(map: Map<unknown, unknown>): void {
-  for (const oldest of map.keys()) {
-    if (map.size <= topicIdsMax) return;
-    map.delete(oldest);
-  }
+function supersedes({ version, sentAtMs }: Origin, newest: Sighting): boolean {
+  const { quorumId, index, brokerId } = version!;
+  if (quorumId !== newest.version.quorumId || index >= newest.version.index) return true;
+  // A broker's own index falls only if the whole cluster was restored from older disks.
+  return brokerId === newest.version.brokerId && sentAtMs > newest.atMs;
 }

@@ -9,6 +9,7 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import { callBroker } from "../../connection/routing/call-broker.ts";
 import { listPositions, type PartitionOffset } from "../../connection/routing/list-positions.ts";
 import { resolvePlace } from "../consumer/places.ts";
+import { publicOutcome } from "../topic-setup/public-outcome.ts";
 import { configMap } from "../topic-setup/topic-spec.ts";
 import { type TopicRef, topicName } from "../typed/topic.ts";
 import type {
@@ -70,7 +71,7 @@ export class TopicAdmin {
     const references = topics.map((topic) => ({ name: topicName(topic) }));
     return this.#context.brokers.lookUp(
       "describing topics",
-      ({ admin }, signal) => admin.describeTopics(references, signal),
+      async ({ admin }, signal) => (await admin.describeTopics(references, signal)).map(publicOutcome),
       options.signal,
     );
   }
@@ -131,9 +132,9 @@ export class TopicAdmin {
       options.signal,
     );
     for (const outcome of outcomes)
-      if (outcome.kind === "ok") this.#context.metadata.deleted(outcome.value.topicId, address);
+      if (outcome.kind === "ok") this.#context.metadata.deleted(outcome.value.topicId, outcome, address);
     for (const name of names) this.#context.metadata.invalidate(name);
-    return outcomes;
+    return outcomes.map(publicOutcome);
   }
 
   /**

@@ -4,6 +4,7 @@ import type { NewTopic, Outcome, TopicDescription, TopicSummary } from "@varve/a
 import { ClusterError } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
+import { sendNewTopics } from "../topic-setup/create-topic.ts";
 import { configMap, type TopicSpec } from "../topic-setup/topic-spec.ts";
 import type { CreateTopicOptions } from "./admin-options.ts";
 import { specOf, type TopicToCreate } from "./admin-options.ts";
@@ -34,12 +35,7 @@ export async function createTopics(
   const { ifNotExists, ...changeOptions } = options;
   context.unknownOptions.check("admin", changeOptions);
   const { validateOnly = false, signal } = options;
-  const outcomes = await context.brokers.change(
-    "creating topics",
-    ({ admin }, within) => admin.createTopics(newTopics, validateOnly, within),
-    signal,
-  );
-  for (const { name } of topics) context.metadata.invalidate(name);
+  const outcomes = await sendNewTopics(context, newTopics, validateOnly, signal);
   const existing = topics.filter((topic, at) => {
     const outcome = outcomes[at]!;
     return (

@@ -5,7 +5,7 @@ import type { JobTopic } from "@varve/api";
 import { ClusterError, featureLevels, requireFeature } from "@varve/model";
 import { abandonable } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
-import { topicsMax } from "../../connection/metadata/metadata-cache.ts";
+import { topicsMax } from "../../connection/metadata/recent-entries.ts";
 import type { PreparedJob } from "./prepare-jobs.ts";
 
 const refreshMs = 10_000;

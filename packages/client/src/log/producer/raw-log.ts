@@ -71,7 +71,7 @@ export class RawLog {
     );
     if (outcome!.kind === "failed" && outcome!.failure.code !== "UNKNOWN_TOPIC_ID")
       throw new ClusterError(outcome!.failure.code, outcome!.failure.message);
-    metadata.deleted(topicId, address);
+    metadata.deleted(topicId, outcome!, address);
   }
 
   /** Deletes a partition's records below `before`, and never those of a later topic of its name. */

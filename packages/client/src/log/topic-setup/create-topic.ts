@@ -1,9 +1,11 @@
 // Creates a topic that the SDK needs for its own use, such as a dead-letter topic.
 
+import type { NewTopic, Outcome, TopicSummary } from "@varve/api";
 import { ClusterError, type TopicId } from "@varve/model";
 import { Backoff } from "@varve/runtime";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { retryIndefinitely } from "../consumer/locator.ts";
+import { publicOutcome } from "./public-outcome.ts";
 import type { TopicSpec } from "./topic-spec.ts";
 
 /**
@@ -16,7 +18,7 @@ export async function createTopicIfMissing(
   need: string,
   signal: AbortSignal,
 ): Promise<TopicId | undefined> {
-  const { brokers, metadata } = context;
+  const { brokers } = context;
   const { name, partitions: partitionCount, replicationFactor } = spec;
   const [described] = await brokers.lookUp(
     "describing topics",
@@ -31,15 +33,35 @@ export async function createTopicIfMissing(
   const config = new Map(Object.entries(spec.config ?? {}).map(([key, value]) => [key, String(value)]));
   let topicId: TopicId | undefined;
   await retryIndefinitely(context, backoff, signal, async () => {
-    const [created] = await brokers.change(
-      "creating topics",
-      ({ admin }, within) => admin.createTopics([{ name, partitionCount, replicationFactor, config }], false, within),
+    const [created] = await sendNewTopics(
+      context,
+      [{ name, partitionCount, replicationFactor, config }],
+      false,
       signal,
     );
-    metadata.invalidate(name);
     if (created!.kind === "ok") topicId = created!.value.topicId;
     if (created!.kind === "ok" || created!.failure.code === "TOPIC_ALREADY_EXISTS") return true;
     throw new ClusterError(created!.failure.code, created!.failure.message);
   });
   return topicId;
+}
+
+/** Sends one request to create topics, and tells the metadata cache. */
+export async function sendNewTopics(
+  { brokers, metadata }: ClientContext,
+  topics: readonly NewTopic[],
+  validateOnly: boolean,
+  signal: AbortSignal | undefined,
+): Promise<readonly Outcome<TopicSummary>[]> {
+  const { outcomes, address } = await brokers.change(
+    "creating topics",
+    async ({ admin, address }, within) => ({
+      outcomes: await admin.createTopics(topics, validateOnly, within),
+      address,
+    }),
+    signal,
+  );
+  for (const outcome of validateOnly ? [] : outcomes) metadata.created(outcome, address);
+  for (const { name } of topics) metadata.invalidate(name);
+  return outcomes.map(publicOutcome);
 }

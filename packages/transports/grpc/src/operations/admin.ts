@@ -5,7 +5,10 @@ import type {
   ClusterApi,
   ControllerApi,
   ListOffsetsEntry,
+  MetadataVersion,
   OffsetPosition,
+  Outcome,
+  TopicOutcome,
   TopicReference,
 } from "@varve/api";
 import { fromFinding, toFinding } from "../admin/findings.ts";
@@ -30,19 +33,19 @@ export const adminOperations: Operations<AdminApi> = defineOperations<AdminApi, 
     describeTopics: {
       route: "any",
       request: { decode: toReferences, encode: fromReferences },
-      result: "topics",
+      result: { decode: toTopicOutcomes, encode: fromTopicOutcomes },
       send: inRequestOrder,
     },
     createTopics: {
       route: "forward to controller",
       request: ["topics", "validateOnly"],
       bounds: { topics: entriesMax, replicas: entriesMax },
-      result: "topics",
+      result: { decode: toTopicOutcomes, encode: fromTopicOutcomes },
     },
     deleteTopics: {
       route: "forward to controller",
       request: { decode: toReferences, encode: fromReferences },
-      result: "topics",
+      result: { decode: toTopicOutcomes, encode: fromTopicOutcomes },
       send: inRequestOrder,
     },
     createPartitions: {
@@ -255,6 +258,20 @@ async function inRequestOrder<T>(
   const names = outcomes.slice(0, nameCount).values();
   const ids = outcomes.slice(nameCount).values();
   return topics.flatMap((topic) => ("name" in topic ? names : ids).next().value ?? []);
+}
+
+/** A response carries the metadata version once, for all its topics. */
+interface TopicsResponse<T> {
+  readonly topics: readonly Outcome<T>[];
+  readonly metadataVersion?: MetadataVersion | undefined;
+}
+
+function toTopicOutcomes<T>({ topics, metadataVersion }: TopicsResponse<T>): readonly TopicOutcome<T>[] {
+  return metadataVersion === undefined ? topics : topics.map((outcome) => ({ ...outcome, metadataVersion }));
+}
+
+function fromTopicOutcomes<T>(topics: readonly TopicOutcome<T>[]): TopicsResponse<T> {
+  return { topics, metadataVersion: topics.find(({ metadataVersion }) => metadataVersion)?.metadataVersion };
 }
 
 function toLookup({

@@ -647,18 +647,22 @@ return {
 
 export type DescribeTopicsResponse = {
   readonly topics: readonly TopicDescription[];
+  readonly metadataVersion?: MetadataVersion;
 };
 export type DescribeTopicsResponseInput = {
   readonly topics?: readonly TopicDescriptionInput[] | undefined;
+  readonly metadataVersion?: MetadataVersionInput | undefined;
 };
 export function toDescribeTopicsResponse(message: contract.DescribeTopicsResponse, bounds: Bounds): DescribeTopicsResponse {
 return {
   topics: withinBound(message.topics, "topics", bounds.topics).map((item) => toTopicDescription(item, bounds)),
+  ...(message.metadataVersion != null && { metadataVersion: toMetadataVersion(message.metadataVersion, bounds) }),
 };
 }
 export function fromDescribeTopicsResponse(value: DescribeTopicsResponseInput): contract.DescribeTopicsResponseInput {
 return {
   topics: value.topics === undefined ? undefined : value.topics.map((item) => fromTopicDescription(item)),
+  metadataVersion: value.metadataVersion === undefined ? undefined : fromMetadataVersion(value.metadataVersion),
 };
 }
 
@@ -728,6 +732,31 @@ return {
 };
 }
 
+export type MetadataVersion = {
+  readonly quorumId: string;
+  readonly index: number;
+  readonly brokerId: number;
+};
+export type MetadataVersionInput = {
+  readonly quorumId?: string | undefined;
+  readonly index?: number | undefined;
+  readonly brokerId?: number | undefined;
+};
+export function toMetadataVersion(message: contract.MetadataVersion, _bounds: Bounds): MetadataVersion {
+return {
+  quorumId: message.quorumId,
+  index: atLeast(0, message.index, "index"),
+  brokerId: message.brokerId,
+};
+}
+export function fromMetadataVersion(value: MetadataVersionInput): contract.MetadataVersionInput {
+return {
+  quorumId: value.quorumId,
+  index: value.index,
+  brokerId: value.brokerId,
+};
+}
+
 export type DescribeTopicsRequest = {
   readonly names: readonly string[];
   readonly topicIds: readonly TopicId[];
@@ -751,18 +780,22 @@ return {
 
 export type CreateTopicsResponse = {
   readonly topics: readonly CreatedTopic[];
+  readonly metadataVersion?: MetadataVersion;
 };
 export type CreateTopicsResponseInput = {
   readonly topics?: readonly CreatedTopicInput[] | undefined;
+  readonly metadataVersion?: MetadataVersionInput | undefined;
 };
 export function toCreateTopicsResponse(message: contract.CreateTopicsResponse, bounds: Bounds): CreateTopicsResponse {
 return {
   topics: withinBound(message.topics, "topics", bounds.topics).map((item) => toCreatedTopic(item, bounds)),
+  ...(message.metadataVersion != null && { metadataVersion: toMetadataVersion(message.metadataVersion, bounds) }),
 };
 }
 export function fromCreateTopicsResponse(value: CreateTopicsResponseInput): contract.CreateTopicsResponseInput {
 return {
   topics: value.topics === undefined ? undefined : value.topics.map((item) => fromCreatedTopic(item)),
+  metadataVersion: value.metadataVersion === undefined ? undefined : fromMetadataVersion(value.metadataVersion),
 };
 }
 
@@ -860,18 +893,22 @@ return { replicas: value };
 
 export type DeleteTopicsResponse = {
   readonly topics: readonly DeletedTopic[];
+  readonly metadataVersion?: MetadataVersion;
 };
 export type DeleteTopicsResponseInput = {
   readonly topics?: readonly DeletedTopicInput[] | undefined;
+  readonly metadataVersion?: MetadataVersionInput | undefined;
 };
 export function toDeleteTopicsResponse(message: contract.DeleteTopicsResponse, bounds: Bounds): DeleteTopicsResponse {
 return {
   topics: withinBound(message.topics, "topics", bounds.topics).map((item) => toDeletedTopic(item, bounds)),
+  ...(message.metadataVersion != null && { metadataVersion: toMetadataVersion(message.metadataVersion, bounds) }),
 };
 }
 export function fromDeleteTopicsResponse(value: DeleteTopicsResponseInput): contract.DeleteTopicsResponseInput {
 return {
   topics: value.topics === undefined ? undefined : value.topics.map((item) => fromDeletedTopic(item)),
+  metadataVersion: value.metadataVersion === undefined ? undefined : fromMetadataVersion(value.metadataVersion),
 };
 }
 

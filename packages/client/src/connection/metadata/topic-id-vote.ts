@@ -1,0 +1,105 @@
+// Guesses which of two topic ids is newer when responses have no metadata version: those of brokers
+// before 0.5.0, at feature level 1, or of another quorum. It relies on one broker's responses only
+// getting newer, and on two brokers seldom being stale together.
+
+import type { TopicId } from "@varve/model";
+import { setRecent } from "./recent-entries.ts";
+
+/** Retirement expires, so that the client recovers if it retired the newer id by mistake. */
+export const retiredMsMax = 600_000;
+/** After this long, one broker's repeated contradiction is believed, since no other broker may be left. */
+const loneContradictionMsMin = 15_000;
+const witnessesMax = 8;
+
+/** What a response says about a topic name. */
+export type Claim = TopicId | "missing";
+
+/** A response that contradicts the cache is "unconfirmed", and "doubted" once its broker has repeated it. */
+export type Judgement = "current" | "stale" | "unconfirmed" | "doubted";
+
+/** Which broker sent a response, and when (monotonic). */
+export interface Voter {
+  readonly address: string;
+  readonly atMs: number;
+  /** The advertised addresses of all brokers. Any other address may be an alias of one of them. */
+  readonly advertised: readonly string[];
+}
+
+interface Contradiction {
+  readonly claim: Claim;
+  /** When the claim was first made (monotonic). */
+  readonly sinceMs: number;
+  /** The first advertised address that made the claim. */
+  claimant: string | undefined;
+}
+
+/** The last id that was accepted for a name. */
+interface Incumbent {
+  readonly topicId: TopicId;
+  /** The addresses of some brokers that have reported this id. */
+  readonly witnesses: readonly string[];
+  /** The last response had another id, or none. */
+  contradiction: Contradiction | undefined;
+}
+
+export class TopicIdVote {
+  readonly #incumbents = new Map<string, Incumbent>();
+  /** For each replaced or deleted id, the response that ended it. */
+  readonly #retired = new Map<TopicId, Pick<Voter, "address" | "atMs">>();
+
+  /** @param cachedId the id that the client uses for this name. Without one, only a retired id is rejected. */
+  judge(name: string, cachedId: TopicId | undefined, claim: Claim, voter: Voter): Judgement {
+    if (claim !== "missing" && this.#isRetired(claim, voter)) return "stale";
+    const incumbent = this.#incumbents.get(name);
+    if (cachedId === undefined || incumbent === undefined || claim === incumbent.topicId) return "current";
+    const first = incumbent.contradiction;
+    const claimant = voter.advertised.includes(voter.address) ? voter.address : undefined;
+    if (claim !== first?.claim) {
+      incumbent.contradiction = { claim, sinceMs: voter.atMs, claimant };
+      return "unconfirmed";
+    }
+    if (confirms(voter, first, incumbent.witnesses)) return "current";
+    first.claimant ??= claimant;
+    return "doubted";
+  }
+
+  /** Records a current response. A new id retires the one before. */
+  accept(name: string, claim: Claim, voter: Voter): void {
+    const before = this.#incumbents.get(name);
+    if (claim === "missing") {
+      if (before !== undefined) before.contradiction = undefined;
+      return;
+    }
+    if (before !== undefined && before.topicId !== claim) this.retire(before.topicId, voter);
+    this.#retired.delete(claim);
+    const others = before?.topicId === claim ? before.witnesses.filter((address) => address !== voter.address) : [];
+    const witnesses = [...others, voter.address].slice(-witnessesMax);
+    setRecent(this.#incumbents, name, { topicId: claim, witnesses, contradiction: undefined });
+  }
+
+  retire(topicId: TopicId, { address, atMs }: Voter): void {
+    setRecent(this.#retired, topicId, { address, atMs });
+  }
+
+  /** Whether the last response had another id, which no second broker has confirmed. */
+  isUnconfirmed(name: string): boolean {
+    const claim = this.#incumbents.get(name)?.contradiction?.claim;
+    return claim !== undefined && claim !== "missing";
+  }
+
+  /** A retired id can return, since a mirror's new copy keeps it. The broker that ended it would know. */
+  #isRetired(topicId: TopicId, { address, atMs }: Voter): boolean {
+    const retirement = this.#retired.get(topicId);
+    if (retirement === undefined) return false;
+    if (retirement.address !== address && atMs - retirement.atMs < retiredMsMax) return true;
+    this.#retired.delete(topicId);
+    return false;
+  }
+}
+
+/** A witness's metadata only gets newer. Any other broker may be stale, so repeating itself proves nothing. */
+function confirms({ address, atMs, advertised }: Voter, first: Contradiction, witnesses: readonly string[]): boolean {
+  const isAnother = first.claimant !== undefined && first.claimant !== address && advertised.includes(address);
+  const isAlone = advertised.length === 1 || atMs - first.sinceMs >= loneContradictionMsMin;
+  return witnesses.includes(address) || isAnother || isAlone;
+}
