@@ -10,8 +10,9 @@ import {
   producerIdOf,
   readBatchHeader,
   stampProducer,
+  translateBatches,
 } from "@varve/record";
-import { mapInOrder, release } from "@varve/runtime";
+import { mapInOrder, release, runInSteps } from "@varve/runtime";
 import { batchPositions, bytesOf, type Chunk } from "./chunk.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import type { PartitionLoss, TransactionRange } from "./losses.ts";
@@ -25,10 +26,10 @@ export interface RestoreContext {
   readonly transfer: Transfer;
   readonly clusterId: string;
   /**
-   * Whether the batches' producer ids are rewritten, so that they cannot collide with those of the
-   * target cluster's own producers.
+   * Whether the topic gets a new id in a cluster that is in use. Its batches' producer ids are then rewritten,
+   * so that they cannot collide with that cluster's, and so are the headers that name the old topic id.
    */
-  readonly retiresProducers: boolean;
+  readonly isNewTopic: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -109,14 +110,20 @@ export async function restorePartition(context: RestoreContext, partition: Parti
 }
 
 async function load(
-  { repository, clusterId, retiresProducers, signal }: RestoreContext,
-  { from, loss }: PartitionRestore,
+  { repository, clusterId, isNewTopic, signal }: RestoreContext,
+  { from, to, loss }: PartitionRestore,
   chunk: Chunk,
 ): Promise<Uint8Array> {
-  const { compression } = repository.ports;
+  const { clock, compression } = repository.ports;
   const stored = await repository.getChunk(clusterId, from, chunk, signal);
-  const bytes = loss?.transactions.length ? withoutTransactions(stored, loss.transactions, compression) : stored;
-  if (!retiresProducers) return bytes;
+  const kept = loss?.transactions.length ? withoutTransactions(stored, loss.transactions, compression) : stored;
+  if (!isNewTopic) return kept;
+  const translated = await runInSteps(
+    clock,
+    translateBatches(kept, { from: from.topicId, to: to.topicId }, compression),
+  );
+  if (translated !== undefined) release(kept);
+  const bytes = translated ?? kept;
   for (const at of batchPositions(bytes)) {
     if (producerIdOf(bytes, at) < 0) continue;
     const producer = {

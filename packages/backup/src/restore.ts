@@ -180,7 +180,7 @@ export class Restore {
       repository,
       transfer,
       clusterId: this.manifest.clusterId,
-      retiresProducers: !this.#isWhole,
+      isNewTopic: !this.#isWhole,
       signal,
     };
     const pending = new Set<PartitionRestore>();

@@ -1,5 +1,6 @@
 // What a restored cluster or topic has, and what a restore rejects.
 
+import { redriveHeaders } from "@varve/record";
 import { ObjectStoreError } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { MemoryStore, signal, site, values } from "./world.ts";
@@ -112,6 +113,28 @@ test("one topic is restored beside its original, and a producer's repeated seque
   await run(varve.send("copy", { value: "second" }));
   expect((await source.read("copy")).map(({ value }) => value)).toEqual(["first", "committed", "second"]);
 });
+
+test.each(["none", "gzip"] as const)(
+  "a restored topic's redriven records keep their marks (%s)",
+  async (compression) => {
+    await using source = await site(new MemoryStore());
+    const { admin, run, varve } = source;
+    const { topicId } = await run(admin.createTopic({ name: "orders", partitions: 1 }));
+    const letter = { key: Buffer.from("a"), value: Buffer.from("old".repeat(100)) };
+    const headers = [...redriveHeaders(letter, topicId, "mailer"), ["varve.job.origin", `${topicId} 0 0`] as const];
+    const forwarded = { key: "b", value: "other content", headers };
+    const records = [letter, { key: "a", value: "new" }, { ...letter, headers }, forwarded];
+    await run(varve.send("orders", records, { compression }));
+    await source.backUp();
+    await source.restore({ topic: "orders", name: "copy" });
+    const read = (group?: string) =>
+      run(Array.fromAsync(varve.consume("copy", { from: "earliest", until: "end", ...(group && { group }) })));
+    expect((await read("new")).map(({ offset }) => offset)).toEqual([0, 1, 3]);
+    const copy = await run(admin.describeTopic("copy"));
+    const origins = (await read()).slice(2).map((record) => record.header("varve.job.origin"));
+    expect(origins).toEqual([`${copy.topicId} 0 0`, `${topicId} 0 0`]);
+  },
+);
 
 test("an interrupted restore keeps its topics closed, and only the same command continues it", async () => {
   const store = new MemoryStore();

@@ -24,6 +24,15 @@ export {
   readControlBatch,
   type TransactionOutcome,
 } from "./control-batch.ts";
+export {
+  comparableHeaders,
+  flowNodeOf,
+  movedHeaders,
+  orphanedHeaders,
+  placeBoundHeaders,
+  type TopicCopy,
+  translateBatches,
+} from "./copied-records.ts";
 export { crc32c, crc32cInScript, joinedCrc32c } from "./crc32c.ts";
 export { decompressedBytesMax, recordsBytesBound } from "./decompressed-size.ts";
 export { decodeContent, encodedContentAt } from "./encoded-record.ts";

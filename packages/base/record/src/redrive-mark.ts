@@ -1,7 +1,7 @@
 // The headers that reserve a redriven copy of a record for the queue that dead-lettered it.
 //
-// Applications forward headers, and replays preserve them. So the mark names the topic and the
-// content that it was written for, and means nothing on any other record.
+// Applications forward headers. So the mark names the topic and the content that it was written for,
+// and means nothing on any other record. copied-records.ts moves it to a copy of the topic.
 
 import { queueHeaders, type TopicId } from "@varve/model";
 import { murmur2 } from "./murmur2.ts";

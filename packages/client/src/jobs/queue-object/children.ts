@@ -35,7 +35,15 @@ export async function childrenOf(lookups: JobLookups, kinds: JobKinds, parent: J
   if (node === undefined || node.children.length === 0) return [];
   const { topic, partition } = parent;
   const names = textOf(parent, workerHeaders.childNames)?.split(",") ?? [];
-  const root = Number(textOf(parent, queueHeaders.origin)?.split(" ")[2] ?? parent.offset) - node.index;
+  const [originTopicId, , originOffset = parent.offset] = textOf(parent, queueHeaders.origin)?.split(" ") ?? [];
+  if (
+    originTopicId !== undefined &&
+    originTopicId !== (await lookups.context.metadata.resolve(topic, parent.signal)).topicId
+  ) {
+    // This parent is the copy of a redriven one, whose offsets mean other jobs here.
+    throw new JobError(`child ${names[0]}, which ran in another topic than ${topic},`, unknownStatus);
+  }
+  const root = Number(originOffset) - node.index;
   const positions = node.children.map((index) => ({ topic, partition, offset: (root + index) as Offset }));
   const jobs = await lookups.endingsOf(topic, positions, parent.leaderEpoch, parent.signal);
   return Promise.all(

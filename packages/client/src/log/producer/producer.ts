@@ -348,7 +348,8 @@ export class Producer implements AsyncDisposable {
     const bytes = recordBytesBound(copy.key ?? null, copy.value, copy.headers && checkedHeaders(copy.headers));
     // The record goes through the waiting sends, which `follow` wakes as it frees these bytes.
     jobSends.follow(topic, bytes, (generation) => {
-      if (this.#ending.signal.aborted) settled(this.#rejectRecord(topic, this.#ending.signal.reason), undefined);
+      if (this.#ending.signal.aborted)
+        settled(this.#rejectRecord(topic, this.#ending.signal.reason as ClusterError), undefined);
       else this.#wait(topic, copy, settled, generation);
     });
   }

@@ -1,0 +1,127 @@
+// Decides what a record's headers become in a copy under another topic id, as a replay or a restore of one
+// topic makes it. A header that names a topic id, or counts offsets, would otherwise change its meaning.
+// docs/reference/copies.md lists everything that a copy carries, translates or leaves behind.
+
+import {
+  ClusterError,
+  type Compression,
+  type FlowNode,
+  joinBytes,
+  parseFlowNode,
+  queueHeaders,
+  type Steps,
+  type TopicId,
+} from "@varve/model";
+import { BatchFilter } from "./compacted-batch.ts";
+import { attributesOf, batchSize, isControl } from "./header.ts";
+import { surelyLacksHeaders } from "./header-search.ts";
+import { type LogRecord, type RecordHeader, RecordReader } from "./record-reader.ts";
+import { redriveMarkOf } from "./redrive-mark.ts";
+
+type Content = Pick<LogRecord, "key" | "value" | "headers">;
+
+export interface TopicCopy {
+  readonly from: TopicId;
+  readonly to: TopicId;
+}
+
+/** A record without any of these headers means the same in every topic, at any offset. */
+export const placeBoundHeaders: readonly string[] = [queueHeaders.onlyGroupScope, queueHeaders.flow];
+
+/** Makes a flow header malformed, so that a queue dead-letters its job. */
+const partialPrefix = "partial ";
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+const encoder = new TextEncoder();
+
+/** The headers of a record's copy at another offset. A redrive's mark moves to the new topic. */
+export function movedHeaders(record: Content, { from, to }: TopicCopy): readonly RecordHeader[] {
+  const scope = ownScopeOf(record, from);
+  if (scope === undefined) return record.headers;
+  const value = new Uint8Array(scope.value!);
+  encoder.encodeInto(to, value);
+  return record.headers.map((header) => (header === scope ? { key: scope.key, value } : header));
+}
+
+/**
+ * A job's place in its flow, whose jobs find each other by their distance in offsets. Undefined for a dead
+ * letter or its redrive, which names its flow by the original offset instead.
+ */
+export function flowNodeOf({ headers }: Content): FlowNode | undefined {
+  const header = lastHeader(headers, queueHeaders.flow);
+  if (!header?.value || lastHeader(headers, queueHeaders.origin) !== undefined) return undefined;
+  return parseFlowNode(decoder.decode(header.value));
+}
+
+/** The headers of a parent job that is copied without all of its children, so that it cannot take other jobs for them. */
+export function orphanedHeaders(headers: readonly RecordHeader[]): readonly RecordHeader[] {
+  const flow = lastHeader(headers, queueHeaders.flow)!;
+  const value = joinBytes([encoder.encode(partialPrefix), flow.value!]);
+  return headers.map((header) => (header === flow ? { key: flow.key, value } : header));
+}
+
+/** Headers that are equal in a record and its translated copy, and differ if the copy's redrive mark has lapsed. */
+export function comparableHeaders(record: Content, topicId: TopicId): readonly RecordHeader[] {
+  const scope = ownScopeOf(record, topicId);
+  return record.headers.map((header) => {
+    const { key, value } = header;
+    if (header === scope) return { key, value: value!.subarray(topicId.length) };
+    const isOrphaned = key === queueHeaders.flow && value && decoder.decode(value).startsWith(partialPrefix);
+    return isOrphaned ? { key, value: value.subarray(partialPrefix.length) } : header;
+  });
+}
+
+/**
+ * Translates batches for a copy that keeps their offsets. Redrive marks and origins move to the new topic.
+ * @param batches whole batches, whose checksums have been verified. Their bytes may be overwritten.
+ * @returns undefined if no record needs a change.
+ */
+export function* translateBatches(
+  batches: Uint8Array,
+  copy: TopicCopy,
+  compression: Compression,
+): Steps<Uint8Array | undefined> {
+  const reader = new RecordReader(compression);
+  const filter = new BatchFilter(compression);
+  const ownScope = () =>
+    reader.headerCount < 2 || reader.headers(placeBoundHeaders).length === 0
+      ? undefined
+      : ownScopeOf({ key: reader.key, value: reader.value, headers: reader.headers() }, copy.from);
+  const translate = () => {
+    const scope = ownScope();
+    const origin = scope && lastHeader(reader.headers(), queueHeaders.origin);
+    // The values are views into the records that the filter copies next, and all topic ids have one length.
+    for (const value of [scope?.value, origin?.value])
+      if (value && decoder.decode(value).startsWith(copy.from)) encoder.encodeInto(copy.to, value);
+    return true;
+  };
+  function* hasMark(batch: Uint8Array): Steps<boolean> {
+    if (isControl(attributesOf(batch, 0)) || surelyLacksHeaders(batch, [queueHeaders.onlyGroupScope])) return false;
+    try {
+      reader.open(batch, 0, { verify: false });
+      return (yield* reader.scan(() => ownScope() !== undefined)) && (yield* reader.tryOpen(batch));
+    } catch (error) {
+      // A batch that does not parse is copied as it is.
+      if (error instanceof ClusterError) return false;
+      throw error;
+    }
+  }
+  const translated: Uint8Array[] = [];
+  let hasChanged = false;
+  for (let at = 0; at < batches.length; at += batchSize(batches, at)) {
+    const batch = batches.subarray(at, at + batchSize(batches, at));
+    const isMarked = yield* hasMark(batch);
+    translated.push(isMarked ? (yield* filter.filter(batch, reader, translate, undefined)).slice() : batch);
+    hasChanged ||= isMarked;
+  }
+  return hasChanged ? joinBytes(translated) : undefined;
+}
+
+/** The scope header of a redrive's mark, if the mark is in force in this topic. */
+function ownScopeOf(record: Content, topicId: TopicId): RecordHeader | undefined {
+  const isInForce = record.headers.length > 1 && redriveMarkOf(record, topicId)?.isScoped === true;
+  return isInForce ? lastHeader(record.headers, queueHeaders.onlyGroupScope) : undefined;
+}
+
+function lastHeader(headers: readonly RecordHeader[], name: string): RecordHeader | undefined {
+  return headers.findLast(({ key }) => key === name);
+}
