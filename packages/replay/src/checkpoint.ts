@@ -31,7 +31,7 @@ export interface Checkpoint {
   readonly remaining: readonly PartitionRange[];
   readonly counts: ReplayCounts;
   readonly isFinished: boolean;
-  /** The warnings with which the replay finished. A rerun and a verification repeat them. */
+  /** The warnings on the records that have been copied. A rerun and a verification repeat them. */
   readonly warnings?: readonly string[] | undefined;
   /** The target may hold all, part or none of it. */
   readonly step: Step;

@@ -7,6 +7,7 @@ import { type Checkpoint, commitCheckpoint, type ReplayCounts, stageCheckpoint }
 import type { Directory } from "./context.ts";
 import { EncodedRecords } from "./encoded-records.ts";
 import { eraOf } from "./era.ts";
+import { FlowRuns } from "./flow-runs.ts";
 import { readByTimestamp } from "./merge.ts";
 import { Pacer } from "./pacer.ts";
 import { offsetCount, type PartitionRange, type TopicRange, withoutExpired } from "./range.ts";
@@ -14,7 +15,7 @@ import { type FetchedSlice, readRange, type Slice } from "./reader.ts";
 import type { Replay } from "./replay.ts";
 import { checkSource, sourceLossError } from "./source-loss.ts";
 import type { Sink } from "./targets/target.ts";
-import { compactionWarnings } from "./warnings.ts";
+import { compactionWarnings, orphanWarning, splitFlowWarning } from "./warnings.ts";
 
 export interface ReplayProgress extends Readonly<ReplayCounts> {
   /** The number of offsets in the replay's range. */
@@ -34,6 +35,8 @@ interface CopyOptions {
   readonly directory: Directory | undefined;
   /** Aborts the replay's signal, so that a failed write interrupts reading and pacing. */
   readonly failure: AbortController;
+  /** The warnings of earlier runs. */
+  readonly warnings: readonly string[];
   readonly onProgress: ((progress: ReplayProgress) => void) | undefined;
 }
 
@@ -57,7 +60,11 @@ export class CopyLoop {
   readonly #next: number[] = [];
   readonly #startedMs: number;
   #sealedMs = 0;
-  #warnings: readonly string[] | undefined;
+  /** When the record that the pacer holds back is due. */
+  #dueMs = 0;
+  readonly #warnings: Set<string>;
+  /** Undefined for a target that is no topic. */
+  #flows: FlowRuns | undefined;
   /** The last sealed step's checkpoint and write. A failure carries over to every later step. */
   #saving: Promise<void> = Promise.resolve();
   #writing: Promise<void> = Promise.resolve();
@@ -69,10 +76,11 @@ export class CopyLoop {
     this.#slicer = new TimeSlicer(this.#clock);
     this.#pacer = (replay.spec.rate ?? replay.spec.speed) === undefined ? undefined : new Pacer(replay.spec);
     this.#startedMs = this.#clock.monotonicMs();
+    this.#warnings = new Set(options.warnings);
     for (const { partition, from } of options.remaining) this.#next[partition] = from;
   }
 
-  /** @returns warnings on records that compaction may have removed before they were read. */
+  /** @returns the warnings on the copied records, with those of earlier runs. */
   async run(): Promise<readonly string[]> {
     // Freezes the range before the first record is delivered.
     await this.#flush();
@@ -83,9 +91,10 @@ export class CopyLoop {
       await this.#flush();
     }
     await this.#replay.target.checkWritten?.(this.#options.sink.seal(), false);
-    this.#warnings = await compactionWarnings(this.#replay, this.#options.range, this.#options.counts);
+    for (const warning of await compactionWarnings(this.#replay, this.#options.range, this.#options.counts))
+      this.#warnings.add(warning);
     await this.#flush(true);
-    return this.#warnings;
+    return [...this.#warnings];
   }
 
   get #remaining(): TopicRange {
@@ -107,17 +116,20 @@ export class CopyLoop {
 
   async #copyRemaining(): Promise<void> {
     const replay = this.#replay;
+    this.#flows = this.#options.sink.addTogether && new FlowRuns();
     // A topic that has grown holds a key's old and new records in different partitions. In fetch
     // order, an old value could follow the new one into the key's partition of the target.
     const joinsKeys = this.#options.sink.repartitions && this.#options.range.partitions.length > 1;
-    if (replay.spec.speed !== undefined || joinsKeys) {
+    // A live reader of a paced replay would take one partition's records for late, after those of another.
+    if (this.#pacer !== undefined || joinsKeys) {
       for await (const slice of readByTimestamp(replay, this.#remaining)) await this.#copySlice(slice);
       return;
     }
     const reusesBuffers = this.#options.sink.addEncoded !== undefined;
-    const skipsDecoding = reusesBuffers && replay.filter === undefined && this.#pacer === undefined;
+    const skipsDecoding = reusesBuffers && replay.filter === undefined;
     for await (const slice of readRange(replay, this.#remaining, { reusesBuffers })) {
-      const isCopied = skipsDecoding && (await this.#copyEncoded(slice));
+      const isHolding = this.#flows?.startOf(slice.partition) !== undefined;
+      const isCopied = skipsDecoding && !isHolding && (await this.#copyEncoded(slice));
       await this.#copySlice(isCopied ? { ...slice, records: [] } : slice);
     }
   }
@@ -159,7 +171,7 @@ export class CopyLoop {
     const lastEra = this.#lastEraOf(partition);
     const { varve, filter, signal } = this.#replay;
     const [needs, readMs] = [filter?.needs, this.#clock.monotonicMs()];
-    const slicer = this.#slicer;
+    const [slicer, flows] = [this.#slicer, this.#flows];
     for (const record of records) {
       if (record.offset >= nextOffset) break;
       if (record.offset < this.#next[partition]!) continue;
@@ -167,22 +179,54 @@ export class CopyLoop {
       // A replay may share its event loop with a broker.
       if (record.offset % recordsPerClockRead === 0 && slicer.shouldYield) await slicer.yieldNow();
       const decoding = needs && varve.admin.schemas.decoder.decode(record, needs, readMs, signal);
-      if (!this.#matches(record, decoding instanceof Promise ? await decoding : decoding)) {
+      const isSelected = this.#matches(record, decoding instanceof Promise ? await decoding : decoding);
+      if (flows?.startOf(partition) !== undefined && (!isSelected || flows.interrupts(record)))
+        await this.#copyFlow(partition);
+      if (!isSelected) {
         counts.filtered += 1;
         this.#next[partition] = record.offset + 1;
         continue;
       }
-      if (this.#pacer !== undefined)
-        await this.#waitUntil(this.#pacer.schedule(record.timestamp, this.#clock.monotonicMs()));
+      if (record.headers.length > 0 && flows?.hold(record)) {
+        if (flows.isComplete(partition)) await this.#copyFlow(partition);
+        continue;
+      }
+      if (this.#pacer !== undefined) await this.#pace(this.#pacer, record);
       const delivery = sink.add(record);
       if (delivery !== undefined) await delivery;
-      counts.written += 1;
-      counts.bytes += (record.key?.length ?? 0) + (record.value?.length ?? 0);
-      this.#next[partition] = record.offset + 1;
+      this.#noteTaken(record);
       if (sink.isFull || delivery !== undefined) await this.#sealIfDue();
     }
-    this.#next[partition] = nextOffset;
+    const isHolding = flows?.startOf(partition) !== undefined;
+    if (isHolding && nextOffset >= range.partitions.find((each) => each.partition === partition)!.until)
+      await this.#copyFlow(partition);
+    this.#next[partition] = flows?.startOf(partition) ?? nextOffset;
     await this.#sealIfDue();
+  }
+
+  /** Passes the partition's held records to the sink, without a pause or a step's end between them. */
+  async #copyFlow(partition: number): Promise<void> {
+    const { sink } = this.#options;
+    const { records, hasOrphans } = this.#flows!.take(partition)!;
+    if (this.#pacer !== undefined) for (const record of records) await this.#pace(this.#pacer, record);
+    const isTogether = sink.addTogether!(records);
+    if (hasOrphans) this.#warnings.add(orphanWarning);
+    if (!isTogether) this.#warnings.add(splitFlowWarning);
+    for (const record of records) {
+      if (!isTogether) {
+        await this.#sealIfDue();
+        await sink.add(record);
+      }
+      this.#noteTaken(record);
+    }
+    if (sink.isFull) await this.#sealIfDue();
+  }
+
+  #noteTaken({ partition, offset, key, value }: ConsumerRecord): void {
+    const { counts } = this.#options;
+    counts.written += 1;
+    counts.bytes += (key?.length ?? 0) + (value?.length ?? 0);
+    this.#next[partition] = offset + 1;
   }
 
   #matches({ partition, offset, timestamp, key, value, headers }: ConsumerRecord, decoded?: DecodedRecord): boolean {
@@ -190,8 +234,9 @@ export class CopyLoop {
     return this.#replay.filter?.matches(partition, view, decoded) ?? true;
   }
 
-  async #waitUntil(dueMs: number): Promise<void> {
-    const leftMs = () => dueMs - this.#clock.monotonicMs();
+  async #pace(pacer: Pacer, { timestamp }: ConsumerRecord): Promise<void> {
+    this.#dueMs = pacer.schedule(timestamp, this.#clock.monotonicMs());
+    const leftMs = () => this.#dueMs - this.#clock.monotonicMs();
     if (leftMs() > 0) await this.#seal();
     while (leftMs() > 0)
       await sleep(this.#clock, Math.min(Math.max(leftMs(), waitMsMin), waitMsMax), this.#replay.signal);
@@ -214,7 +259,7 @@ export class CopyLoop {
       remaining: this.#remaining.partitions,
       counts: { ...counts },
       isFinished,
-      warnings: this.#warnings,
+      warnings: this.#warnings.size > 0 || isFinished ? [...this.#warnings] : undefined,
       step: sink.seal(),
     };
     this.#saving = this.#save(checkpoint, this.#writing);
@@ -252,8 +297,11 @@ export class CopyLoop {
     }
     const remaining = offsetCount(checkpoint.remaining);
     const done = offsetCount(this.#options.remaining) - remaining;
+    const nowMs = this.#clock.monotonicMs();
     const timeLeftMs =
-      done === 0 ? undefined : Math.round(((this.#clock.monotonicMs() - this.#startedMs) * remaining) / done);
+      done === 0
+        ? undefined
+        : Math.round(Math.max(((nowMs - this.#startedMs) * remaining) / done, this.#dueMs - nowMs));
     onProgress?.({ ...checkpoint.counts, total: offsetCount(range.partitions), remaining, timeLeftMs });
   }
 }

@@ -79,7 +79,7 @@ export function memoryOf({ key, value, headers }: ConsumerRecord): number {
 }
 
 /** A record's fields are views, which would keep its whole batch in memory. */
-function copyOf(record: ConsumerRecord): ConsumerRecord {
+export function copyOf(record: ConsumerRecord): ConsumerRecord {
   const { topic, partition, offset, timestamp, key, value, leaderEpoch } = record;
   const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes);
   const headers = record.headers.map((header) => ({ ...header, value: copy(header.value) }));

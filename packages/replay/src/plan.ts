@@ -9,6 +9,7 @@ import { checkSource } from "./source-loss.ts";
 import type { ReplaySpec } from "./spec.ts";
 import { checkCandidate } from "./state-path.ts";
 import type { Guarantee } from "./targets/target.ts";
+import { describeDuration } from "./time-span.ts";
 import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
 import { overlapWarnings, transactionWarnings } from "./warnings.ts";
 
@@ -73,7 +74,11 @@ export async function prepare(replay: Replay): Promise<Prepared> {
   const warnings = [...(checked?.notes ?? []), ...transactionWarnings(range), ...(saved?.warnings ?? [])];
   if (saved === undefined) warnings.push(...checkCandidate(replay));
   warnings.push(...siblings.flatMap((sibling) => overlapWarnings(range, sibling)));
+  warnings.push(...(targetPlan.warnings ?? []));
+  const duration = spec.speed === undefined ? undefined : await describeDuration(replay, readable, spec.speed);
+  if (duration?.isWarning) warnings.push(duration.text);
   const notes = [...targetPlan.notes, ...warnings];
+  if (duration?.isWarning === false) notes.push(duration.text);
   if (offsetCount(range.partitions) === 0) notes.push("The range is empty.");
   if (expired > 0) notes.push(`${expired} offsets of the range have been deleted and will be skipped.`);
   if (statePath === undefined) notes.push("No checkpoint is kept: another run starts from the beginning.");

@@ -29,7 +29,7 @@ export interface ReplayResult extends Readonly<ReplayCounts> {
    * A sentence on the records that the filter could not evaluate in this run, if there were any.
    */
   readonly filterWarning: string | undefined;
-  /** The plan's warnings, and those on records that compaction may have removed before this run read them. */
+  /** The plan's warnings, and those on what this run found: incomplete flows, and the effects of compaction. */
   readonly warnings?: readonly string[];
 }
 
@@ -81,9 +81,10 @@ export async function runReplay<T extends TopicRef>(
       sink,
       directory,
       failure,
+      warnings: saved?.warnings ?? [],
       onProgress: options.onProgress,
     });
-    warnings.push(...(await loop.run()));
+    warnings.push(...(await loop.run()).filter((warning) => !warnings.includes(warning)));
   }
   return { ...counts, plan, filterFailures: filter?.failures, filterWarning: filter?.warning(), warnings };
 }

@@ -9,7 +9,7 @@ import { eraOf } from "./era.ts";
 import { ReplayError } from "./error.ts";
 import type { ReplaySpec } from "./spec.ts";
 import type { Target } from "./targets/target.ts";
-import type { TopicState } from "./targets/topic-sink.ts";
+import type { TopicState } from "./targets/topic-state.ts";
 
 /** The progress of another replay, and the directory of its checkpoint. */
 export interface Sibling extends Pick<Checkpoint, "range" | "remaining"> {

@@ -11,7 +11,7 @@ import { logBounds, offsetCount, type TopicRange, withoutExpired } from "./range
 import { findCheckpoint, identifyReplay } from "./replay.ts";
 import type { ReplaySpec } from "./spec.ts";
 import { isCompacted, readConfig } from "./targets/topic.ts";
-import type { TopicState } from "./targets/topic-sink.ts";
+import type { TopicState } from "./targets/topic-state.ts";
 import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
 
 type VerifyOptions = ReplayOptions & Omit<DiffOptions, "timestamps">;

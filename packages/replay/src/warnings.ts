@@ -9,6 +9,14 @@ import { isCompacted, readConfig } from "./targets/topic.ts";
 
 const listedPartitionsMax = 8;
 
+export const orphanWarning: string =
+  "The range or the filter has left out children of a flow's parent job. A queue dead-letters the copy of such a parent, " +
+  "since it would take other jobs for its children. To run a flow, replay all of its records.";
+
+export const splitFlowWarning: string =
+  "A flow did not fit one batch of the target, so a queue may dead-letter its parent. " +
+  "Redrive such parents, and raise the target's max.message.bytes for later replays.";
+
 /** Warns if an open transaction ended the range before the requested end. */
 export function transactionWarnings({ topic, withheld }: TopicRange): string[] {
   if (withheld === undefined) return [];

@@ -157,3 +157,21 @@ test("a replay that compaction has overtaken warns of deleted and missing keys",
     expect((await verifyReplay(varve, defaultSpec, { ports })).notes).toEqual(expect.arrayContaining(warnings));
     expect((await replay({ to: { topic: "other" } })).warnings).toEqual([]);
   }));
+
+test("a resume finds its place after retention has deleted the pieces of a split batch", () =>
+  onStage(async ({ varve, create, read, replay }) => {
+    await create("orders", orders(80), { partitions: 1 });
+    const append = varve.raw.append.bind(varve.raw);
+    varve.raw.append = () => Promise.reject(new Error("killed"));
+    await expect(replay()).rejects.toThrow("killed");
+    await varve.admin.alterConfigs("copy", { set: { "max.message.bytes": 200 } });
+    let requests = 0;
+    varve.raw.append = (batches) => (++requests > 8 ? Promise.reject(new Error("killed")) : append(batches));
+    await expect(replay()).rejects.toThrow("killed");
+    const stored = (await recordsOf(varve, "copy")).length;
+    await varve.admin.deleteRecords("copy", [{ partition: 0, before: stored }]);
+    await varve.admin.alterConfigs("copy", { set: { "max.message.bytes": 300 } });
+    varve.raw.append = append;
+    await replay();
+    expect(await read("copy")).toEqual((await read("orders")).slice(stored));
+  }));

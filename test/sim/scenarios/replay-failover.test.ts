@@ -151,6 +151,25 @@ test("a replay needs to read its target only to continue across a promotion", as
   expect(await s.west.read("copy")).toHaveLength(23);
 });
 
+test("a killed replay resumes for a user who may not read its target", async () => {
+  using s = await sites({ username: "admin", password: "the first password" });
+  const auth = { username: "bo", password: "another long password" };
+  const { security } = s.east.admin;
+  const allow = (operation: string, resourceName: string) =>
+    s.run(security.createAcls([{ principal: "User:bo", operation, resourceType: "topic", resourceName }]));
+  await s.run(security.createUser(auth.username, auth.password));
+  await allow("all", "orders");
+  for (const operation of ["write", "describe-configs"]) await allow(operation, "copy");
+  const bo = { varve: await s.east.connectAs(auth) };
+  const append = bo.varve.raw.append.bind(bo.varve.raw);
+  bo.varve.raw.append = (batches) => append(batches).then(() => Promise.reject(new Error("killed")));
+  await expect(s.replay(bo)).rejects.toThrow("killed");
+  bo.varve.raw.append = append;
+  const { plan } = await s.replay(bo);
+  expect(plan).toMatchObject({ guarantee: "at least once", notes: [expect.stringContaining("may not read copy")] });
+  await s.expectCopied(s.east);
+});
+
 test("an old checkpoint resumes on its cluster, and on a copy once it is renamed", async () => {
   using s = await sites();
   await s.interrupt(s.east, 5);

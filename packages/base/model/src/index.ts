@@ -69,6 +69,7 @@ export * from "./security/principal.ts";
 export * from "./security/quota.ts";
 export * from "./security/user.ts";
 export * from "./selector/selector.ts";
+export * from "./sequence-error.ts";
 export * from "./shell-words.ts";
 export * from "./sorted-list.ts";
 export * from "./steps.ts";

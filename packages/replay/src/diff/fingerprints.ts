@@ -1,7 +1,7 @@
 // Reads one side of a comparison as fixed-size fingerprints, so no record is kept in memory.
 
 import { forEachDecoded } from "@varve/client/tooling";
-import { baseOffsetOf, lastOffsetOf, schemaIdOf } from "@varve/record";
+import { baseOffsetOf, comparableHeaders, lastOffsetOf, schemaIdOf } from "@varve/record";
 import type { Context } from "../context.ts";
 import type { RecordFilter } from "../filter.ts";
 import { Hash } from "../hash.ts";
@@ -43,13 +43,15 @@ export async function* readFingerprints(
     const isWanted = producerId === undefined ? undefined : writtenBy(records.bytes, producerId);
     const fingerprints: Fingerprint[] = [];
     await forEachDecoded(context.varve, records, filter?.needs ?? {}, context.signal, (record, decoded) => {
-      const { offset, key } = record;
+      const { offset, key, value } = record;
       if (offset >= nextOffset || isWanted?.(offset) === false) return;
       if (filter?.matches(partition, record, decoded) === false) return;
       const hash = new Hash().bytes(key);
       const keyHash = key === null ? undefined : hash.value;
-      hash.bytes(record.value);
-      for (const header of record.headers()) hash.text(header.key).bytes(header.value);
+      hash.bytes(value);
+      const headers = record.headers();
+      const compared = headers.length === 0 ? headers : comparableHeaders({ key, value, headers }, range.topicId);
+      for (const header of compared) hash.text(header.key).bytes(header.value);
       if (timestamps) hash.number(record.timestamp);
       fingerprints.push({
         partition,
@@ -57,7 +59,7 @@ export async function* readFingerprints(
         hash: hash.value,
         keyHash,
         key: key && decoder.decode(key.subarray(0, keyPreviewBytes)),
-        hasSchemaId: (schemaIdOf(key) ?? schemaIdOf(record.value)) !== undefined,
+        hasSchemaId: (schemaIdOf(key) ?? schemaIdOf(value)) !== undefined,
       });
     });
     yield fingerprints;

@@ -1,14 +1,16 @@
-// Works out what a resumed run still has to send of its checkpointed batches. A batch is split if
+// Sends what a resumed run still has to send of its checkpointed batches. A batch is split if
 // the target's size limit has been lowered. Each record keeps its sequence number, so the leader
 // never stores both a batch and a piece of it.
 
-import type { RawBatch } from "@varve/client";
+import { ClusterError, type RawBatch } from "@varve/client";
+import { expectedSequenceIn } from "@varve/model";
 import {
   attributesOf,
   BatchBuilder,
   baseSequenceOf,
   codecOf,
   lastOffsetDeltaOf,
+  lastOffsetOf,
   producerEpochOf,
   producerIdOf,
   RecordReader,
@@ -17,31 +19,122 @@ import {
   sequencePlus,
 } from "@varve/record";
 import type { Context } from "../context.ts";
+import { logBounds, type TopicRange, withoutExpired } from "../range.ts";
+import { batchesOfProducer, readRange } from "../reader.ts";
+import type { BatchSender } from "./batch-sender.ts";
+import type { TopicState } from "./topic-state.ts";
 
-export interface PendingBatch extends RawBatch {
+interface PendingBatch extends RawBatch {
   /** The number of leading records that an earlier run has stored as pieces. Default 0. */
   readonly storedCount?: number;
 }
 
-/** Removes all records from a partition's queue up to the end of the stored batch at `at`. */
-export function dropStored(queue: PendingBatch[], stored: Uint8Array, at: number): void {
-  const lastSequence = sequencePlus(baseSequenceOf(stored, at), lastOffsetDeltaOf(stored, at));
+interface Destination {
+  readonly topic: string;
+  /** Each partition's `end` is advanced past the batches that are found. */
+  readonly state: TopicState;
+  readonly batchBytesMax: number;
+}
+
+/**
+ * Sends what the target lacks of a checkpointed step. Stored batches are found by reading the target, which works even
+ * after the leader has expired the producer id. The leader's sequence covers those that cannot be read.
+ * @param queues the step's batches by partition. They are consumed.
+ */
+export async function completeStep(
+  context: Context,
+  { topic, state, batchBytesMax }: Destination,
+  queues: ReadonlyMap<number, PendingBatch[]>,
+  sender: BatchSender,
+): Promise<void> {
+  for (const range of await unconfirmedRanges(context, topic, state, [...queues.keys()])) {
+    const { partition } = range.partitions[0]!;
+    await dropReadable(context, range, state, queues.get(partition)!).catch(ignoreDenial);
+  }
+  const piecesOf = (queue: readonly PendingBatch[]) =>
+    queue.flatMap((pending) => splitToFit(context, pending, batchBytesMax));
+  try {
+    return await sender.send([...queues.values()].map(piecesOf));
+  } catch (error) {
+    if (expectedSequenceOf(error) === undefined) throw error;
+  }
+  // Retention has deleted stored pieces, and the leader remembers only the last five. Its error names no partition.
+  for (const queue of queues.values()) {
+    await sender.send([piecesOf(queue)]).catch((error: unknown) => {
+      const expected = expectedSequenceOf(error);
+      if (expected === undefined || !dropUpTo(queue, sequenceMinus(expected, 1))) throw error;
+      return sender.send([piecesOf(queue)]);
+    });
+  }
+}
+
+/** Whether a resumed run may read the target where the step's batches could be. */
+export async function canReadPending(context: Context, topic: string, state: TopicState): Promise<boolean> {
+  const [range] = await unconfirmedRanges(context, topic, state, [...new Set(state.pending)]);
+  try {
+    if (range !== undefined) for await (const _ of readRange(context, range, { partitionMaxBytes: 1 })) break;
+    return true;
+  } catch (error) {
+    ignoreDenial(error);
+    return false;
+  }
+}
+
+/** For each partition that has some, the retained offsets after the replay's last acknowledged batch. */
+async function unconfirmedRanges(
+  context: Context,
+  topic: string,
+  { topicId, partitions: states }: TopicState,
+  touched: readonly number[],
+): Promise<TopicRange[]> {
+  const ends = await logBounds(context, topic, "latest", touched);
+  const partitions = touched.map((partition, at) => ({ partition, from: states[partition]!.end, until: ends[at]! }));
+  // Stored batches may lie behind another writer's open transaction.
+  const whole = { topic, topicId, partitionCount: states.length, partitions, isolation: "read-uncommitted" } as const;
+  const retained = (await withoutExpired(context, whole, true)).partitions;
+  return retained.filter(({ from, until }) => from < until).map((each) => ({ ...whole, partitions: [each] }));
+}
+
+async function dropReadable(
+  context: Context,
+  range: TopicRange,
+  state: TopicState,
+  queue: PendingBatch[],
+): Promise<void> {
+  for await (const { partition, records } of readRange(context, range)) {
+    const { bytes } = records;
+    for (const at of batchesOfProducer(bytes, state.producerId)) {
+      dropUpTo(queue, sequencePlus(baseSequenceOf(bytes, at), lastOffsetDeltaOf(bytes, at)));
+      state.partitions[partition]!.end = lastOffsetOf(bytes, at) + 1;
+    }
+    if (queue.length === 0) return;
+  }
+}
+
+function ignoreDenial(error: unknown): void {
+  if (!(error instanceof ClusterError && error.code === "TOPIC_AUTHORIZATION_FAILED")) throw error;
+}
+
+function expectedSequenceOf(error: unknown): number | undefined {
+  const isOutOfOrder = error instanceof ClusterError && error.code === "OUT_OF_ORDER_SEQUENCE_NUMBER";
+  return isOutOfOrder ? expectedSequenceIn(error.message) : undefined;
+}
+
+/** Removes a partition's records up to and including a sequence number. @returns false if the queue has no such record. */
+function dropUpTo(queue: PendingBatch[], lastSequence: number): boolean {
   for (const [index, pending] of queue.entries()) {
     const storedCount = sequenceMinus(lastSequence, baseSequenceOf(pending.batch, 0)) + 1;
     const count = recordCountOf(pending.batch, 0);
     if (storedCount > count) continue;
     queue.splice(0, index + 1);
     if (storedCount < count) queue.unshift({ ...pending, storedCount });
-    return;
+    return true;
   }
+  return false;
 }
 
 /** @returns the unstored records in batches of at most `bytesMax`. A lone record may exceed that. */
-export function splitToFit(
-  { varve }: Context,
-  { storedCount = 0, ...whole }: PendingBatch,
-  bytesMax: number,
-): RawBatch[] {
+function splitToFit({ varve }: Context, { storedCount = 0, ...whole }: PendingBatch, bytesMax: number): RawBatch[] {
   const { batch } = whole;
   if (storedCount === 0 && batch.length <= bytesMax) return [whole];
   const { compression } = varve.raw.ports;

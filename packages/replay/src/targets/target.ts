@@ -20,6 +20,8 @@ export interface Step<State = unknown> {
 export interface TargetPlan {
   readonly guarantee: Guarantee;
   readonly notes: readonly string[];
+  /** Why the target may not hold what the caller expects after a successful run. */
+  readonly warnings?: readonly string[];
 }
 
 export interface Target<State = unknown> {
@@ -49,6 +51,11 @@ export interface Sink<State = unknown> {
    * @returns false if the record needs `add`.
    */
   addEncoded?(partition: number, record: RecordReader): boolean;
+  /**
+   * Stores the records of a flow at consecutive offsets, in one batch.
+   * @returns false if they do not fit. The sink has then taken none.
+   */
+  addTogether?(records: readonly ConsumerRecord[]): boolean;
   /** Whether records of one key from several source partitions end up in one target partition. */
   readonly repartitions?: boolean;
   /** The step must be sealed before the next `add`. */

@@ -18,7 +18,7 @@ import { ReplayError } from "../error.ts";
 import { type TopicRange, withoutExpired } from "../range.ts";
 import { readRange } from "../reader.ts";
 import type { Step } from "./target.ts";
-import type { TopicState } from "./topic-sink.ts";
+import type { TopicState } from "./topic-state.ts";
 
 interface Output {
   readonly topic: string;

@@ -10,39 +10,22 @@ import {
   encodedContentAt,
   joinedCrc32c,
   lastOffsetDeltaOf,
-  lastOffsetOf,
+  movedHeaders,
+  placeBoundHeaders,
   type RecordReader,
+  recordBytesBound,
   sequencePlus,
+  type TopicCopy,
 } from "@varve/record";
 import type { Context } from "../context.ts";
-import { logBounds, type TopicRange, withoutExpired } from "../range.ts";
-import { batchesOfProducer, readRange } from "../reader.ts";
 import { BatchSender } from "./batch-sender.ts";
-import { dropStored, type PendingBatch, splitToFit } from "./pending-batches.ts";
+import { completeStep } from "./pending-batches.ts";
 import { rejected, type Sink, type Step } from "./target.ts";
-
-interface PartitionState {
-  /** The log end before the replay wrote anything. */
-  readonly start: number;
-  /** Follows an acknowledged batch; no pending batch can lie below it. */
-  end: number;
-  /** Of the next batch to be built. */
-  sequence: number;
-}
-
-export interface TopicState {
-  readonly topicId: TopicId;
-  /** The topic's `historyOf` when it last had all acknowledged batches. Older versions did not write it. */
-  readonly history?: string;
-  readonly producerId: number;
-  readonly producerEpoch: number;
-  readonly partitions: readonly PartitionState[];
-  /** The partition of each chunk of the step. */
-  readonly pending: readonly number[];
-}
+import type { TopicState } from "./topic-state.ts";
 
 interface TopicSinkOptions {
   readonly topic: string;
+  readonly sourceId: TopicId;
   readonly compression: Codec;
   readonly keepsPartitions: boolean;
   readonly batchBytesMax: number;
@@ -68,6 +51,7 @@ export class TopicSink implements Sink<TopicState> {
   readonly #state: TopicState;
   readonly #options: TopicSinkOptions;
   readonly #open = new Map<number, { readonly builder: BatchBuilder; readonly batches: Uint8Array[] }>();
+  readonly #copy: TopicCopy;
   readonly #sender: BatchSender;
   #bytes = 0;
   #wasFull = false;
@@ -77,6 +61,7 @@ export class TopicSink implements Sink<TopicState> {
     this.#context = context;
     this.#state = state;
     this.#options = options;
+    this.#copy = { from: options.sourceId, to: state.topicId };
     this.#sender = new BatchSender(context, ({ partition, batch }, baseOffset) => {
       state.partitions[partition]!.end = baseOffset + lastOffsetDeltaOf(batch, 0) + 1;
     });
@@ -87,9 +72,10 @@ export class TopicSink implements Sink<TopicState> {
   }
 
   add(record: ConsumerRecord): void {
-    const { timestamp, key, value, headers } = record;
-    const { topic, needsKeys, batchBytesMax, limitKey, compression } = this.#options;
-    if (key === null && needsKeys) throw rejected(record, `the record has no key, and ${topic} is compacted`);
+    const { timestamp, key, value } = record;
+    const { topic, batchBytesMax, limitKey, compression } = this.#options;
+    this.#checkKey(record);
+    const headers = movedHeaders(record, this.#copy);
     const partition = this.#partitionOf(record.partition, record);
     const { builder, batches } = this.#open.get(partition) ?? this.#begin(partition);
     this.#bytes -= builder.sizeBytes;
@@ -104,10 +90,34 @@ export class TopicSink implements Sink<TopicState> {
     this.#noteAdded(builder, batches);
   }
 
+  addTogether(records: readonly ConsumerRecord[]): boolean {
+    const { batchBytesMax, compression } = this.#options;
+    for (const record of records) this.#checkKey(record);
+    const partition = this.#partitionOf(records[0]!.partition, records[0]!);
+    const { builder, batches } = this.#open.get(partition) ?? this.#begin(partition);
+    const bytes = records.reduce((sum, { key, value, headers }) => sum + recordBytesBound(key, value, headers), 0);
+    if (builder.sizeBytes + bytes + framingBytesMax <= Math.min(batchBytes, batchBytesMax)) {
+      for (const record of records) this.add(record);
+      return true;
+    }
+    this.#bytes -= builder.sizeBytes;
+    if (builder.recordCount > 0) this.#finishFull(partition, builder);
+    const own = this.#newBuilder(Number.MAX_SAFE_INTEGER);
+    const isAppended = records.every((record) =>
+      own.append(record.timestamp, record.key, record.value, movedHeaders(record, this.#copy)),
+    );
+    const codec = compression === "none" && own.sizeBytes > batchBytesMax ? "zstd" : compression;
+    const fits = isAppended && this.#finish(partition, codec, own);
+    own.releaseBuffer();
+    this.#noteAdded(builder, batches);
+    return fits;
+  }
+
   addEncoded(sourcePartition: number, record: RecordReader): boolean {
     const { needsKeys, batchBytesMax } = this.#options;
     const content = encodedContentAt(record.window, record.recordAt);
     if ((needsKeys && !record.hasKey) || content.length + framingBytesMax > batchBytesMax) return false;
+    if (record.headerCount > 0 && record.headers(placeBoundHeaders).length > 0) return false;
     const partition = this.#partitionOf(sourcePartition, record);
     const { builder, batches } = this.#open.get(partition) ?? this.#begin(partition);
     this.#bytes -= builder.sizeBytes;
@@ -144,38 +154,20 @@ export class TopicSink implements Sink<TopicState> {
     for (const batch of step.chunks) this.#context.varve.raw.buffers.release(batch);
   }
 
-  /**
-   * Completes a step that an earlier run may have written in part. Committed batches are found by
-   * reading the target, which works even after the leader has expired the producer id.
-   */
-  async recover(step: Step<TopicState>): Promise<void> {
-    const { topic } = this.#options;
-    const { topicId, producerId, partitions: states } = this.#state;
-    const queues = new Map<number, PendingBatch[]>(this.#queues(step));
-    const touched = [...queues.keys()];
-    const ends = await logBounds(this.#context, topic, "latest", touched);
-    for (const [index, partition] of touched.entries()) {
-      const queue = queues.get(partition)!;
-      const state = states[partition]!;
-      const partitions = [{ partition, from: state.end, until: ends[index]! }];
-      // Stored batches may lie behind another writer's open transaction.
-      const tail: TopicRange = {
-        topic,
-        topicId,
-        partitionCount: states.length,
-        partitions,
-        isolation: "read-uncommitted",
-      };
-      for await (const { records } of readRange(this.#context, await withoutExpired(this.#context, tail, true))) {
-        for (const at of batchesOfProducer(records.bytes, producerId)) {
-          dropStored(queue, records.bytes, at);
-          state.end = lastOffsetOf(records.bytes, at) + 1;
-        }
-        if (queue.length === 0) break;
-      }
-    }
-    const fit = (pending: PendingBatch) => splitToFit(this.#context, pending, this.#options.batchBytesMax);
-    await this.#sender.send([...queues.values()].map((queue) => queue.flatMap(fit)));
+  /** Completes a step that an earlier run may have written in part. */
+  recover(step: Step<TopicState>): Promise<void> {
+    const { topic, batchBytesMax } = this.#options;
+    return completeStep(this.#context, { topic, state: this.#state, batchBytesMax }, this.#queues(step), this.#sender);
+  }
+
+  #checkKey(record: ConsumerRecord): void {
+    const { topic, needsKeys } = this.#options;
+    if (record.key === null && needsKeys) throw rejected(record, `the record has no key, and ${topic} is compacted`);
+  }
+
+  #newBuilder(bytesTarget: number): BatchBuilder {
+    const { ports, buffers } = this.#context.varve.raw;
+    return new BatchBuilder({ bytesTarget, bytesMax: Number.MAX_SAFE_INTEGER }, ports.compression, buffers);
   }
 
   #noteAdded(builder: BatchBuilder, batches: readonly Uint8Array[]): void {
@@ -191,15 +183,11 @@ export class TopicSink implements Sink<TopicState> {
   }
 
   #begin(partition: number): { builder: BatchBuilder; batches: Uint8Array[] } {
-    const limits = {
-      bytesTarget: Math.min(batchBytes, this.#options.batchBytesMax),
-      bytesMax: Number.MAX_SAFE_INTEGER,
-    };
-    const { ports, buffers } = this.#context.varve.raw;
-    const open = { builder: new BatchBuilder(limits, ports.compression, buffers), batches: [] };
+    const bytesTarget = Math.min(batchBytes, this.#options.batchBytesMax);
+    const open = { builder: this.#newBuilder(bytesTarget), batches: [] };
     // At full speed the batch will fill up, and growing to that size would copy it repeatedly.
     const willFill = this.#wasFull && this.#open.size <= stepBytes / batchBytes;
-    open.builder.provide(buffers.take(willFill ? limits.bytesTarget : smallBatchBytes));
+    open.builder.provide(this.#context.varve.raw.buffers.take(willFill ? bytesTarget : smallBatchBytes));
     this.#open.set(partition, open);
     return open;
   }
@@ -212,8 +200,8 @@ export class TopicSink implements Sink<TopicState> {
   }
 
   /** @returns false if the batch is too large for the topic; it is dropped and uses no sequence. */
-  #finish(partition: number, codec: Codec): boolean {
-    const { builder, batches } = this.#open.get(partition)!;
+  #finish(partition: number, codec: Codec, builder: BatchBuilder = this.#open.get(partition)!.builder): boolean {
+    const { batches } = this.#open.get(partition)!;
     const { recordCount } = builder;
     const { producerId, producerEpoch, partitions } = this.#state;
     const state = partitions[partition]!;

@@ -5,9 +5,12 @@ import type { Context } from "../context.ts";
 import { ReplayError } from "../error.ts";
 import { logBounds, type TopicRange } from "../range.ts";
 import type { TopicTarget } from "../spec.ts";
+import { canReadPending } from "./pending-batches.ts";
 import type { Target } from "./target.ts";
 import { checkOutput, historyOf } from "./topic-loss.ts";
-import { TopicSink, type TopicState } from "./topic-sink.ts";
+import { TopicSink } from "./topic-sink.ts";
+import type { TopicState } from "./topic-state.ts";
+import { overwriteWarnings, retentionWarnings } from "./topic-warnings.ts";
 
 type Config = Readonly<Record<string, string>>;
 
@@ -49,7 +52,16 @@ export function topicTarget(
           `Retention or compaction may have removed the last batches from ${topic}. They repeat if the replay's producer id has expired.`,
         );
       }
-      return { guarantee: risks.length === 0 ? "exactly once" : "at least once", notes: [...notes, ...risks] };
+      if (saved !== undefined && !(await canReadPending(context, topic, saved.state))) {
+        risks.push(
+          `This user may not read ${topic}, so the last batches repeat if the replay's producer id has expired.`,
+        );
+      }
+      return {
+        guarantee: risks.length === 0 ? "exactly once" : "at least once",
+        notes: [...notes, ...risks],
+        warnings: saved === undefined ? await warningsOf(context, source, topic, existing, config) : [],
+      };
     },
 
     async open(source, saved) {
@@ -59,6 +71,7 @@ export function topicTarget(
         Number(config["segment.bytes"]) < Number(config["max.message.bytes"]) ? "segment.bytes" : "max.message.bytes";
       const sink = new TopicSink(context, state, {
         topic,
+        sourceId: source.topicId,
         compression,
         keepsPartitions: state.partitions.length === source.partitionCount,
         batchBytesMax: Number(config[limitKey]),
@@ -140,7 +153,10 @@ async function describeExisting(
   const notes: string[] = [];
   const ends = await logBounds(context, name, "latest", [...partitions.keys()]);
   if (name === source.topic)
-    notes.push("The target is the source: its consumers will see these records a second time.");
+    notes.push(
+      "The target is the source: its consumers will see these records a second time.",
+      "A queue skips the copy of a job with an id while it remembers that id, since the copy has the same timestamp.",
+    );
   else if (ends.some((end) => end > 0)) notes.push(`${name} already has records; the replay appends to them.`);
   if (partitions.length !== source.partitionCount) {
     notes.push(
@@ -153,6 +169,20 @@ async function describeExisting(
     notes.push(`${name} has a shorter retention.ms than the source and may delete old records as soon as they arrive.`);
   }
   return notes;
+}
+
+/** @param config of the target, or of the source if the target will be created like it. */
+async function warningsOf(
+  context: Context,
+  source: TopicRange,
+  topic: string,
+  existing: TopicDescription | undefined,
+  config: Config,
+): Promise<string[]> {
+  const keepsTimestamps = existing === undefined || config["message.timestamp.type"] === "CreateTime";
+  const warnings = keepsTimestamps ? await retentionWarnings(context, source, topic, retentionMs(config)) : [];
+  if (existing === undefined || !isCompacted(config)) return warnings;
+  return [...warnings, ...(await overwriteWarnings(context, source, topic))];
 }
 
 function retentionMs(config: Config): number {

@@ -1,7 +1,14 @@
 // A partition's idempotent producer state, which detects duplicates and sequence gaps. Apart from
 // evictions, it derives from the log alone. The rules follow Kafka's ProducerStateManager.
 
-import { type Compression, type Failure, isTransactionalProducerId, type Offset, type PartitionId } from "@varve/model";
+import {
+  type Compression,
+  type Failure,
+  isTransactionalProducerId,
+  type Offset,
+  outOfSequenceMessage,
+  type PartitionId,
+} from "@varve/model";
 import {
   attributesOf,
   baseOffsetOf,
@@ -194,10 +201,7 @@ export class ProducerTable {
     const last = producer.batchCount === 0 ? undefined : producer.lastSequence(producer.batchCount - 1);
     const expected = last === undefined ? 0 : sequencePlus(last, 1);
     if (sequence === expected || takesOver) return isNew;
-    return rejected(
-      "OUT_OF_ORDER_SEQUENCE_NUMBER",
-      `producer ${id} sends sequence ${sequence}, the log expects ${expected} of epoch ${epoch}`,
-    );
+    return rejected("OUT_OF_ORDER_SEQUENCE_NUMBER", outOfSequenceMessage(id, epoch, sequence, expected));
   }
 
   /** Records the appended batch at `at`, without validating it. */

@@ -1,0 +1,43 @@
+// Warns of what a target topic's retention and compaction will do to the records of a new replay.
+
+import { roundedDuration } from "@varve/model";
+import type { Context } from "../context.ts";
+import type { TopicRange } from "../range.ts";
+import { timeSpanOf } from "../time-span.ts";
+
+/** Warns if part of the range is already older than the target's retention, which counts from the copied timestamps. */
+export async function retentionWarnings(
+  { varve, signal }: Context,
+  source: TopicRange,
+  target: string,
+  retentionMs: number,
+): Promise<string[]> {
+  const timestamp = Math.floor(varve.raw.ports.clock.wallMs() - retentionMs);
+  const ranges = source.partitions.filter(({ from, until }) => from < until);
+  if (timestamp <= 0 || ranges.length === 0) return [];
+  const partitions = ranges.map(({ partition }) => partition);
+  const kept = await varve.admin.listOffsets(source.topic, { timestamp }, { partitions, signal });
+  const count = ranges.reduce(
+    (sum, { from, until }, at) => sum + Math.max(0, Math.min(kept[at]!.offset ?? until, until) - from),
+    0,
+  );
+  if (count === 0) return [];
+  return [
+    `${count} offsets of the range are older than the retention of ${target} (${roundedDuration(retentionMs)}), which may ` +
+      `delete their copies at once. To keep them, give ${target} a longer retention.ms before the replay.`,
+  ];
+}
+
+/** Warns if a compacted target is the source, or has records that are newer than the start of the range. */
+export async function overwriteWarnings(context: Context, source: TopicRange, target: string): Promise<string[]> {
+  const { varve, signal } = context;
+  if (target !== source.topic) {
+    const span = await timeSpanOf(context, source);
+    const newer = span && (await varve.admin.listOffsets(target, { timestamp: span.firstMs + 1 }, { signal }));
+    if (!newer?.some(({ offset }) => offset !== undefined)) return [];
+  }
+  return [
+    `${target} is compacted, so each replayed value replaces its key's current one, even a newer one, ` +
+      "and brings a deleted key back. To rebuild a table, replay into an empty topic.",
+  ];
+}

@@ -1,0 +1,177 @@
+// A replayed topic reads like its source: redriven records keep their mark, and flows stay whole.
+
+import type { ConsumerRecord, ProducerRecord, Varve } from "@varve/client";
+import { redriveHeaders } from "@varve/record";
+import { expect, test } from "vitest";
+import { diffTopics, planReplay, type ReplayProgress, verifyReplay } from "../src/index.ts";
+import { defaultSpec, onStage, orders, recordsOf, type Stage } from "./stage.ts";
+
+const compacted = { partitions: 1, config: { "cleanup.policy": "compact" } };
+const texts = (records: readonly ConsumerRecord[]) => records.map((record) => `${record.keyText()}=${record.text()}`);
+
+/** Writes two old values, replaces one, deletes the other, and redrives both for the queue "mailer". */
+async function createWithRedrives({ varve, create }: Stage): Promise<void> {
+  const old = ["a", "b"].map((key) => ({ key: Buffer.from(key), value: Buffer.from("old") }));
+  await create("orders", [...old, { key: "a", value: "new" }, { key: "b", value: null }], compacted);
+  const { topicId } = await varve.admin.describeTopic("orders");
+  await varve.send(
+    "orders",
+    old.map((record) => ({ ...record, headers: redriveHeaders(record, topicId, "mailer") })),
+  );
+}
+
+test("a redriven record stays hidden from tables and other groups in the copy", () =>
+  onStage(async (stage) => {
+    const { varve, ports, replay } = stage;
+    await createWithRedrives(stage);
+    await replay();
+    const read = await Array.fromAsync(varve.consume("copy", { group: "new", from: "earliest", until: "end" }));
+    expect(texts(read)).toEqual(["a=old", "b=old", "a=new", "b="]);
+    expect(await recordsOf(varve, "copy")).toHaveLength(6);
+    expect(await verifyReplay(varve, defaultSpec, { ports })).toMatchObject({ equal: true, targetRecords: 6 });
+  }));
+
+test("a copy whose redrive marks have lapsed differs from its source", () =>
+  onStage(async (stage) => {
+    const { varve, create } = stage;
+    await createWithRedrives(stage);
+    const stored = await recordsOf(varve, "orders");
+    await create("copy", stored as unknown as ProducerRecord[], compacted);
+    expect(await diffTopics(varve, { topic: "orders" }, { topic: "copy" })).toMatchObject({ equal: false, changed: 2 });
+  }));
+
+/** Adds flows of a parent and three children, whose results name their flow. */
+async function addFlows(varve: Varve, count: number, childBytes = 0): Promise<void> {
+  const padding = "x".repeat(childBytes);
+  for (let flow = 0; flow < count; flow += 1) {
+    const children = [0, 1, 2].map(() => ({ name: "child", data: { flow, padding } }));
+    await varve.queue("orders").addFlow({ name: "parent", data: { flow }, children });
+  }
+}
+
+/** Runs the queue "copy". @returns for each parent that has run, its flow and those of its children. */
+function workOnCopy(varve: Varve): number[][] {
+  const parents: number[][] = [];
+  const flowOf = (job: { data: unknown }) => (job.data as { flow: number }).flow;
+  varve.queue("copy").work({
+    child: flowOf,
+    async parent(job) {
+      const children = await job.children();
+      parents.push([flowOf(job), ...children.map((child) => (child as { result: number }).result)]);
+    },
+  });
+  return parents;
+}
+
+test.each([
+  { what: "small batches", config: { "max.message.bytes": 8_000 }, childBytes: 900, rate: undefined },
+  {
+    what: "batches that only fit compressed",
+    config: { "max.message.bytes": 2_000 },
+    childBytes: 900,
+    rate: undefined,
+  },
+  { what: "a rate", config: {}, childBytes: 0, rate: 20 },
+])("flows stay whole with $what, while a worker runs", ({ config, childBytes, rate }) =>
+  onStage(async ({ cluster, varve, replay }) => {
+    await addFlows(varve, 6, childBytes);
+    await varve.admin.createTopic({ name: "copy", partitions: 1, config });
+    const parents = workOnCopy(varve);
+    expect(await replay({ rate })).toMatchObject({ written: 24, warnings: [] });
+    await cluster.pass(5_000);
+    expect(parents.sort()).toEqual([0, 1, 2, 3, 4, 5].map((flow) => [flow, flow, flow, flow]));
+    for await (const batch of varve.consume("copy", { from: "earliest", until: "end", partitionMaxBytes: 1 }).batches())
+      expect(batch.nextOffset % 4).toBe(0);
+  }),
+);
+
+test("an interrupted replay continues at the start of a flow", () =>
+  onStage(async ({ varve, read, replay, interrupt }) => {
+    await addFlows(varve, 5);
+    await interrupt();
+    expect((await recordsOf(varve, "copy")).length % 4).toBe(0);
+    await replay();
+    expect(await read("copy")).toEqual(await read("orders"));
+  }));
+
+test.each([
+  { where: "offset < 2 || offset > 5", ran: [[2, 2, 2, 2]] },
+  { until: { offset: 6 }, ran: [[0, 0, 0, 0]] },
+])("a parent without all its children is dead-lettered, with a warning: $where", ({ ran, ...selection }) =>
+  onStage(async ({ cluster, varve, ports, replay }) => {
+    await addFlows(varve, 3);
+    const { warnings } = await replay(selection);
+    expect(warnings).toEqual([expect.stringContaining("left out children")]);
+    const parents = workOnCopy(varve);
+    await cluster.pass(5_000);
+    expect(parents).toEqual(ran);
+    expect((await varve.queue("copy").deadLetters()).jobs).toMatchObject([{ name: "parent" }]);
+    const report = await verifyReplay(varve, { ...defaultSpec, ...selection }, { ports });
+    expect(report).toMatchObject({ equal: true, notes: warnings });
+  }),
+);
+
+test("a flow that cannot fit one batch is still copied, with a warning", () =>
+  onStage(async ({ varve, read, replay }) => {
+    const noise = () => Buffer.from(crypto.getRandomValues(new Uint8Array(600))).toString("hex");
+    const children = [0, 1, 2].map(() => ({ name: "child", data: noise() }));
+    await varve.queue("orders").addFlow({ name: "parent", children });
+    await varve.admin.createTopic({ name: "copy", partitions: 1, config: { "max.message.bytes": 1_600 } });
+    expect((await replay()).warnings).toEqual([expect.stringContaining("did not fit one batch")]);
+    expect(await read("copy")).toEqual(await read("orders"));
+  }));
+
+test("a replay at a rate merges the partitions by time", () =>
+  onStage(async ({ cluster, create, replay }) => {
+    const records = orders(60).map((record, at) => ({ ...record, timestamp: cluster.now() + at }));
+    await create("orders", records);
+    const timestamps: number[] = [];
+    await replay({ rate: 500, to: { name: "times", handler: ({ timestamp }) => timestamps.push(timestamp) } });
+    expect(timestamps).toEqual(records.map(({ timestamp }) => timestamp));
+  }));
+
+test("the plan warns of records that are older than the target's retention", () =>
+  onStage(async ({ cluster, varve, ports, create }) => {
+    const records = orders(10).map((record, at) => ({
+      ...record,
+      timestamp: cluster.now() - (at < 7 ? 7_200_000 : 0),
+    }));
+    await create("orders", records, { partitions: 1, config: { "retention.ms": 3_600_000 } });
+    const warningsOf = async (from?: { offset: number }) =>
+      (await planReplay(varve, { ...defaultSpec, from }, { ports })).warnings;
+    expect(await warningsOf()).toEqual([expect.stringMatching(/^7 offsets .* retention of copy \(60 minutes\)/)]);
+    expect(await warningsOf({ offset: 7 })).toEqual([]);
+    await varve.admin.createTopic({ name: "copy", partitions: 1, config: { "retention.ms": 86_400_000 } });
+    expect(await warningsOf()).toEqual([]);
+  }));
+
+test("the plan warns that old values replace newer ones in a compacted target", () =>
+  onStage(async ({ cluster, varve, ports, create }) => {
+    await create("copy", orders(1), compacted);
+    await cluster.pass(10);
+    await create("orders", orders(5), compacted);
+    expect((await planReplay(varve, defaultSpec, { ports })).warnings).toEqual([]);
+    await cluster.pass(10);
+    await varve.send("copy", orders(1));
+    expect((await planReplay(varve, defaultSpec, { ports })).warnings).toHaveLength(1);
+    const { warnings, notes } = await planReplay(varve, { ...defaultSpec, to: { topic: "orders" } }, { ports });
+    expect(warnings).toEqual([expect.stringContaining("brings a deleted key back")]);
+    expect(notes).toContainEqual(expect.stringContaining("skips the copy of a job with an id"));
+  }));
+
+test("the plan and the progress show how long the original timing takes", () =>
+  onStage(async ({ cluster, varve, ports, create, replay }) => {
+    const timestampOf = (at: number) => (at === 0 ? Math.floor(cluster.now() / 1_000) : cluster.now() + at * 10_000);
+    const records = orders(21).map((record, at) => ({ ...record, timestamp: timestampOf(at) }));
+    await create("orders", records, { partitions: 1, config: { "retention.ms": -1 } });
+    const spec = { ...defaultSpec, speed: 10 };
+    const plan = await planReplay(varve, { ...spec, from: { offset: 1 } }, { ports });
+    expect(plan).toMatchObject({
+      warnings: [],
+      notes: expect.arrayContaining([expect.stringMatching(/about 19 s\.$/)]),
+    });
+    expect((await planReplay(varve, spec, { ports })).warnings).toEqual([expect.stringMatching(/about \d{4} days\./)]);
+    const stop = new AbortController();
+    const onProgress = ({ written, timeLeftMs }: ReplayProgress) => written === 1 && stop.abort(timeLeftMs);
+    expect(await replay(spec, { signal: stop.signal, onProgress }).catch((reason) => reason)).toBeGreaterThan(1e11);
+  }));
