@@ -6,6 +6,7 @@ import { partOf, type Rule, sources } from "./tree.ts";
 
 /** Tests, benchmarks and scripts are exempt too. */
 const exemptDirectories = [
+  "packages/base/runtime/src/any-signal.ts",
   "packages/base/runtime/src/node/",
   "packages/transports/security/src/node/",
   "packages/transports/grpc/src/node/",
@@ -53,6 +54,7 @@ const globals: Readonly<Record<string, string>> = {
 /** Forbidden members of allowed globals. */
 const members: Readonly<Record<string, string>> = {
   "Math.random": portOf.randomness,
+  "AbortSignal.any": "call anySignal, which does not leak on Node 20",
   "AbortSignal.timeout": portOf.time,
   "Atomics.wait": portOf.time,
 };

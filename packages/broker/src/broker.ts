@@ -2,7 +2,7 @@
 
 import type { LogStore } from "@varve/log";
 import { ClusterError, type PartitionId, supportedFeatureLevels, type TopicId } from "@varve/model";
-import type { ObjectStore, Ports } from "@varve/runtime";
+import { anySignal, type ObjectStore, type Ports } from "@varve/runtime";
 import { BucketArchive } from "@varve/tiered";
 import { stateOf } from "./appliers/affected-partitions.ts";
 import { RemovalReports } from "./appliers/removal-reports.ts";
@@ -355,7 +355,7 @@ export function createBroker(
       return metadata.index;
     },
     async start(advertised, startSignal) {
-      const signal = AbortSignal.any([startSignal, lifetime.signal]);
+      const signal = anySignal([startSignal, lifetime.signal]);
       let isKnown = false;
       let latestIndex = 0;
       const commit = holdUntil(() => options.checkClock?.(), metadata.commit.bind(metadata), lifetime.signal);

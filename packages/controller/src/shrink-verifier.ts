@@ -12,7 +12,7 @@ import {
   type PartitionId,
   partitionKey,
 } from "@varve/model";
-import { type Clock, type Logger, sleep } from "@varve/runtime";
+import { anySignal, type Clock, type Logger, sleep } from "@varve/runtime";
 import { decideEach } from "./decide/each-partition.ts";
 import type { DecisionLoop } from "./decision-loop.ts";
 
@@ -116,7 +116,7 @@ export class ShrinkVerifier {
   #start(id: PartitionId): void {
     if (this.#running.has(partitionKey(id))) return;
     // A derived signal keeps one listener per partition off the leadership's own.
-    const signal = AbortSignal.any([this.#leadership!.signal]);
+    const signal = anySignal([this.#leadership!.signal]);
     const running = this.#run(id, signal).catch((error: unknown) => {
       if (!signal.aborted || error !== signal.reason) throw error;
     });

@@ -1,7 +1,7 @@
 // Starts or resumes a replay: takes its lock, opens the target and runs the copy loop.
 
 import type { TopicRef, Varve } from "@varve/client";
-import { DiskError, type DiskLock } from "@varve/runtime";
+import { anySignal, DiskError, type DiskLock } from "@varve/runtime";
 import { type ReplayCounts, recoverDirectory } from "./checkpoint.ts";
 import type { Directory, ReplayOptions } from "./context.ts";
 import { CopyLoop, type ReplayProgress } from "./copy-loop.ts";
@@ -52,7 +52,7 @@ export async function runReplay<T extends TopicRef>(
 ): Promise<ReplayResult> {
   const spec = untypedSpec(given);
   const failure = new AbortController();
-  const signal = options.signal === undefined ? failure.signal : AbortSignal.any([failure.signal, options.signal]);
+  const signal = options.signal === undefined ? failure.signal : anySignal([failure.signal, options.signal]);
   const replay = await identifyReplay({ varve, signal }, spec, options);
   const { ports, statePath, filter, target } = replay;
   let held: DiskLock | undefined;

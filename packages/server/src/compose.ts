@@ -7,7 +7,7 @@ import { openQuorum, startController } from "@varve/controller";
 import { DataDirectoryError, HighWatermarkCheckpoint, openLogStore } from "@varve/log";
 import { emptyImage, type MetadataImage } from "@varve/metadata";
 import { featureLevels, type ServerConfig, uuidToText } from "@varve/model";
-import { cacheScale, DiskError } from "@varve/runtime";
+import { anySignal, cacheScale, DiskError } from "@varve/runtime";
 import { connectPeers, Health, type PeerListener, servePeers } from "@varve/transport-grpc";
 import { createAccessControl, followAccess } from "./access.ts";
 import { advertisedAddresses } from "./advertised.ts";
@@ -144,7 +144,7 @@ async function start(
   const duplicates =
     peers && components.add(new DuplicateSearch({ ...search, connect: peers.connect }), closeComponent);
   await duplicates?.start();
-  const joining = duplicates === undefined ? signal : AbortSignal.any([signal, duplicates.found]);
+  const joining = duplicates === undefined ? signal : anySignal([signal, duplicates.found]);
   let broker: Broker | undefined;
   let gateways: Gateways | undefined;
   const replicas = () => broker?.partitions() ?? [];

@@ -1,5 +1,6 @@
 // Tests whether an address accepts TCP connections. It sends nothing, so it needs neither TLS nor a login.
 
+import { anySignal } from "./any-signal.ts";
 import type { Clock } from "./clock.ts";
 import type { TcpNetwork } from "./tcp.ts";
 
@@ -24,7 +25,7 @@ export async function dialFailure(
     clock.defer(() => timeout.abort(new Error(`no connection within ${dialMsMax} ms`))),
   );
   try {
-    (await tcp.connect(address, { data() {}, closed() {} }, AbortSignal.any([signal, timeout.signal]))).destroy();
+    (await tcp.connect(address, { data() {}, closed() {} }, anySignal([signal, timeout.signal]))).destroy();
     return undefined;
   } catch (error) {
     signal.throwIfAborted();

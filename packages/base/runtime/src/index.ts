@@ -3,6 +3,7 @@
 export { formatAddress, splitAddress } from "./address.ts";
 export * from "./address-cache.ts";
 export * from "./allowance.ts";
+export { anySignal } from "./any-signal.ts";
 export * from "./backoff.ts";
 export * from "./bulk-copy.ts";
 export * from "./clock.ts";

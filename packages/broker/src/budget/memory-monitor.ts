@@ -3,6 +3,7 @@
 import type { MemoryReport } from "@varve/api";
 import { failureOf, type NodeId } from "@varve/model";
 import {
+  anySignal,
   type Logger,
   limitWarningRatio,
   type MeasureCapacity,
@@ -146,6 +147,6 @@ export class MemoryMonitor {
     const { clock, peers, closeSignal } = this.#options;
     const call = (signal: AbortSignal) => peers!.node(nodeId).exchangeMemory(report, signal);
     // A derived signal keeps one listener per successor off the broker's own.
-    this.budget.receive(await attempt(clock, exchangeTimeoutMs, AbortSignal.any([closeSignal]), call));
+    this.budget.receive(await attempt(clock, exchangeTimeoutMs, anySignal([closeSignal]), call));
   }
 }

@@ -3,7 +3,7 @@
 import type { CatalogPeerApi, CatalogTable } from "@varve/api";
 import { stateTopicOf, type TopicImage } from "@varve/metadata";
 import { ClusterError, catalogTopicName, type ErrorCode, failureOf, type PartitionId } from "@varve/model";
-import { Semaphore, sleep } from "@varve/runtime";
+import { anySignal, Semaphore, sleep } from "@varve/runtime";
 import { attempt } from "../attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import { callLeader } from "../coordinators/call-leader.ts";
@@ -69,7 +69,7 @@ export class CatalogRouter {
 
   /** Also aborts when the broker closes. It is a new signal, since Node 20 warns of more than 10 listeners. */
   signalFor(signal: AbortSignal): AbortSignal {
-    return AbortSignal.any([signal, this.#closeSignal]);
+    return anySignal([signal, this.#closeSignal]);
   }
 
   /** One attempt. */
@@ -83,7 +83,7 @@ export class CatalogRouter {
     if (leader === undefined)
       throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${catalogTopicName}-${partition} has no leader`);
     const peer = leader === nodeId ? this.#local : peers.node(leader).catalog;
-    return callLeader(this.#context, leader, callTimeoutMs, AbortSignal.any([signal]), (within) => call(peer, within));
+    return callLeader(this.#context, leader, callTimeoutMs, anySignal([signal]), (within) => call(peer, within));
   }
 
   /** Runs `work` once the table has capacity for a call. The wait counts against the time for retries. */
@@ -113,7 +113,7 @@ export class CatalogRouter {
           if (!transientCodes.includes(code)) throw error;
           cause = message;
         }
-        await sleep(clock, Math.min(backoffMs, backoffMsMax), AbortSignal.any([signal]));
+        await sleep(clock, Math.min(backoffMs, backoffMsMax), anySignal([signal]));
       }
       throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${name} are not available: ${cause}`);
     };

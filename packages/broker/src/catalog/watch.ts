@@ -11,6 +11,7 @@ import type {
 import { catalogShardsOf, checkCatalogQuery } from "@varve/coordinators";
 import type { TopicImage } from "@varve/metadata";
 import { ClusterError, type PartitionId } from "@varve/model";
+import { anySignal } from "@varve/runtime";
 import type { CatalogRouter } from "./catalog-router.ts";
 
 type Events<Result> = AsyncGenerator<CatalogWatchEvent, Result>;
@@ -34,7 +35,7 @@ export async function* watchEntries(
     }
     const ended = new AbortController();
     try {
-      yield* new Watch(router, table, prefix, topic, AbortSignal.any([signal, ended.signal])).follow();
+      yield* new Watch(router, table, prefix, topic, anySignal([signal, ended.signal])).follow();
     } catch (error) {
       if (!(error instanceof ClusterError) || error.code !== "UNKNOWN_TOPIC_ID") throw error;
     } finally {

@@ -2,7 +2,7 @@
 // controller that hangs holds requests up only until the next election.
 
 import { ClusterError } from "@varve/model";
-import { type Clock, retryUntilAborted } from "@varve/runtime";
+import { anySignal, type Clock, retryUntilAborted } from "@varve/runtime";
 import type { AttemptWatcher } from "../attempt.ts";
 import type { KnownController } from "../cluster.ts";
 
@@ -60,7 +60,7 @@ export class SuccessorSearch {
     this.#searches.set(target, search);
     for (const other of this.#controllers()) {
       if (other.nodeId === target.nodeId) continue;
-      void this.#untilActive(other, AbortSignal.any([stopped.signal])).then(() => {
+      void this.#untilActive(other, anySignal([stopped.signal])).then(() => {
         if (stopped.signal.aborted) return;
         this.#onFound(other);
         const message = `controller ${target.nodeId} does not respond, and ${other.nodeId} has replaced it`;

@@ -2,7 +2,7 @@
 
 import type { HealthFinding } from "@varve/api";
 import { type Failure, failureOf, type NodeId } from "@varve/model";
-import type { Clock } from "@varve/runtime";
+import { anySignal, type Clock } from "@varve/runtime";
 import { attempt } from "../attempt.ts";
 
 /** `brokerId` is set only if the finding is about another broker. */
@@ -53,7 +53,7 @@ export async function gather<Origin, Finding>(
 ): Promise<readonly Finding[]> {
   const lists = origins.map((origin) =>
     // A derived signal keeps one listener per broker off the request's own.
-    attempt(clock, timeoutMs, AbortSignal.any([signal]), (within) => ask(origin, within)).catch((error: unknown) => {
+    attempt(clock, timeoutMs, anySignal([signal]), (within) => ask(origin, within)).catch((error: unknown) => {
       signal.throwIfAborted();
       return onFailure(origin, failureOf(error));
     }),

@@ -2,6 +2,7 @@
 
 import type { InspectedJob, JobInspection, LogBounds, Outcome } from "@varve/api";
 import { failureOf, type NodeId, type PartitionId } from "@varve/model";
+import { anySignal } from "@varve/runtime";
 import { attempt } from "../attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import { logBounds } from "../group-lag/log-bounds.ts";
@@ -42,7 +43,7 @@ export async function boundsAtLeaders(
     const led = rows.map(({ id }) => id);
     if (leader === broker.nodeId) return logBounds(broker.partitions, led);
     const call = async (within: AbortSignal) => broker.peers.node(leader).logBounds(led, within);
-    return attempt(broker.clock, boundsTimeoutMs, AbortSignal.any([signal]), call).catch((error) => {
+    return attempt(broker.clock, boundsTimeoutMs, anySignal([signal]), call).catch((error) => {
       failureOf(error);
       return [];
     });

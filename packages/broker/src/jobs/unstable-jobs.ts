@@ -4,7 +4,7 @@
 import { stateTopicOf } from "@varve/metadata";
 import { ClusterError, coordinatorPartitionOf, type Offset, transactionTopicName } from "@varve/model";
 import { producerIdOf } from "@varve/record";
-import { turn } from "@varve/runtime";
+import { anySignal, turn } from "@varve/runtime";
 import { callLeader } from "../coordinators/call-leader.ts";
 import type { QueueContext } from "../queues/queue-context.ts";
 import { readUnabortedRecords } from "../queues/reading/committed-records.ts";
@@ -106,7 +106,7 @@ async function awaitCommitMarker(
   if (!topic?.partitions.has(shard) || partition.config["mirror.name"] !== "") return;
   const leader = topic.partitions.get(shard)!.leader ?? broker.nodeId;
   const open = { id: partition.id, producerId, producerEpoch: partition.log.producer(producerId)!.epoch };
-  await callLeader(broker, leader, peerCallMsMax, AbortSignal.any([signal]), async (within) => {
+  await callLeader(broker, leader, peerCallMsMax, anySignal([signal]), async (within) => {
     if (leader === broker.nodeId)
       return broker.commitHolds.holdCommits("", [{ topicId: topic.topicId, partition: shard }], within);
     const { transactions } = broker.peers.node(leader);

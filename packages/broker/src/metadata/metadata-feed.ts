@@ -4,6 +4,7 @@
 
 import type { MetadataImage } from "@varve/metadata";
 import { invariant } from "@varve/model";
+import { anySignal } from "@varve/runtime";
 import type { BrokerCluster, MetadataListener } from "../cluster.ts";
 import { followMetadata, type MetadataFollowerOptions } from "./metadata-follower.ts";
 
@@ -64,7 +65,7 @@ export class MetadataFeed {
         standIn.index = Math.max(standIn.index, index);
         this.#listener?.(image, index);
       },
-      AbortSignal.any([standIn.stop.signal, closeSignal]),
+      anySignal([standIn.stop.signal, closeSignal]),
     );
   }
 }

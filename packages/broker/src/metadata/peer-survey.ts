@@ -3,7 +3,7 @@
 import type { ConnectPeer } from "@varve/api";
 import type { ControllerEndpoint, MetadataImage } from "@varve/metadata";
 import { failureOf, type NodeId, nodeOfBroker } from "@varve/model";
-import type { Clock } from "@varve/runtime";
+import { anySignal, type Clock } from "@varve/runtime";
 import { attempt } from "../attempt.ts";
 
 const responseMsMax = 1_000;
@@ -81,7 +81,7 @@ async function ask(
 ): Promise<Response> {
   const connection = connect(address, nodeId);
   try {
-    return await attempt(clock, responseMsMax, AbortSignal.any([signal]), (within) =>
+    return await attempt(clock, responseMsMax, anySignal([signal]), (within) =>
       connection.node.describeNode(within).catch(() => connection.node.describeNode(within)),
     );
   } catch (error) {

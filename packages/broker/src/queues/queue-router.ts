@@ -12,7 +12,7 @@ import {
   queueTopicName,
   type TopicId,
 } from "@varve/model";
-import { exactBackoff, retry } from "@varve/runtime";
+import { anySignal, exactBackoff, retry } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { callLeader } from "../coordinators/call-leader.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
@@ -83,7 +83,7 @@ export class QueueRouter {
   toNode<T>(nodeId: NodeId, signal: AbortSignal | undefined, call: Call<T>): Promise<T> {
     const { peers, nodeId: localId } = this.#context;
     // Many calls can share `signal`, and Node 20 warns of more than 10 listeners.
-    const own = AbortSignal.any(signal === undefined ? [] : [signal]);
+    const own = anySignal(signal === undefined ? [] : [signal]);
     return callLeader(this.#context, nodeId, callTimeoutMs, own, (within) =>
       call(nodeId === localId ? this.#local() : peers.node(nodeId).queues, within),
     );
@@ -117,7 +117,7 @@ export class QueueRouter {
     signal: AbortSignal,
     includesStrict?: boolean,
   ): Promise<readonly QueueReader[]> {
-    return this.toShard(shard, AbortSignal.any([signal]), (peer, within) =>
+    return this.toShard(shard, anySignal([signal]), (peer, within) =>
       peer.queueReaders(shard, id, includesStrict, within),
     );
   }
@@ -159,7 +159,7 @@ export async function confirmLeaderships(
   { broker }: { readonly broker: BrokerContext },
   signal: AbortSignal,
 ): Promise<void> {
-  const failure = await awaitCurrentMetadata(broker, AbortSignal.any([signal]));
+  const failure = await awaitCurrentMetadata(broker, anySignal([signal]));
   if (failure !== undefined) throw unavailable(failure);
 }
 

@@ -3,7 +3,7 @@
 
 import type { FoundTick, HostedTable, TickPage, TickQuery } from "@varve/api";
 import { failureOf, featureLevels, offsetZero, type PartitionId, type TopicId } from "@varve/model";
-import { Semaphore, sleep, turn } from "@varve/runtime";
+import { anySignal, Semaphore, sleep, turn } from "@varve/runtime";
 import { readBarrier } from "../metadata/read-barrier.ts";
 import type { ScheduleContext } from "./context.ts";
 import { requestTicks, ticksOfBatch } from "./find-ticks.ts";
@@ -150,7 +150,7 @@ export class CopiedTicks {
   ): Promise<TickPage | "gone" | "waived"> {
     const { broker } = this.#context;
     // Many searches share the shard's signal, and Node 20 warns of more than 10 listeners.
-    const signal = AbortSignal.any([this.#table.signal]);
+    const signal = anySignal([this.#table.signal]);
     const { topicId, partition } = query.id;
     for (let failures = 0; broker.metadata.image.topics.get(topicId)?.partitions.has(partition); failures += 1) {
       try {

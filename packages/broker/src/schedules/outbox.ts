@@ -5,7 +5,7 @@
 import type { CatalogChange, HostedTable } from "@varve/api";
 import { failureOf, type PartitionId, scheduleHeaders } from "@varve/model";
 import { BatchBuilder, type BatchProducer, type LogRecord, readRecords, sequencePlus } from "@varve/record";
-import { sleep } from "@varve/runtime";
+import { anySignal, sleep } from "@varve/runtime";
 import { readBarrier } from "../metadata/read-barrier.ts";
 import { sendTicks, staleBatchCodes } from "./append-ticks.ts";
 import type { ScheduleContext } from "./context.ts";
@@ -89,7 +89,7 @@ export class Outbox {
   async #deliver(first: Intent, isRetry: boolean): Promise<void> {
     const { broker } = this.#context;
     // Many deliveries share the shard's signal, and Node 20 warns of more than 10 listeners.
-    const signal = AbortSignal.any([this.#table.signal]);
+    const signal = anySignal([this.#table.signal]);
     const id = { topicId: first.topicId, partition: first.partition };
     let intent = first;
     let isStale = false;

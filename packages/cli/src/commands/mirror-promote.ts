@@ -2,6 +2,7 @@
 
 import type { Admin, MirrorStatus } from "@varve/client";
 import { ClusterError, topicMatcher, topicPatternProblem } from "@varve/model";
+import { anySignal } from "@varve/runtime";
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
@@ -40,7 +41,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
         force: flags.force,
         topics: flags.topics,
         onWait,
-        signal: AbortSignal.any([signal, expiry.signal]),
+        signal: anySignal([signal, expiry.signal]),
       })
       .catch((error: unknown) => {
         if (!expiry.signal.aborted) throw error;

@@ -2,6 +2,7 @@
 
 import process from "node:process";
 import { LocalCluster, Startup } from "@varve/local-cluster";
+import { anySignal } from "@varve/runtime";
 import type { Invocation } from "../definition/command.ts";
 import type { formatFlags } from "../definition/flag-tables.ts";
 import { dataDirFlags, type upFlags } from "../definition/local-cluster-flags.ts";
@@ -75,7 +76,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     say,
   });
   const { supervisor, layout } = cluster;
-  const signal = AbortSignal.any([invocation.signal, cluster.stopRequested]);
+  const signal = anySignal([invocation.signal, cluster.stopRequested]);
   lines = new NodeLines(
     layout,
     isTerminal && process.env.NO_COLOR === undefined,

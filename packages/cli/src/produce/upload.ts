@@ -2,6 +2,7 @@
 
 import { ClusterError, type JobOptions, type Producer, partitionOfKey, type Varve } from "@varve/client";
 import { producerBounds } from "@varve/client/tooling";
+import { anySignal } from "@varve/runtime";
 import { type Headers, InputError, type InputRecord, type InputRecords } from "./input-record.ts";
 import { Outcome } from "./outcome.ts";
 import type { ProduceFlags } from "./reader.ts";
@@ -39,7 +40,7 @@ export class Upload {
     const { varve, flags, rules, signal } = options;
     this.#options = options;
     this.#rules = rules;
-    this.#stop = AbortSignal.any([signal, this.#failure.signal]);
+    this.#stop = anySignal([signal, this.#failure.signal]);
     this.#producer = varve.producer({
       acks: flags.acks,
       compression: flags.compression,

@@ -142,8 +142,17 @@ function withPortHint({ message, details }: Pick<Failure, "message" | "details">
 
 async function nodePorts(): Promise<ClientPorts> {
   // Destructured, so that a bundler can drop the server-only exports.
-  const { nodeClock, nodeCompression, nodeEntropy, nodeHashing, nodeHeap, registeredOpenTelemetry, reuseSlabs } =
-    await import("@varve/runtime/node");
+  const {
+    nodeClock,
+    nodeCompression,
+    nodeEntropy,
+    nodeHashing,
+    nodeHeap,
+    registeredOpenTelemetry,
+    relaySignalsIfNeeded,
+    reuseSlabs,
+  } = await import("@varve/runtime/node");
+  relaySignalsIfNeeded();
   reuseSlabs();
   return {
     clock: nodeClock,

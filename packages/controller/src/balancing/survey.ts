@@ -3,7 +3,7 @@
 import type { ConnectPeer, LogSizes } from "@varve/api";
 import type { BrokerImage } from "@varve/metadata";
 import { failureOf, type PartitionId } from "@varve/model";
-import type { Clock } from "@varve/runtime";
+import { anySignal, type Clock } from "@varve/runtime";
 
 /** Once, and again for every 10,000 partitions. */
 const queryTimeoutMs = 2_000;
@@ -27,7 +27,7 @@ export async function querySizes(
   const timer = clock.setTimer(queryTimeoutMs * (1 + partitions.length / 10_000), () => void connection.close());
   try {
     // A derived signal keeps one listener per broker off the caller's own.
-    const response = await connection.node.logSizes(partitions, AbortSignal.any([signal]));
+    const response = await connection.node.logSizes(partitions, anySignal([signal]));
     return response.sizes.length === partitions.length ? response : undefined;
   } catch (error) {
     signal.throwIfAborted();

@@ -5,7 +5,7 @@ import type { ConnectPeer, NodeApi, PeerIdentity } from "@varve/api";
 import { attempt } from "@varve/broker";
 import type { MetadataImage } from "@varve/metadata";
 import { failureOf, type NodeId } from "@varve/model";
-import type { Clock, Timer } from "@varve/runtime";
+import { anySignal, type Clock, type Timer } from "@varve/runtime";
 import { ConfigError } from "../config/config-error.ts";
 import type { Voter } from "../config/voters.ts";
 
@@ -115,7 +115,7 @@ export class DuplicateSearch {
     call: (node: NodeApi, signal: AbortSignal) => Promise<Value>,
   ): Promise<Value | undefined> {
     const { clock, connect } = this.#options;
-    const closed = AbortSignal.any([this.#lifetime.signal]);
+    const closed = anySignal([this.#lifetime.signal]);
     if (closed.aborted) return undefined;
     const connection = connect(address, nodeId);
     try {

@@ -1,6 +1,6 @@
 // Lets one incarnation of a test node connect to real servers, as a mirror of a Kafka cluster does.
 
-import type { TcpNetwork, TcpSocket } from "@varve/runtime";
+import { anySignal, type TcpNetwork, type TcpSocket } from "@varve/runtime";
 import { nodeTcp } from "@varve/runtime/node";
 
 export class OutboundTcp implements TcpNetwork {
@@ -14,7 +14,7 @@ export class OutboundTcp implements TcpNetwork {
   }
 
   readonly connect: TcpNetwork["connect"] = async (address, events, signal, tls) => {
-    const socket = await nodeTcp.connect(address, events, AbortSignal.any([signal, this.#ended.signal]), tls);
+    const socket = await nodeTcp.connect(address, events, anySignal([signal, this.#ended.signal]), tls);
     if (this.#ended.signal.aborted) socket.destroy();
     else this.#sockets.add(socket);
     return socket;

@@ -27,6 +27,7 @@ export { registeredOpenTelemetry } from "./open-telemetry.ts";
 export { type NodePortsOptions, nodePorts } from "./ports.ts";
 export { stopPretenuring } from "./pretenuring.ts";
 export { makePrivateDirectory } from "./private-directory.ts";
+export { relaySignalsIfNeeded } from "./signal-relays.ts";
 export { keepSlabs, reuseSlabs } from "./slab-reuse.ts";
 export { clientSockets, peerSockets, setSocketIdle } from "./socket-budget.ts";
 export { SocketReader } from "./socket-reader.ts";

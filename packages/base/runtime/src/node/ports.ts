@@ -10,6 +10,7 @@ import { nodeClock } from "./clock.ts";
 import type { DataPath } from "./data-path.ts";
 import { nodeDisk } from "./disk.ts";
 import { nodeEntropy } from "./entropy.ts";
+import { relaySignalsIfNeeded } from "./signal-relays.ts";
 import { reuseSlabs } from "./slab-reuse.ts";
 import { nodeStores } from "./store.ts";
 import { nodeTcp } from "./tcp.ts";
@@ -29,6 +30,7 @@ export interface NodePortsOptions {
 /** @throws {DiskError} if the data directory cannot be created. */
 export function nodePorts(options: NodePortsOptions): Omit<Ports, "network"> & { readonly tcp: TcpNetwork } {
   const { dataFolder, compression, logger, metrics, whileStoreOpens } = options;
+  relaySignalsIfNeeded();
   reuseSlabs();
   return {
     clock: nodeClock,

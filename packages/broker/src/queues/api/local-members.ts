@@ -4,7 +4,7 @@
 import type { QueueHeartbeatRequest } from "@varve/api";
 import { queueHeartbeatIntervalMs } from "@varve/coordinators";
 import { failureOf, featureLevels, type NodeId } from "@varve/model";
-import type { Timer } from "@varve/runtime";
+import { anySignal, type Timer } from "@varve/runtime";
 import type { QueueContext } from "../queue-context.ts";
 
 interface Listing {
@@ -55,7 +55,7 @@ export class LocalMembers {
   }
 
   #sendOne(heartbeat: QueueHeartbeatRequest): Promise<unknown> {
-    return this.#send(heartbeat, AbortSignal.any([this.#context.signal])).catch(failureOf);
+    return this.#send(heartbeat, anySignal([this.#context.signal])).catch(failureOf);
   }
 
   #schedule(): void {

@@ -3,6 +3,7 @@
 
 import { type Instant, type JobQueue, unknownOwner } from "@varve/coordinators";
 import { failureOf, featureLevels, type Offset } from "@varve/model";
+import { anySignal } from "@varve/runtime";
 import { attempt } from "../../attempt.ts";
 import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
 import { queueLoadWaitMsMax } from "../limits.ts";
@@ -135,7 +136,7 @@ export class ReservationHandover {
       watermarksMoved() {},
       ended: () => resolve(),
     });
-    await attempt(broker.clock, queueLoadWaitMsMax, AbortSignal.any([signal]), () => promise)
+    await attempt(broker.clock, queueLoadWaitMsMax, anySignal([signal]), () => promise)
       .finally(stopListening)
       .catch(failureOf);
   }

@@ -3,6 +3,7 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ClusterError, type Varve } from "@varve/client";
+import { anySignal } from "@varve/runtime";
 import type { LatencySummary } from "../latency-histogram.ts";
 import { OpenLoop } from "../open-loop.ts";
 import { Traffic } from "./traffic.ts";
@@ -37,7 +38,7 @@ export class Benchmark {
 
   constructor(options: BenchmarkOptions) {
     this.#options = options;
-    this.#signal = AbortSignal.any([options.signal, this.#stop.signal]);
+    this.#signal = anySignal([options.signal, this.#stop.signal]);
     setMaxListeners(0, this.#signal);
     this.#traffic = new Traffic(options.topic, options.workload, this.#signal, this.#fail);
   }

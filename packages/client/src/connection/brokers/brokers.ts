@@ -3,7 +3,7 @@
 
 import type { ClusterDescription, JobSubscription, QueueApi, SubscriptionEnded } from "@varve/api";
 import { brandClass, ClusterError, type ErrorCode, type NodeId } from "@varve/model";
-import { Backoff, type Clock, type Entropy, retry } from "@varve/runtime";
+import { anySignal, Backoff, type Clock, type Entropy, retry } from "@varve/runtime";
 import { type DataCallEvents, type FetchCall, isAccessError, type ProduceCall } from "@varve/transport-grpc";
 import { ChangeError } from "../../base/errors/errors.ts";
 import { withDeadline } from "../../base/retries/deadline.ts";
@@ -356,7 +356,7 @@ export class Brokers {
   }
 
   #orClosed(signal: AbortSignal | undefined): AbortSignal {
-    return signal === undefined ? this.#closing.signal : AbortSignal.any([signal, this.#closing.signal]);
+    return signal === undefined ? this.#closing.signal : anySignal([signal, this.#closing.signal]);
   }
 }
 

@@ -3,7 +3,7 @@
 
 import type { CoordinatorAddress, GroupApi } from "@varve/api";
 import { ClusterError, validateGroupId, validateTransactionalId } from "@varve/model";
-import { type Clock, Semaphore, sleep, type Timer } from "@varve/runtime";
+import { anySignal, type Clock, Semaphore, sleep, type Timer } from "@varve/runtime";
 import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
 import { silentMsMax } from "../../base/retries/retry-state.ts";
 import type { Wait } from "../../base/retries/wait-warnings.ts";
@@ -112,7 +112,7 @@ export class CoordinatorCalls {
     const limiter = this.#callLimiters.get(address) ?? new Semaphore(callsPerCoordinatorMax);
     this.#callLimiters.set(address, limiter);
     const attempt = new AbortController();
-    const signal = AbortSignal.any([outer, attempt.signal]);
+    const signal = anySignal([outer, attempt.signal]);
     const silentAtMs = this.#brokers.silentAtMs(address);
     const wasSilent = silentAtMs !== undefined && this.#clock.monotonicMs() - silentAtMs < 2 * silentMsMax;
     const delayMs = wasSilent ? quickLookupDelayMs : silentMsMax;
@@ -156,7 +156,7 @@ export class CoordinatorCalls {
       return (await this.#kind.find(connection, id, signal)).address;
     };
     // A derived signal keeps thousands of listeners off the client's own.
-    const closing = AbortSignal.any([brokers.signal]);
+    const closing = anySignal([brokers.signal]);
     const { value } = await withDeadline(
       this.#clock,
       brokers.attemptMsMax,

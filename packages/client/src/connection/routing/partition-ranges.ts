@@ -2,6 +2,7 @@
 
 import type { TopicDescription } from "@varve/api";
 import { ClusterError, type Offset, type TopicId } from "@varve/model";
+import { anySignal } from "@varve/runtime";
 import { entriesMax } from "@varve/transport-grpc";
 import type { ClientContext } from "../client-context.ts";
 import type { TopicPartition } from "./leader-calls.ts";
@@ -66,7 +67,7 @@ export async function rangesOf(
 ): Promise<readonly PartitionRange[]> {
   // Resolved together, the topics share one metadata request.
   const topics = new Set(partitions.map(({ topic }) => topic));
-  await Promise.all([...topics].map((topic) => context.metadata.resolve(topic, signal && AbortSignal.any([signal]))));
+  await Promise.all([...topics].map((topic) => context.metadata.resolve(topic, signal && anySignal([signal]))));
   const list = (position: "earliest" | "latest") =>
     listPositions(
       context,

@@ -5,6 +5,7 @@
 
 import type { AssignedTopic, OffsetCommit, RedriveTarget, TransactionalProducer } from "@varve/api";
 import { ClusterError, type Offset, offsetMetadataBytesMax } from "@varve/model";
+import { anySignal } from "@varve/runtime";
 import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { Session } from "../../log/group/session.ts";
@@ -76,7 +77,7 @@ async function hold<T>(
   work: (lock: RedriveLock) => Promise<T>,
 ): Promise<T> {
   const { session, joined } = join(context, owner);
-  const signal = AbortSignal.any([session.signal, context.brokers.signal, ...(outer ? [outer] : [])]);
+  const signal = anySignal([session.signal, context.brokers.signal, ...(outer ? [outer] : [])]);
   const { clock } = context.ports;
   let sequence = 0;
   const prepare = (part: LetterPartition): CommitProgress => {

@@ -2,7 +2,7 @@
 
 import type { AwaitedJob, JobDescription, JobLookup } from "@varve/api";
 import { ClusterError, validateGroupId } from "@varve/model";
-import { sleep, type Timer } from "@varve/runtime";
+import { anySignal, sleep, type Timer } from "@varve/runtime";
 import { describeValue } from "../../base/errors/describe-value.ts";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { isTransient } from "../../connection/brokers/brokers.ts";
@@ -177,7 +177,7 @@ export class JobHandle<Result = unknown> {
     const timeout = new AbortController();
     const timers = timeoutMs === undefined ? [] : this.#abortAfter(timeoutMs, timeout);
     try {
-      const signal = options.signal === undefined ? timeout.signal : AbortSignal.any([timeout.signal, options.signal]);
+      const signal = options.signal === undefined ? timeout.signal : anySignal([timeout.signal, options.signal]);
       const job = await inCurrentTopic(
         context,
         this.#position?.topic,
@@ -371,7 +371,7 @@ export class JobHandle<Result = unknown> {
         if (code !== "GROUP_ID_NOT_FOUND" && !isTransient(error)) throw error;
         wait.retrying({ code, message });
       }
-      await sleep(ports.clock, lookupBackoffMs, AbortSignal.any([signal, brokers.signal]));
+      await sleep(ports.clock, lookupBackoffMs, anySignal([signal, brokers.signal]));
     }
   }
 

@@ -2,6 +2,7 @@
 
 import type { JobDescription, JobLookup } from "@varve/api";
 import { ClusterError } from "@varve/model";
+import { anySignal } from "@varve/runtime";
 import { onAbort } from "../../base/retries/on-abort.ts";
 import type { BrokerCall } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -97,7 +98,7 @@ export class JobLookups {
       epoch?: number,
     ): Promise<JobDescription | undefined> => {
       // Node warns of more than ten listeners on one signal.
-      const signal = positions.length > 8 ? AbortSignal.any([outer]) : outer;
+      const signal = positions.length > 8 ? anySignal([outer]) : outer;
       const job = await watcher.next(
         { position: position!, leaderEpoch: epoch, jobId: "", seenProgressMs: undefined },
         true,

@@ -3,7 +3,7 @@
 
 import type { AwaitedJob, AwaitJobsResponse, JobDescription } from "@varve/api";
 import { awaitedJobsMax, awaitJobsMsMax, ClusterError, type NodeId } from "@varve/model";
-import { Backoff, retry } from "@varve/runtime";
+import { anySignal, Backoff, retry } from "@varve/runtime";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import type { Wait } from "../../base/retries/wait-warnings.ts";
 import { isTransient } from "../../connection/brokers/brokers.ts";
@@ -134,7 +134,7 @@ export class JobWatcher {
     const poll: Poll = { watches: new Set(watches), controller: new AbortController() };
     for (const watch of watches) watch.poll = poll;
     this.#polls.add(poll);
-    const signal = AbortSignal.any([poll.controller.signal, this.#context.brokers.signal]);
+    const signal = anySignal([poll.controller.signal, this.#context.brokers.signal]);
     try {
       const { updates, isUnstarted } = await this.#send(
         watches.map(({ job }) => job),

@@ -3,6 +3,7 @@
 
 import type { AwaitedJob } from "@varve/api";
 import { awaitedJobsMax, ClusterError, type Offset } from "@varve/model";
+import { anySignal } from "@varve/runtime";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import type { JobLookups } from "../handles/job-lookups.ts";
 import { jobPartition } from "./job-records.ts";
@@ -55,7 +56,7 @@ export class Admissions {
     let open = pending;
     try {
       await withDeadline(ports.clock, waitMsMax, "reading new jobs", undefined, async (deadline) => {
-        const signal = AbortSignal.any([deadline, brokers.signal]);
+        const signal = anySignal([deadline, brokers.signal]);
         const { topicId } = await metadata.resolve(this.#queue, signal);
         const id = { topicId, partition: jobPartition };
         while (open.length > 0) {

@@ -8,6 +8,7 @@ import {
   requireFeature,
   type TopicId,
 } from "@varve/model";
+import { anySignal } from "@varve/runtime";
 import { checkNames } from "../../base/options/option-names.ts";
 import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -88,7 +89,7 @@ export class Declaration {
       requestTimeoutMs,
       `creating queue ${this.#name}`,
       undefined,
-      (deadline) => this.#declare(AbortSignal.any([deadline, brokers.signal])),
+      (deadline) => this.#declare(anySignal([deadline, brokers.signal])),
     ).then(
       () => {
         this.isDone = true;

@@ -2,7 +2,7 @@
 
 import type { AcquiredJobs, AcquireRequest, Outcome, QueueStart } from "@varve/api";
 import { ClusterError, type NodeId, type PartitionId, toFailure, uuidToText } from "@varve/model";
-import { sleep } from "@varve/runtime";
+import { anySignal, sleep } from "@varve/runtime";
 import { messageWithTopic } from "../../base/errors/topic-name.ts";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
@@ -200,7 +200,7 @@ class TakeCall {
   async #pollAllLeaders(sources: readonly AcquireTarget[], maxWaitMs: number): Promise<void> {
     const stop = new AbortController();
     const { stopWaiting } = this.#options;
-    const stopped = stopWaiting === undefined ? stop.signal : AbortSignal.any([stop.signal, stopWaiting]);
+    const stopped = stopWaiting === undefined ? stop.signal : anySignal([stop.signal, stopWaiting]);
     const polls = sources.map((source) => this.#ask(source, maxWaitMs, stopped));
     await Promise.race(polls).finally(() => stop.abort());
     const grace = Promise.withResolvers<void>();

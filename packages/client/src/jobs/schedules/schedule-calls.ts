@@ -1,7 +1,7 @@
 // Sends a client's schedule calls, a few at a time. A call's timeout starts when it is sent.
 
 import { ClusterError } from "@varve/model";
-import { Semaphore } from "@varve/runtime";
+import { anySignal, Semaphore } from "@varve/runtime";
 import { ChangeError } from "../../base/errors/errors.ts";
 import { type BrokerCall, isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -97,7 +97,7 @@ export class ScheduleCalls {
       }
     };
     // A derived signal keeps thousands of listeners off the caller's and the client's own.
-    return this.#limiter.run(run, AbortSignal.any(signal === undefined ? [brokers.signal] : [signal, brokers.signal]));
+    return this.#limiter.run(run, anySignal(signal === undefined ? [brokers.signal] : [signal, brokers.signal]));
   }
 }
 

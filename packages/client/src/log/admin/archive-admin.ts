@@ -12,7 +12,7 @@ import {
   type TopicSummary,
 } from "@varve/api";
 import { ClusterError, type PartitionId, type TopicId, throttledReplicasTable } from "@varve/model";
-import { sleep } from "@varve/runtime";
+import { anySignal, sleep } from "@varve/runtime";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -131,7 +131,7 @@ export class ArchiveAdmin {
     const partitions: ArchivedPartition[] = [];
     const pending = archived.partitions.values();
     const failed = new AbortController();
-    const stop = signal === undefined ? failed.signal : AbortSignal.any([signal, failed.signal]);
+    const stop = signal === undefined ? failed.signal : anySignal([signal, failed.signal]);
     const work = async () => {
       for (const before of pending) {
         const { partition } = before;

@@ -1,6 +1,7 @@
 // The notes of a group's lag that concern its progress: stalls, expiring offsets and deleted records.
 
 import { ClusterError } from "@varve/model";
+import { anySignal } from "@varve/runtime";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { keyOf, type PartitionRange } from "../../connection/routing/partition-ranges.ts";
@@ -35,7 +36,7 @@ export async function healthNotes(
       ports.clock,
       lookupMsMax,
       what,
-      AbortSignal.any([outer ?? brokers.signal]),
+      anySignal([outer ?? brokers.signal]),
       (signal) => brokers.lookUp(what, ({ admin }, within) => admin.describeHealth(within), signal),
     );
     return (findings ?? [])

@@ -3,7 +3,7 @@
 
 import type { MemberSettings } from "@varve/api";
 import { ClusterError } from "@varve/model";
-import { Backoff, sleep, type Timer, turn } from "@varve/runtime";
+import { anySignal, Backoff, sleep, type Timer, turn } from "@varve/runtime";
 import { ProcessingTimeoutError } from "../../base/errors/errors.ts";
 import { groupBounds, withDefaults } from "../../base/options/options.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
@@ -228,7 +228,7 @@ export class Member implements OwnershipHost {
     const ownership = new Ownership(this);
     const { session } = ownership;
     this.ownership = ownership;
-    const ended = AbortSignal.any([this.closing, session.signal]);
+    const ended = anySignal([this.closing, session.signal]);
     try {
       await abandonable(this.#untilEnd(ownership, ended), ended);
       this.close();

@@ -1,6 +1,6 @@
 // Handles one record at a time for `run`: attempts, their time limit, backoff and dead-lettering.
 
-import { sleep } from "@varve/runtime";
+import { anySignal, sleep } from "@varve/runtime";
 import { ProcessingTimeoutError } from "../../base/errors/errors.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { Member } from "../group/member.ts";
@@ -88,7 +88,7 @@ export class Worker {
         await policy.deadLetters!.send(record, error, attempt);
         return true;
       }
-      await sleep(clock, policy.backoff.delayMs(attempt), AbortSignal.any([partition.signal, member.closing])).catch(
+      await sleep(clock, policy.backoff.delayMs(attempt), anySignal([partition.signal, member.closing])).catch(
         () => {},
       );
     }

@@ -2,6 +2,7 @@
 
 import type { Isolation, TransactionDescription, TransactionSummary } from "@varve/api";
 import { ClusterError, commandAdvice, type Offset } from "@varve/model";
+import { anySignal } from "@varve/runtime";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -102,13 +103,7 @@ async function findHolders(
     }
   };
   try {
-    await withDeadline(
-      clock,
-      lookupMsMax,
-      "finding open transactions",
-      AbortSignal.any([outer ?? brokers.signal]),
-      search,
-    );
+    await withDeadline(clock, lookupMsMax, "finding open transactions", anySignal([outer ?? brokers.signal]), search);
   } catch (error) {
     if (outer?.aborted || !(error instanceof ClusterError)) throw error;
   }

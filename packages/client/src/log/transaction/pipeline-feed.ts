@@ -1,7 +1,7 @@
 // Passes a pipeline's fetched records to its handler, and decides when a transaction has enough.
 
 import type { Offset } from "@varve/model";
-import { sleep } from "@varve/runtime";
+import { anySignal, sleep } from "@varve/runtime";
 import type { Values } from "../../base/options/options.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { AssignedBatch, Member } from "../group/member.ts";
@@ -97,7 +97,7 @@ export class PipelineFeed implements Feed {
     const { clock } = this.#member.context.ports;
     for (let open = this.#current; open?.unfinished !== undefined; open = this.#current) {
       const leftMs = this.#attempts.retryAtMs(open.partition, open.unfinished.offset) - clock.monotonicMs();
-      const ended = AbortSignal.any([open.partition.signal, this.#member.closing]);
+      const ended = anySignal([open.partition.signal, this.#member.closing]);
       if (leftMs <= 0 || ended.aborted) return;
       await sleep(clock, Math.ceil(leftMs), ended).catch(() => {});
     }

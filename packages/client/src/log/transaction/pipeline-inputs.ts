@@ -3,6 +3,7 @@
 
 import type { Outcome, TransactionalProducer } from "@varve/api";
 import { ClusterError, type Offset, partitionKey } from "@varve/model";
+import { anySignal } from "@varve/runtime";
 import type { BrokerCall } from "../../connection/brokers/brokers.ts";
 import { offsetsPerRequest } from "../group/committer.ts";
 import type { Checkpoint } from "../group/group-options.ts";
@@ -99,7 +100,7 @@ export class PipelineInputs {
   async seekToCommitted(): Promise<void> {
     const { session } = this.#ownership;
     const topics = toTopicPartitions([...this.#progress.keys()].map(({ id }) => id));
-    const ended = AbortSignal.any([session.signal, this.#member.closing]);
+    const ended = anySignal([session.signal, this.#member.closing]);
     let committed: ReadonlyMap<string, Checkpoint>;
     try {
       const offsets = await session.call(

@@ -1,7 +1,7 @@
 // `varve.transaction`: gives each call a transactional producer, of its own id or from a pool.
 
 import { ClusterError, codecs, validateTransactionalId } from "@varve/model";
-import { Semaphore } from "@varve/runtime";
+import { anySignal, Semaphore } from "@varve/runtime";
 import { withDefaults } from "../../base/options/options.ts";
 import { abandonable } from "../../base/retries/deadline.ts";
 import { closedError } from "../../connection/brokers/brokers.ts";
@@ -59,7 +59,7 @@ export class Transactions {
     checkChoice("compression", compression, codecs);
     const { timeoutMs } = withDefaults(transactionBounds, options);
     // A derived signal keeps the listeners of many waiting calls off the shared ones.
-    const signal = AbortSignal.any(
+    const signal = anySignal(
       options.signal === undefined ? [this.#abandoned.signal] : [this.#abandoned.signal, options.signal],
     );
     signal.throwIfAborted();

@@ -1,7 +1,7 @@
 // Fills the transactions of a pipeline with state: closes what is due, merges each task's inputs by
 // time, and writes the changes. After the outcome it applies or discards them.
 
-import { sleep } from "@varve/runtime";
+import { anySignal, sleep } from "@varve/runtime";
 import type { Values } from "../../base/options/options.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { Member } from "../../log/group/member.ts";
@@ -218,7 +218,7 @@ export class StateFeed implements Feed {
     if (this.#backoff === undefined) return;
     const { task, untilMs } = this.#backoff;
     const { context, closing } = this.#member;
-    const ended = AbortSignal.any([closing, ...task.inputs.map(({ partition }) => partition.signal)]);
+    const ended = anySignal([closing, ...task.inputs.map(({ partition }) => partition.signal)]);
     const leftMs = Math.ceil(untilMs - context.ports.clock.monotonicMs());
     this.#backoff = undefined;
     if (leftMs > 0) await sleep(context.ports.clock, leftMs, ended).catch(() => {});

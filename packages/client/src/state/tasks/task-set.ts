@@ -1,7 +1,7 @@
 // Turns a member's partitions into tasks, and restores their state.
 
 import { discardedStateNote, partitionKey } from "@varve/model";
-import { Semaphore } from "@varve/runtime";
+import { anySignal, Semaphore } from "@varve/runtime";
 import { rebuildAdvice, StateError } from "../../base/errors/state-errors.ts";
 import type { Member } from "../../log/group/member.ts";
 import type { OwnedPartition } from "../../log/group/owned-partition.ts";
@@ -106,7 +106,7 @@ export class TaskSet {
    */
   restore(task: Task, store: Store | undefined): void {
     const { member, onReady } = this.#options;
-    const signal = AbortSignal.any([member.closing, ...task.inputs.map(({ partition }) => partition.signal)]);
+    const signal = anySignal([member.closing, ...task.inputs.map(({ partition }) => partition.signal)]);
     const earlier = this.#restores.get(task.partition);
     task.state = undefined;
     const run = async () => {
@@ -132,7 +132,7 @@ export class TaskSet {
     );
     this.#tasks.set(inputs[0]!, task);
     if (!task.isSource) return this.restore(task, undefined);
-    const signal = AbortSignal.any([member.closing, ...inputs.map((input) => input.signal)]);
+    const signal = anySignal([member.closing, ...inputs.map((input) => input.signal)]);
     task.isChecking = true;
     this.#checkSource(task, signal).then(
       () => {

@@ -15,7 +15,14 @@ import {
 } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, failureOf, invariant } from "@varve/model";
-import { type LimitUse, type MemoryGate, type MemoryUse, type PerEntityLimitName, sleep } from "@varve/runtime";
+import {
+  anySignal,
+  type LimitUse,
+  type MemoryGate,
+  type MemoryUse,
+  type PerEntityLimitName,
+  sleep,
+} from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../shard/index.ts";
 import {
   type DecisionContext,
@@ -176,7 +183,7 @@ export class CatalogShard {
         if (isOver()) over.abort();
       };
       history.listeners.add(onWrite);
-      await sleep(this.#options.clock, pollWaitMs, AbortSignal.any([over.signal, signal, this.signal])).catch(() => {});
+      await sleep(this.#options.clock, pollWaitMs, anySignal([over.signal, signal, this.signal])).catch(() => {});
       history.listeners.delete(onWrite);
     }
     return this.#replicated.read(() => found);

@@ -1,7 +1,7 @@
 // Joins the declarations, the stores and the senders of one node.
 
 import type { BusCaller, Gateway, ProtocolContext } from "@varve/gateway";
-import { untilAborted } from "@varve/runtime";
+import { anySignal, untilAborted } from "@varve/runtime";
 import { serveExclusiveFigures } from "../admin/queue-figures.ts";
 import type { Exchanges, HostSession, SessionOptions } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";
@@ -85,7 +85,7 @@ class NodeExchanges implements Exchanges {
     const { model, closing } = this.#node;
     try {
       await untilAborted(Promise.all(closing), signal);
-      await model.tasks.run("release the lease", (own) => model.leases.release(AbortSignal.any([signal, own])));
+      await model.tasks.run("release the lease", (own) => model.leases.release(anySignal([signal, own])));
     } catch (error) {
       // The node's fencing and the end of its lease do the same, only later.
       if (!signal.aborted && !(error instanceof ExchangeError)) throw error;

@@ -4,7 +4,7 @@
 import type { HostedTable } from "@varve/api";
 import { Cleaner, lateAcquireMs, type ProtocolContext } from "@varve/gateway";
 import { failureOf } from "@varve/model";
-import { forEachInSlices } from "@varve/runtime";
+import { anySignal, forEachInSlices } from "@varve/runtime";
 import { ExchangeError } from "../errors.ts";
 import { retryMs } from "../limits.ts";
 import { type Entry, keys, type PolicyEntry, type QueueEntry } from "./entries.ts";
@@ -43,7 +43,7 @@ class Reaper {
   constructor(model: Model, table: HostedTable) {
     this.#model = model;
     this.#table = table;
-    this.#signal = AbortSignal.any([table.signal, model.tasks.closing]);
+    this.#signal = anySignal([table.signal, model.tasks.closing]);
     const cleanerOf = (goal: string, inFlightMax: number, backoffMs: number) => {
       const failed = (error: unknown) => {
         model.tasks.warn(goal, error);
@@ -152,7 +152,7 @@ class Reaper {
     const model = this.#model;
     return model.tasks.run(policyGoal, async (signal) => {
       while (awaitsPolicy(model.state, model.state.entries.get(key)))
-        await applyPolicy(model, key, AbortSignal.any([signal, this.#table.signal]));
+        await applyPolicy(model, key, anySignal([signal, this.#table.signal]));
     });
   }
 
@@ -169,7 +169,7 @@ class Reaper {
 
   /** @param isRepeat its group is deleted once more, since an older broker may have recreated it. */
   #removeLater(key: string, isRepeat: boolean): void {
-    const remove = (signal: AbortSignal) => this.#remove(key, isRepeat, AbortSignal.any([signal, this.#table.signal]));
+    const remove = (signal: AbortSignal) => this.#remove(key, isRepeat, anySignal([signal, this.#table.signal]));
     const run = () => this.#model.tasks.run(removalGoal, remove, removalMsMax);
     this.#removals.schedule(key, run, isRepeat ? lateAcquireMs : 0);
   }

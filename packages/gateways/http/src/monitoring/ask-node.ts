@@ -1,6 +1,7 @@
 // Asks a node for figures that a page can do without.
 
 import { ClusterError } from "@varve/model";
+import { anySignal } from "@varve/runtime";
 import { withinDeadline } from "../deadline.ts";
 import { nodeResponseMs } from "./limits.ts";
 
@@ -16,7 +17,7 @@ export function askNode<Result>(
       call(within).then(resolve, reject);
     });
   // A derived signal keeps one listener per node off the caller's.
-  return withinDeadline(nodeResponseMs, "asking a node", AbortSignal.any([signal]), untilAborted).catch((error) => {
+  return withinDeadline(nodeResponseMs, "asking a node", anySignal([signal]), untilAborted).catch((error) => {
     if (error instanceof ClusterError) return undefined;
     throw error;
   });

@@ -17,6 +17,7 @@ import {
   topicName,
   valueFormat,
 } from "@varve/rest-api";
+import { anySignal } from "@varve/runtime";
 import { sendJobs } from "../admin/job-list.ts";
 import { jobsPerRequestMax, takeWaitMsMax } from "../admin/limits.ts";
 import type { App, AppContext } from "../context.ts";
@@ -88,13 +89,12 @@ export function workerRoutes(app: App, { gateway, memory, draining }: AppContext
     const from = body.from === "start" ? "earliest" : "latest";
     // Cancelling the take instead would strand the jobs that it has locked.
     caller.outlastsOutage = true;
-    using stop = firstOf([draining, caller.signal]);
     caller.signal.throwIfAborted();
     using take = await takeJobs(gateway, caller, params.queue, topic, {
       limit,
       waitMs,
       from,
-      stopWaiting: stop.signal,
+      stopWaiting: anySignal([draining, caller.signal]),
     });
     const jobs = take.jobs.map(({ location, ...job }) => ({
       receipt: encodeReceipt(location, gateway.cluster.featureLevel()),
@@ -123,20 +123,6 @@ export function workerRoutes(app: App, { gateway, memory, draining }: AppContext
       members: { failed: failed.map(({ index, code, outcome }) => ({ index, code, outcome })) },
     });
   });
-}
-
-/** `AbortSignal.any` would leave a reference in a long-lived signal for each call on Node 20. */
-function firstOf(signals: readonly AbortSignal[]): Disposable & { readonly signal: AbortSignal } {
-  const first = new AbortController();
-  const abort = () => first.abort();
-  for (const signal of signals) signal.addEventListener("abort", abort);
-  if (signals.some(({ aborted }) => aborted)) abort();
-  return {
-    signal: first.signal,
-    [Symbol.dispose]() {
-      for (const signal of signals) signal.removeEventListener("abort", abort);
-    },
-  };
 }
 
 function actionOf({ action: kind, delayMs, cause }: Static<typeof acksSchema.body>) {

@@ -3,7 +3,7 @@
 import type { CatalogApi } from "@varve/api";
 import { FairQueue } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
-import { untilAborted } from "@varve/runtime";
+import { anySignal, untilAborted } from "@varve/runtime";
 
 /** Fewer than the catalog's calls for one table, so that a write never queues behind reads. */
 export const readsMax = 48;
@@ -53,7 +53,7 @@ export class ReadLimiter {
     this.#waiting.add(holder, waiter);
     try {
       // A new signal, since Node 20 warns of more than 10 listeners.
-      await untilAborted(waiter.promise, AbortSignal.any([signal]));
+      await untilAborted(waiter.promise, anySignal([signal]));
     } catch (error) {
       if (waiter.hasTurn) this.#passTurn();
       throw error;

@@ -5,6 +5,7 @@
 import { partitionOfKey } from "@varve/client";
 import type { Gateway } from "@varve/gateway";
 import { ClusterError, failureOf, type Subject } from "@varve/model";
+import { anySignal } from "@varve/runtime";
 
 /** Format: docs/formats/mqtt-messages.md. */
 const orderService = "mqtt.retained-order";
@@ -99,7 +100,7 @@ export class RecordOrder {
     const deadline = new AbortController();
     const timer = ports.clock.setTimer(otherNodesMsMax, () => deadline.abort(timedOut));
     // A new signal for each, since Node 20 warns of more than 10 listeners.
-    const calls = nodes.map((node) => links.call(node, orderService, request, AbortSignal.any([deadline.signal])));
+    const calls = nodes.map((node) => links.call(node, orderService, request, anySignal([deadline.signal])));
     await Promise.all(calls.map((call) => call.catch(failureOf)));
     timer.cancel();
   }

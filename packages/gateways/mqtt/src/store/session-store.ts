@@ -4,7 +4,7 @@
 import type { Catalog, CatalogChange, CatalogEntry, CatalogOwner, CatalogWriteResult } from "@varve/api";
 import type { Gateway, ProtocolContext } from "@varve/gateway";
 import { ClusterError, failureOf, type NodeId } from "@varve/model";
-import { type MemoryGate, sleep, untilAborted } from "@varve/runtime";
+import { anySignal, type MemoryGate, sleep, untilAborted } from "@varve/runtime";
 import { type ClaimHolder, type ClaimHost, isSameOwner, SessionClaim } from "./claim.ts";
 import { SessionMirror } from "./session-mirror.ts";
 import { SessionWriter } from "./session-writer.ts";
@@ -136,7 +136,7 @@ export class SessionStore implements ClaimHost {
   async servingNodes(signal: AbortSignal): Promise<NodeId[]> {
     const { links } = this.#gateway;
     const nodes = links.liveNodes().toSorted((one, other) => one - other);
-    const calls = nodes.map((node) => links.call(node, handOverService, noBytes, AbortSignal.any([signal])));
+    const calls = nodes.map((node) => links.call(node, handOverService, noBytes, anySignal([signal])));
     const responses = await Promise.all(calls.map((call) => call.catch(() => undefined)));
     return nodes.filter((_, at) => responses[at] !== undefined);
   }

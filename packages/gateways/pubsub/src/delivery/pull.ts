@@ -1,5 +1,6 @@
 // Pull: responds as soon as the subscription has any message, or with none after a wait.
 
+import { anySignal } from "@varve/runtime";
 import { invalidArgument } from "../errors.ts";
 import { messagesPerKeyMax, pullWaitMs, responseBytesMax } from "../limits.ts";
 import type { Call } from "../resources/registries.ts";
@@ -26,7 +27,7 @@ export async function pull(
       lockMs: 1_000 * ackDeadlineSeconds,
       jobsPerKey: isOrdered ? messagesPerKeyMax : 1,
       waitMs: request.returnImmediately ? 0 : pullWaitMs,
-      signal: AbortSignal.any([call.signal, wait.signal]),
+      signal: anySignal([call.signal, wait.signal]),
     });
     if (call.signal.aborted) await receiver.settle(subscription, deliveries, "return");
     return deliveries;

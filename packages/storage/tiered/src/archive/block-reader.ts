@@ -6,7 +6,7 @@
 
 import { ClusterError, invariant, type Offset, type PartitionId } from "@varve/model";
 import { batchSize, lastOffsetOf, maxTimestampOf } from "@varve/record";
-import { release, retain, Semaphore, untilAborted } from "@varve/runtime";
+import { anySignal, release, retain, Semaphore, untilAborted } from "@varve/runtime";
 import type { RemoteBatches, RemoteReader, RemoteSegment, SegmentState } from "../contract.ts";
 import type { Layout } from "./layout.ts";
 import { LoadingCache } from "./loading-cache.ts";
@@ -167,7 +167,7 @@ export class BlockReader implements RemoteReader {
 
   /** A signal per load keeps the listeners of `#closed` few. */
   #loadSignal(): AbortSignal {
-    return AbortSignal.any([this.#closed]);
+    return anySignal([this.#closed]);
   }
 
   /** Never rejects: a read that needs a block meets its error itself. */

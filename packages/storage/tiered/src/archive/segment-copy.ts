@@ -1,7 +1,7 @@
 // Reads a whole segment and verifies each block: to check it, or to copy it to another topic's prefix.
 
 import type { PartitionId } from "@varve/model";
-import { release } from "@varve/runtime";
+import { anySignal, release } from "@varve/runtime";
 import { RemoteObjectError, type RemoteSegment } from "../contract.ts";
 import type { Layout } from "./layout.ts";
 import { type Block, decodeSidecar, type Sidecar } from "./sidecar.ts";
@@ -87,7 +87,7 @@ async function* readBlocks(
 ): AsyncGenerator<Uint8Array> {
   const reads: Promise<Uint8Array>[] = [];
   for (const [at, block] of blocks.entries()) {
-    const read = client.getBlock(key, block, AbortSignal.any([signal]));
+    const read = client.getBlock(key, block, anySignal([signal]));
     // Its error surfaces when its turn comes, or never.
     read.catch(() => {});
     reads.push(read);

@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import process from "node:process";
 import { brokerIdOf, type ServerConfig } from "@varve/model";
-import type { Logger } from "@varve/runtime";
+import { anySignal, type Logger } from "@varve/runtime";
 import { LogOutput, nodeLogger } from "@varve/runtime/node";
 import { ConfigError, exitCodes } from "@varve/server";
 import { generateClusterId } from "../cluster-id.ts";
@@ -47,7 +47,7 @@ export async function runBrokers(options: RunBrokersOptions, signal: AbortSignal
 }
 
 async function supervise(group: BrokerGroup, { onServing }: RunBrokersOptions, signal: AbortSignal): Promise<number> {
-  const ending = AbortSignal.any([signal, group.failed]);
+  const ending = anySignal([signal, group.failed]);
   try {
     await onServing(await group.start(ending));
   } catch (error) {

@@ -4,7 +4,7 @@
 import type { NodeApi, PeerConnection } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { callerMessage, type contract } from "@varve/proto";
-import type { Clock, MessageConnection } from "@varve/runtime";
+import { anySignal, type Clock, type MessageConnection } from "@varve/runtime";
 import { callUnary } from "../client/call-unary.ts";
 import { controllerCallMsMax, coordinationCallMsMax, forwardedCallMsMax, forwardedCallsMax } from "../limits.ts";
 import { catalogOperations } from "../operations/catalog.ts";
@@ -37,7 +37,7 @@ export function peerCalls(
     const calls = { connection, clock, timeoutMs, timeoutCode: "NETWORK_EXCEPTION" } as const;
     return async (operation, args, signal) => {
       const bytes = callerMessage.encode({ hello, content: operation.encodeRequest(args) });
-      return operation.decodeResult(await callUnary(calls, operation.path, bytes, AbortSignal.any([signal, closing])));
+      return operation.decodeResult(await callUnary(calls, operation.path, bytes, anySignal([signal, closing])));
     };
   }
 

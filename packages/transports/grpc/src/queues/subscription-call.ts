@@ -12,7 +12,14 @@ import type {
 } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { queueMethods } from "@varve/proto";
-import type { MessageConnection, OutgoingMessage, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
+import {
+  anySignal,
+  type MessageConnection,
+  type OutgoingMessage,
+  type OutgoingStream,
+  type StreamEvents,
+  type StreamStatus,
+} from "@varve/runtime";
 import { onePerItem } from "../admin/values.ts";
 import { fromStatus, toClusterError } from "../wire/status.ts";
 import { withinRequestLimits } from "./acknowledgements.ts";
@@ -155,7 +162,7 @@ export class SubscriptionCall implements JobSubscription, StreamEvents {
 
   /** A lost connection ends the subscription, so that the next one finds an upgraded broker. */
   #call<Result>(call: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
-    return call(AbortSignal.any([this.#lifetime.signal])).catch((error) => {
+    return call(anySignal([this.#lifetime.signal])).catch((error) => {
       if (error instanceof ClusterError && error.code === "NETWORK_EXCEPTION") this.#end(error);
       throw error;
     });

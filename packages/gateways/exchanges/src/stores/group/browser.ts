@@ -2,7 +2,7 @@
 
 import type { RawJobs } from "@varve/client";
 import { type Offset, offsetZero } from "@varve/model";
-import { sleep } from "@varve/runtime";
+import { anySignal, sleep } from "@varve/runtime";
 import type { Consumer, Delivery } from "../../contract.ts";
 import { ExchangeError } from "../../errors.ts";
 import type { Message } from "../../message/message.ts";
@@ -40,7 +40,7 @@ export class Browser extends SubscriberLink implements Consumer {
   constructor(options: BrowserOptions) {
     super(options);
     this.#options = options;
-    this.#signal = AbortSignal.any([options.signal, this.#leaving.signal]);
+    this.#signal = anySignal([options.signal, this.#leaving.signal]);
   }
 
   wake(): void {

@@ -2,6 +2,7 @@
 
 import process from "node:process";
 import { featureLevels, nodeOfBroker, type ServerConfig } from "@varve/model";
+import { anySignal } from "@varve/runtime";
 import type { Observed, ServingBroker, Siblings } from "@varve/server";
 import { shutdownMessage } from "../../supervisor/child-shutdown.ts";
 import { Channel } from "../channel.ts";
@@ -19,7 +20,7 @@ export interface SupervisedBroker {
 
 /** Takes over the process's signals. @param interrupted has aborted if one has arrived before. */
 export async function joinSupervisor(interrupted: AbortSignal): Promise<SupervisedBroker> {
-  const signal = AbortSignal.any([interrupted, followSupervisor()]);
+  const signal = anySignal([interrupted, followSupervisor()]);
   const probes: { observed?: Observed } = {};
   const calls: BrokerCalls = { probe: async (name) => probes.observed && probe(probes.observed, name) };
   const channel = new Channel<SupervisorCalls>(calls, (message) => void process.send!(message, () => {}));
