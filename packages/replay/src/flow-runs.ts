@@ -26,7 +26,7 @@ export class FlowRuns {
 
   /** The offset of the partition's first held record, if it has one. */
   startOf(partition: number): number | undefined {
-    return this.#runs.get(partition)?.jobs[0]!.record.offset;
+    return this.#runs.get(partition)?.jobs[0]?.record.offset;
   }
 
   /** Whether the record cannot join its partition's held records, which must therefore be taken first. */
@@ -51,7 +51,7 @@ export class FlowRuns {
 
   /** Whether the partition's held records end with their flow's last job. */
   isComplete(partition: number): boolean {
-    const node = this.#runs.get(partition)?.jobs.at(-1)!.node;
+    const node = this.#runs.get(partition)?.jobs.at(-1)?.node;
     return node !== undefined && node.index === node.size - 1;
   }
 
