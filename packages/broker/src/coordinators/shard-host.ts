@@ -3,7 +3,7 @@
 
 import type { CoordinatorAddress } from "@varve/api";
 import { type CoordinatorLog, partitionForId } from "@varve/coordinators";
-import { brokerAddress, stateTopicOf, type TopicImage } from "@varve/metadata";
+import { brokerAddress, type MetadataImage, stateTopicOf, type TopicImage } from "@varve/metadata";
 import { ClusterError, type Failure, failureOf, type ListenerId } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import {
@@ -195,11 +195,15 @@ export class ShardHost<Shard extends HostedShard> {
       const { image: before, index } = metadata;
       this.#reconcile();
       await metadata.waitImage(index + 1, this.#lifetime.signal);
-      const { brokers, topicIds, partitionCount } = metadata.image;
-      if (brokers !== before.brokers) for (const shard of this.shards()) shard.brokersChanged?.();
-      if (topicIds === before.topicIds && partitionCount === before.partitionCount) continue;
-      for (const shard of this.shards()) shard.topicsChanged?.();
+      this.#notifyShards(before, metadata.image);
     }
+  }
+
+  /** Not part of `#follow`, whose suspended frame would keep the last shard in memory after it is unloaded. */
+  #notifyShards(before: MetadataImage, { brokers, topicIds, partitionCount }: MetadataImage): void {
+    if (brokers !== before.brokers) for (const shard of this.shards()) shard.brokersChanged?.();
+    if (topicIds === before.topicIds && partitionCount === before.partitionCount) return;
+    for (const shard of this.shards()) shard.topicsChanged?.();
   }
 
   /** Starts what the metadata calls for. Timeouts and expiry must run even if no request arrives. */

@@ -32,12 +32,25 @@ export interface GroupPositions {
   idle(): GroupList;
 }
 
+interface Shard {
+  readonly groups: Groups;
+  readonly membership: Pick<Membership, "restoresOf">;
+}
+
+/**
+ * A reader may keep a list for many seconds, in which the broker can load another shard into this one's memory.
+ * So the lists hold only ids, and are empty once `signal` has aborted.
+ */
 export function groupPositions(
-  groups: Groups,
-  membership: Pick<Membership, "restoresOf">,
+  loaded: Shard,
+  signal: AbortSignal,
   { topics, offsetsRetentionMs }: Pick<DecisionContext, "topics" | "offsetsRetentionMs">,
 ): GroupPositions {
-  function positionsOf(group: Group): TopicPositions[] {
+  let shard: Shard | undefined = loaded;
+  signal.addEventListener("abort", () => {
+    shard = undefined;
+  });
+  function positionsOf(group: Group, { membership }: Shard): TopicPositions[] {
     const { groupId, offsets } = group;
     const [restore] = group.members.size === 0 ? [] : membership.restoresOf(group);
     const isInUse = subscriptionTest(group, topics);
@@ -58,16 +71,24 @@ export function groupPositions(
     }
     return positions;
   }
-  const listOf = (listed: readonly Group[]): GroupList => ({
-    *[Symbol.iterator]() {
-      for (const group of listed) yield positionsOf(group);
-    },
-  });
-  let idle = { version: -1, list: listOf([]) };
+  function listOf(listed: Iterable<Group> = []): GroupList {
+    const groupIds = Array.from(listed, ({ groupId }) => groupId);
+    return {
+      *[Symbol.iterator]() {
+        for (const groupId of groupIds) {
+          const group = shard?.groups.get(groupId);
+          if (group !== undefined) yield positionsOf(group, shard!);
+        }
+      },
+    };
+  }
+  let idle = { version: -1, list: listOf() };
   return {
-    active: () => listOf([...groups.active]),
+    active: () => listOf(shard?.groups.active),
     idle() {
-      if (idle.version !== groups.idleVersion) idle = { version: groups.idleVersion, list: listOf(groups.idle()) };
+      const groups = shard?.groups;
+      if (groups !== undefined && idle.version !== groups.idleVersion)
+        idle = { version: groups.idleVersion, list: listOf(groups.idle()) };
       return idle.list;
     },
   };

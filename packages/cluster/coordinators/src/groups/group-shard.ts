@@ -101,7 +101,7 @@ export class GroupShard {
       classicGroup: (groupId) => this.#classic.get(groupId),
       removeAllMembers: (groupId) => this.#removeAllMembers(groupId),
     });
-    this.positions = groupPositions(store.state, this.#membership, options);
+    this.positions = groupPositions({ groups: store.state, membership: this.#membership }, store.signal, options);
     this.#sweeps = new GroupSweeps({ ...options, store, context, membership: this.#membership });
   }
 

@@ -143,3 +143,14 @@ test(
     expect(groupIds(positions.idle())).toEqual([]);
   }),
 );
+
+test(
+  "a list of groups lets go of them when the shard closes",
+  withShard(async (rig) => {
+    await commit(rig, "manual", 1);
+    const idle = rig.shard.positions.idle();
+    expect([...idle]).toHaveLength(1);
+    rig.shard.close("deposed");
+    expect([...idle]).toEqual([]);
+  }),
+);
