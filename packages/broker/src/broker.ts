@@ -15,6 +15,7 @@ import { LimitMonitor } from "./budget/limit-monitor.ts";
 import { MemoryMonitor } from "./budget/memory-monitor.ts";
 import { MetadataMemory } from "./budget/metadata-memory.ts";
 import { reportProducerState } from "./budget/producer-state.ts";
+import { SegmentMemory } from "./budget/segment-memory.ts";
 import { createCatalog } from "./catalog/catalog.ts";
 import { clientApi } from "./client-api.ts";
 import type { BrokerCluster } from "./cluster.ts";
@@ -230,6 +231,7 @@ export function createBroker(
     },
     backlogRejection: (partition, batch) =>
       queues.backlogs.rejectionOf(partition) ?? (batch && queues.capacity.rejectionOf(partition, batch)),
+    segmentMemory: new SegmentMemory(clock, partitions, memory.budget),
     restores: restoreApi({ nodeId, metadata, archive, clock, logger, closed: lifetime.signal }),
     health: new HealthSources(nodeId, clock),
     memory: memory.budget,

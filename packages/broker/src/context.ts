@@ -7,6 +7,7 @@ import type { Partition } from "@varve/partition";
 import type { Clock, Counter, Disk, LimitWatcher, Metrics, StateMemory } from "@varve/runtime";
 import type { MemoryBudget } from "./budget/memory-budget.ts";
 import type { MetadataChanges } from "./budget/metadata-memory.ts";
+import type { SegmentMemory } from "./budget/segment-memory.ts";
 import type { ShardLoads } from "./budget/shard-loads.ts";
 import type { ControllerLink } from "./controller-link/controller-link.ts";
 import type { PeerLinks } from "./coordinators/peer-links.ts";
@@ -74,6 +75,7 @@ export interface BrokerContext {
   readonly tiering: Tiering;
   /** Why the partition rejects all writes, or this batch, for the sake of a queue's backlog, if it does. */
   backlogRejection(partition: Partition, batch?: Uint8Array): Failure | undefined;
+  readonly segmentMemory: Pick<SegmentMemory, "rejectionOf">;
   readonly restores: RestoreApi;
   readonly commitHolds: Pick<BackupApi, "holdCommits" | "releaseCommits">;
   readonly mirrors: MirrorApi;

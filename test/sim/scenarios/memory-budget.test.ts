@@ -76,6 +76,25 @@ test("topics are rejected before they are created, and only those that do not fi
   expect(await findings("memory-budget")).toEqual([]);
 });
 
+test("small segments are rejected in the end, while other topics and larger segments take writes", async () => {
+  await setBudget(400_000);
+  await stage.run(admin.createTopic({ name: "aged", partitions: 1, config: { "segment.bytes": 4_096 } }));
+  const send = (topic: string) => varve.send(topic, { value: "x".repeat(3_000) });
+  const { error } = await fill(() => send("aged"));
+  expect(error).toMatchObject(noMemory("another segment of aged-0.*segment.bytes"));
+  expect(fillRatio()).toBeLessThan(1.15);
+  expect((await findings("largest-holders"))[0]!.what).toContain('topic "aged"');
+  await stage.run(send("orders"));
+  await stage.run(admin.alterConfigs("aged", { set: { "segment.bytes": 1_048_576 } }));
+  await stage.settle();
+  const { offset } = await stage.run(send("aged"));
+  await stage.run(admin.deleteRecords("aged", [{ partition: 0, before: offset }]));
+  await world.runFor(3_000);
+  expect(metric(1, "varve_memory_state_bytes", { owner: "segments" })).toBe(0);
+  await stage.run(admin.deleteTopic("aged"));
+  await stage.settle();
+});
+
 test("new transactional ids are rejected until old ones expire, and a known id still commits", async () => {
   await setBudget(400_000);
   const commit = (id: string) => varve.transaction((tx) => tx.send("orders", { value: "v", partition: 0 }), { id });

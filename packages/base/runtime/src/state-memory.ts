@@ -10,6 +10,7 @@ export const memoryOwners = [
   "queues",
   "catalog",
   "metadata",
+  "segments",
   "gateways",
   "clients",
 ] as const;

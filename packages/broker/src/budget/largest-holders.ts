@@ -5,6 +5,8 @@ import { type Clock, forEachInSlices, type Holder, TopList } from "@varve/runtim
 import { type LocalFinding, sourceMsMax } from "../health/health-sources.ts";
 
 const namedHoldersMax = 3;
+/** An entity may hold memory in several places, as a queue does at its leaders and its coordinator. */
+const mergedHoldersMax = 64;
 
 /** The searches of one health source. They share a deadline, since a late source contributes nothing. */
 export class HolderSearch {
@@ -25,7 +27,7 @@ export class HolderSearch {
     holders: Iterable<Holder>,
     amountText: (amount: number) => string,
   ): Promise<LocalFinding[]> {
-    const top = new TopList<Holder>(namedHoldersMax, (one, other) => other.amount - one.amount);
+    const top = new TopList<Holder>(mergedHoldersMax, largerFirst);
     let count = 0;
     const visit = (holder: Holder) => {
       count += 1;
@@ -33,11 +35,21 @@ export class HolderSearch {
     };
     const isLate = () => this.#clock.monotonicMs() > this.#endMs;
     await forEachInSlices(this.#clock, holders, visit, isLate);
-    const largest = top.sorted();
+    const parts = top.sorted();
+    const merged = Array.from(Map.groupBy(parts, ({ name }) => name).values(), (same) => ({
+      ...same[0]!,
+      amount: same.reduce((sum, { amount }) => sum + amount, 0),
+    }));
+    count -= parts.length - merged.length;
+    const largest = merged.sort(largerFirst).slice(0, namedHoldersMax);
     if (largest.length === 0) return [];
     const names = largest.map(({ name, amount }) => `${name} (${amountText(amount)})`).join(", ");
     const what = `the largest holders of ${subject.text}, among ${isLate() ? "the first " : ""}${count}: ${names}`;
     const resources = [...(subject.resources ?? []), ...largest.flatMap(({ resource }) => resource ?? [])];
     return [{ kind: "largest-holders", severity: "warning", what, next: subject.remedy, resources }];
   }
+}
+
+function largerFirst(one: Holder, other: Holder): number {
+  return other.amount - one.amount;
 }

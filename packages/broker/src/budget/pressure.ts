@@ -29,6 +29,7 @@ const remedies: Readonly<Record<MemoryOwner, string>> = {
   queues: "finish or purge waiting jobs, or delete unused queues with `varve queue rm`",
   catalog: "delete unused schedules, schemas, retained messages, sessions or declarations",
   metadata: "delete unused topics with `varve topic rm`, or unused users and ACLs",
+  segments: "delete old records with a lower retention.ms, and give their topics a larger segment.bytes and segment.ms",
   gateways: "close unused connections and subscriptions",
   clients: "close unused clients, or spread them over more brokers",
 };

@@ -222,7 +222,11 @@ function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Fail
   if (failure === undefined) {
     const rejection = context.logs.rejectionOf(writeClassOf(context, entry));
     if (rejection !== undefined) return { ...rejection, details: { reason: "disk-full" } };
-    return context.backlogRejection(target.partition, entry.batch) ?? target;
+    return (
+      context.backlogRejection(target.partition, entry.batch) ??
+      context.segmentMemory.rejectionOf(target.partition, entry.batch.length) ??
+      target
+    );
   }
   // When a laptop wakes, the producer's clock has leapt too. Its retry comes after the nodes have confirmed that.
   if (failure.code === "INVALID_TIMESTAMP" && context.clock.hasPendingLeap)

@@ -116,6 +116,10 @@ export interface PartitionLog {
   readonly byteLength: number;
   /** The first segment with records. Deleting records frees space only once the log start reaches its end. */
   readonly oldestSegment: { readonly end: Offset; readonly bytes: number };
+  /** The number of local segments, with the active one. */
+  readonly segmentCount: number;
+  /** Whether a batch of this size would start a new segment. */
+  wouldRoll(batchBytes: number): boolean;
   /** The newest leader epoch with records here, and its first offset; undefined in an empty log. */
   readonly latestEpoch: { readonly epoch: number; readonly startOffset: Offset } | undefined;
 

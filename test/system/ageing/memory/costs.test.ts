@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { grpcConnections, grpcStreams, httpConnections, kafkaConnections } from "./client-kinds.ts";
 import { groups, producers, transactionalIds } from "./coordinator-kinds.ts";
 import { fill, type Kind } from "./kind.ts";
-import { acls, partitions, schedules, topicSettings, topics, users } from "./metadata-kinds.ts";
+import { acls, partitions, schedules, segments, topicSettings, topics, users } from "./metadata-kinds.ts";
 import { connections, retainedMessages, subscriptions } from "./mqtt-kinds.ts";
 import { jobs, queues } from "./queue-kinds.ts";
 import { startSmallCluster } from "./small-cluster.ts";
@@ -21,6 +21,7 @@ const samples: [Kind, number, number?][] = [
   [retainedMessages, 100, 50],
   [partitions, 8],
   [topics, 400],
+  [segments, 80],
   [topicSettings, 100],
   [users, 50, 40],
   [acls, 150, 80],

@@ -42,6 +42,31 @@ export const topicSettings = topicKind("topic settings", 1, {
   "follower.replication.throttled.replicas": throttled,
 });
 
+/** Each record starts a segment. */
+export const segments: Kind = {
+  name: "segments",
+  remedy: "segment.bytes",
+  async open(cluster) {
+    const { varve } = cluster;
+    const { name: topic, ids } = await createTopic(cluster, 10);
+    await varve.admin.alterConfigs(topic, { set: { "segment.bytes": 4_096, durability: "replicated" } });
+    const records = numbers(100).map((at) => ({ partition: at % ids.length, value: new Uint8Array(2_100) }));
+    const producer = varve.producer({ batchBytes: 2_048 });
+    return {
+      entities: records.length,
+      depth: 1,
+      add: () => Promise.all(records.map((record) => producer.send(topic, record))),
+      async verify(names) {
+        const ends = await varve.admin.listOffsets(topic, "latest");
+        expect(ends.reduce((sum, { offset }) => sum + offset!, 0)).toBeGreaterThanOrEqual(
+          names.length * records.length,
+        );
+      },
+      free: () => varve.admin.deleteTopic(topic),
+    };
+  },
+};
+
 const batchLength = 100;
 /** The names of one addition's users or ACLs. */
 const namesOf = (name: string, isLarge: boolean) =>

@@ -130,6 +130,14 @@ export class JournaledLog implements PartitionLog {
     return this.segments.oldestSegment;
   }
 
+  get segmentCount(): number {
+    return this.segments.segmentCount;
+  }
+
+  wouldRoll(batchBytes: number): boolean {
+    return this.segments.mustRoll(batchBytes, this.#options.clock.wallMs());
+  }
+
   get isStalled(): boolean {
     return this.#changes.blockedBy !== undefined || !this.#changes.locks.end.isFree || this.#reads.areStalled;
   }

@@ -62,6 +62,10 @@ class DiskSegmentedLog implements SegmentedLog {
   get position(): LogPosition {
     return this.#state.position;
   }
+  get segmentCount(): number {
+    return this.#state.closed.length + 1;
+  }
+
   get oldestSegment(): { readonly end: Offset; readonly bytes: number } {
     const { closed, active, logStart } = this.#state;
     const { end, bytes } = closed.find((segment) => segment.end > logStart) ?? active;

@@ -33,6 +33,8 @@ export interface SegmentedLog {
   readonly position: LogPosition;
   /** See `PartitionLog.oldestSegment`. */
   readonly oldestSegment: { readonly end: Offset; readonly bytes: number };
+  /** See `PartitionLog.segmentCount`. */
+  readonly segmentCount: number;
   /** Bytes of all segments. */
   readonly byteLength: number;
   readonly latestEpoch: { readonly epoch: number; readonly startOffset: Offset } | undefined;
