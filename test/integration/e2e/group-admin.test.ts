@@ -84,3 +84,27 @@ test("a malformed target is rejected", () =>
       await expect(groups.seek("billing", to as never)).rejects.toMatchObject({ code: "INVALID_CONFIG" });
     }
   }));
+
+test("a seek to the end stops before an open transaction, so the group gets all of it", () =>
+  withGroup(async (varve, cluster) => {
+    await varve.transaction(async (tx) => {
+      await tx.send("orders", { value: "debit" });
+      for (const to of ["latest", { timestamp: cluster.now() + 1_000 }] as const)
+        expect((await varve.admin.groups.seek("billing", to)).partitions).toMatchObject([{ offset: 10, end: 11 }]);
+      await tx.send("orders", { value: "credit" });
+    });
+    const read = varve.consume("orders", { group: "billing", until: "end" });
+    expect(await Array.fromAsync(read, (record) => record.text())).toEqual(["debit", "credit"]);
+  }));
+
+test("a copy of a group reads the partitions that were added after the group's last commit", () =>
+  withGroup(async (varve) => {
+    await varve.admin.createPartitions("orders", 3);
+    await varve.send(
+      "orders",
+      [1, 2].map((partition) => ({ partition, value: "added" })),
+    );
+    await varve.admin.groups.seek("renamed", { group: "billing" });
+    expect((await varve.admin.groups.lag("renamed")).lag).toBe(8);
+    expect(await Array.fromAsync(varve.consume("orders", { group: "renamed", until: "end" }))).toHaveLength(8);
+  }));

@@ -65,16 +65,13 @@ export async function planSeek(
       throw new ClusterError("GROUP_ID_NOT_FOUND", `group ${groupId} does not exist; name a topic to create it`);
     throw new ClusterError("INVALID_CONFIG", `no topic of group ${groupId} is selected; name the topics to seek`);
   }
-  const selected = select(
-    partitionsOf(await describeTopics(context, topics, "throw", signal)),
-    listed,
-    options.partitions,
-  );
-  const ranges = await rangesOf(context, selected, signal);
+  const all = partitionsOf(await describeTopics(context, topics, "throw", signal));
+  const unread = typeof to === "object" && "group" in to ? unreadPartitions(all, listed!) : [];
+  const ranges = await rangesOf(context, select(all, listed && [...listed, ...unread], options.partitions), signal);
   const targets = byPartition(listed ?? (await positionOffsets(context, to, ranges, signal)));
   const commits = byPartition(committed);
   const partitions = ranges.map((range) => {
-    const { offset: requested, metadata = "" } = targets.get(keyOf(range))!;
+    const { offset: requested, metadata = "" } = targets.get(keyOf(range)) ?? { offset: range.start };
     const offset = Math.min(range.end, Math.max(range.start, requested)) as Offset;
     // Metadata describes one position, so it does not follow a clamped offset.
     return {
@@ -110,6 +107,15 @@ async function listedOffsets(
   return offsets;
 }
 
+/**
+ * The partitions of a group's topics in which it has no offset, as after a topic has grown. That group reads them
+ * from their start, but its copy would start at its `from` option.
+ */
+function unreadPartitions(all: readonly TopicPartition[], offsets: readonly SeekOffset[]): readonly TopicPartition[] {
+  const [topics, read] = [new Set(offsets.map(({ topic }) => topic)), byPartition(offsets)];
+  return all.filter((item) => topics.has(item.topic) && !read.has(keyOf(item)));
+}
+
 async function positionOffsets(
   context: ClientContext,
   to: SeekTarget,
@@ -117,16 +123,23 @@ async function positionOffsets(
   signal: AbortSignal | undefined,
 ): Promise<readonly SeekOffset[]> {
   if (typeof to === "object" && "offset" in to) return ranges.map((range) => ({ ...range, offset: to.offset }));
-  if (typeof to === "object" && "timestamp" in to) {
-    // The ends were read before this search, so falling back to them skips no newer record.
-    const found = await listPositions(
-      context,
-      ranges.map((range) => ({ ...range, position: to })),
-      signal,
-    );
-    return ranges.map((range, at) => ({ ...range, offset: found[at]!.offset ?? range.end }));
-  }
-  return ranges.map((range) => ({ ...range, offset: to === "earliest" ? range.start : range.end }));
+  if (to === "earliest") return ranges.map((range) => ({ ...range, offset: range.start }));
+  // Past the first record of an open transaction, the group would get only a part of it.
+  const ends = await listPositions(
+    context,
+    ranges.map((range) => ({ ...range, position: "latest", isolation: "read-committed" })),
+    signal,
+  );
+  // The ends are read before this search, so falling back to them skips no newer record.
+  const found =
+    typeof to === "object" && "timestamp" in to
+      ? await listPositions(
+          context,
+          ranges.map((range) => ({ ...range, position: to })),
+          signal,
+        )
+      : [];
+  return ranges.map((range, at) => ({ ...range, offset: found[at]?.offset ?? Math.min(ends[at]!.offset!, range.end) }));
 }
 
 /** The partitions to move. @throws {ClusterError} if one does not exist, or a topic has none to move. */
