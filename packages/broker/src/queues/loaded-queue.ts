@@ -133,6 +133,7 @@ export class LoadedQueue {
     this.capacity = new QueueCapacity(place, this.jobs, {
       clock,
       gate: memory.gate("queues"),
+      freeBytes: () => Math.min(...memory.current.forecasts.map((node) => node.budgetBytes - node.usedBytes)),
       unread: this.unread,
       lastServedMs: () => Math.max(this.lastServedMs, loadedMs),
       isThrottled: options.isThrottled,
@@ -166,6 +167,7 @@ export class LoadedQueue {
     const stopListening = partition.onChange(() => {
       // The wait for the next write starts as soon as a record arrives, even before its job is delivered.
       if (this.#reservation.isOpen) this.#storeSoon();
+      if (this.jobs.hasBlocked) this.#context.capacity.update(this.capacity);
       this.wakeNext();
       this.#background.start();
     });

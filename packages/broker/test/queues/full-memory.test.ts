@@ -4,7 +4,7 @@ import { queueLimits } from "@varve/coordinators";
 import { featureLevels } from "@varve/model";
 import { afterEach, expect, test, vi } from "vitest";
 import { orders, signal } from "../broker-rig.ts";
-import { controllerWith, withQueues } from "./queue-rig.ts";
+import { controllerWith, newEpoch, withQueues } from "./queue-rig.ts";
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -36,6 +36,49 @@ test("a large queue delivers another key's job behind a stuck key's backlog, alt
         await rig.send([{ key: round, value: round }]);
         expect(await rig.values()).toEqual([round]);
       }
+    },
+    { controller: controllerWith(1, featureLevels.packedJobs) },
+  ));
+
+const jobsOfKeys = (rounds) => Array.from({ length: 50 * rounds }, (_, at) => ({ key: `k${at % 50}` }));
+
+/** Postpones the first jobs of 50 keys, and leaves `freeBytes` of the budget. */
+async function postponeKeys(rig, rounds, freeBytes) {
+  vi.spyOn(queueLimits, "guaranteedBlocks", "get").mockReturnValue(0);
+  vi.spyOn(queueLimits, "smallQueueBytesMax", "get").mockReturnValue(16_000);
+  vi.spyOn(queueLimits, "blockedJobsMax", "get").mockReturnValue(100);
+  await rig.configure({ "share.order": "key" });
+  await rig.send(jobsOfKeys(rounds));
+  expect(await rig.values()).toHaveLength(50);
+  await rig.ack(0, "postpone", { lastOffset: 49, delayMs: 3_600_000 });
+  const { memory } = rig.broker;
+  const heapBytes = memory.summary().budgetBytes - memory.use().heapBytes - freeBytes;
+  memory.add("queues", { use: () => ({ heapBytes }) });
+  await rig.sleep(6_000);
+}
+
+test("a full queue rejects the jobs of postponed keys, also under a new leader, and runs those of other keys", () =>
+  withQueues(
+    async (rig) => {
+      await postponeKeys(rig, 4, -100_000);
+      const advice = /stuck keys.*varve job retry g.*the 150 jobs that wait for their keys/;
+      await expect(rig.send([{ key: "k7" }])).rejects.toThrow(advice);
+      await rig.commit(newEpoch(orders, 1));
+      await rig.sleep(6_000);
+      await expect(rig.send([{ key: "k7" }])).rejects.toThrow("is full");
+      await rig.send([{ key: "fresh", value: "fresh" }]);
+      expect(await rig.values({ maxWaitMs: 1_000 })).toEqual(["fresh"]);
+    },
+    { controller: controllerWith(1, featureLevels.packedJobs) },
+  ));
+
+test("a queue rejects the jobs of postponed keys once its unread ones would fill the budget", () =>
+  withQueues(
+    async (rig) => {
+      await postponeKeys(rig, 4, 150_000);
+      await rig.send([...jobsOfKeys(240), { key: "fresh", value: "fresh" }]);
+      await expect(rig.send([{ key: "k7" }])).rejects.toThrow("is full");
+      expect(await rig.values({ maxWaitMs: 1_000 })).toEqual(["fresh"]);
     },
     { controller: controllerWith(1, featureLevels.packedJobs) },
   ));

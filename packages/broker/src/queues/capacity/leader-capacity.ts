@@ -76,7 +76,7 @@ export class LeaderCapacity {
         const headers = reader.headers();
         const { isDelayed } = toJob({ offset, count: 1, timestamp, keyHash: 0, rules: headers }, Infinity, nowMs);
         const record = { offset, timestamp, key, value, headers };
-        const isStalled = key !== null && jobs.hasBacklogs && queue.isStalled(hashBytes(key));
+        const isStalled = key !== null && queue.isStalled(hashBytes(key));
         if ((isDelayed || isStalled || rejected === "all") && matches?.(record) !== false) return true;
       }
     } catch (error) {

@@ -13,17 +13,21 @@ import {
 import { commandAdvice } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { Clock, MemoryGate, MemoryUse } from "@varve/runtime";
+import { BlockedForecast } from "./blocked-forecast.ts";
 
 /** The members of `QueuePlace` that say which queue partition this is, and whether it is still loaded. */
 interface Place {
   readonly groupId: string;
   readonly partition: Partition;
+  readonly leadership: { readonly lastStableOffset: number };
   readonly signal: AbortSignal;
 }
 
 export interface QueueCapacityOptions {
   readonly clock: Clock;
   readonly gate: MemoryGate;
+  /** How much more state fits into the node's memory budget. */
+  freeBytes(): number;
   /** The delayed jobs that the queue has accepted but not read. */
   readonly unread: { readonly cost: Readonly<UnreadCost> };
   /** When a job was last locked, or else the queue was loaded, in monotonic time. */
@@ -40,7 +44,7 @@ type SpaceStage = (typeof spaceStages)[number];
 
 /** An overfull queue is stalled if none of its jobs starts or falls due for this long. */
 const stallMs = 60_000;
-/** A key with a packed backlog is stalled if none of its jobs has started for this long. */
+/** A key is stalled if its packed backlog has not moved for this long, or its first job is delayed for longer. */
 const keyStallMs = 10_000;
 /** The most due jobs that are unpacked at a time while the node is short of memory. */
 const dueJobsMaxWhenFull = 65_536;
@@ -60,6 +64,7 @@ export class QueueCapacity {
   /** How full the coordinator was for this queue at the last state write. */
   coordinatorFill = 0;
   readonly #options: QueueCapacityOptions;
+  readonly #forecast: BlockedForecast;
   #memoryFill = 0;
   /** The memory of the jobs that the queue has read. */
   #readBytes = 0;
@@ -70,6 +75,7 @@ export class QueueCapacity {
     this.place = place;
     this.jobs = jobs;
     this.#options = options;
+    this.#forecast = new BlockedForecast(jobs);
   }
 
   /** The blocked and delayed jobs that are not packed, or will not be once they are read. */
@@ -115,9 +121,10 @@ export class QueueCapacity {
     return (isWorking || jobs.hasCandidates(now)) && delayed < overfullJobs() ? "delayed" : "all";
   }
 
-  /** Whether the key has a long backlog that does not move, although the queue does not lack workers. */
+  /** Whether the key's jobs do not move, although the queue does not lack workers. */
   isStalled(keyHash: number): boolean {
     const now = this.#now;
+    if (this.jobs.heldUntilMs(keyHash) - now.wallMs >= keyStallMs) return true;
     if (now.wallMs - this.jobs.stalledSinceMs(keyHash) < keyStallMs) return false;
     return !this.jobs.hasCandidates(now) || now.monotonicMs - this.#options.lastServedMs() < keyStallMs;
   }
@@ -126,14 +133,17 @@ export class QueueCapacity {
     const { fill, rejected } = this;
     if (fill < queueFills.warns) return undefined;
     const { groupId, partition } = this.place;
-    const kinds = this.jobs.hasBacklogs ? "delayed jobs and the jobs of paused or stuck keys" : "delayed jobs";
+    const { hasBacklogs, hasBlocked } = this.jobs;
+    const kinds = hasBacklogs || hasBlocked ? "delayed jobs and the jobs of paused or stuck keys" : "delayed jobs";
     const queue = `queue ${groupId} in ${partition.topicName}-${partition.id.partition}`;
-    const resume = this.jobs.hasBlocked ? "resume paused keys, " : "";
+    const resume = hasBlocked ? "resume paused keys, " : "";
+    const unblock = this.#adviceForBlocked;
+    const purge = (...flags: string[]) => commandAdvice("queue purge", groupId, ...flags);
     if (rejected === "all" && this.#isOutOfMemory) {
       return {
         kind: "out-of-memory",
         what: `${queue} is full, so it reads no more jobs and rejects new ones: ${this.#spaceCause}`,
-        next: `give the brokers more memory, ${resume}or drop its delayed jobs with ${commandAdvice("queue purge", groupId, "--state", "delayed")}`,
+        next: `give the brokers more memory, ${unblock ?? `${resume}or drop its delayed jobs with ${purge("--state", "delayed")}`}`,
       };
     }
     const effect = {
@@ -144,16 +154,18 @@ export class QueueCapacity {
     return {
       kind: rejected === "none" ? "nearly-full" : "full",
       what: `${queue} ${effect}: ${this.#causeOf(fill)}`,
-      next: `let workers finish its jobs, ${resume}cancel some, or drop them with ${commandAdvice("queue purge", groupId)}`,
+      next: unblock ?? `let workers finish its jobs, ${resume}cancel some, or drop them with ${purge()}`,
     };
   }
 
   /** Samples the node's memory. @param use the queue's current `memory`. */
   update(use: Required<MemoryUse>): void {
-    const { gate, unread } = this.#options;
+    const { gate, unread, freeBytes } = this.#options;
     const bytes = use.heapBytes + use.bufferBytes;
     this.#readBytes = bytes - unread.cost.heapBytes - unread.cost.bufferBytes;
-    this.#memoryFill = this.#hasFewBlocks ? 0 : memoryFillOf(gate, bytes);
+    const blockedBytes = this.#forecast.update(this.place.leadership.lastStableOffset);
+    const forecastFill = blockedBytes > 0 && blockedBytes > freeBytes() ? queueFills.rejectsDelayed : 0;
+    this.#memoryFill = this.#hasFewBlocks ? 0 : Math.max(memoryFillOf(gate, bytes), forecastFill);
     const spaceFill = this.#spaceFill;
     for (const stage of spaceStages)
       if (spaceFill < queueFills[stage] || this.#grantedBytes[stage] === undefined) this.#grantedBytes[stage] = bytes;
@@ -202,6 +214,16 @@ export class QueueCapacity {
 
   get #isThrottled(): boolean {
     return this.#options.isThrottled() && this.jobs.counts.blocks >= queueLimits.guaranteedBlocks / 2;
+  }
+
+  /** What to do if most jobs wait for keys that no worker is running, so that more workers would not help. */
+  get #adviceForBlocked(): string | undefined {
+    const { jobs, blocked, blockedKeys, locked } = this.jobs.counts;
+    if (2 * blocked <= jobs || 2 * locked >= blockedKeys) return undefined;
+    const { groupId } = this.place;
+    const retry = `make the delayed first jobs of its keys due with ${commandAdvice("job retry", groupId)}`;
+    const purge = commandAdvice("queue purge", groupId, "--state", "blocked");
+    return `${retry}, resume paused keys, or drop the ${blocked} jobs that wait for their keys with ${purge}`;
   }
 
   #causeOf(fill: number): string {

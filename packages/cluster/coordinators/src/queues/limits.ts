@@ -28,9 +28,9 @@ export const queueLimits = {
   blockedJobsMax: 100_000,
   /**
    * The further jobs of a key are packed once this many wait for that key, if the partition has
-   * `blockedJobsMax` blocked jobs or is short of memory.
+   * `blockedJobsMax` blocked jobs or is short of memory. A backlog takes about as much memory as this many jobs.
    */
-  keyLineMax: 64,
+  keyLineMax: 8,
   /** A leader counts the delayed jobs in its unread records once this many of those records are uncounted. */
   uncountedRecordsMax: 4_096,
   /**

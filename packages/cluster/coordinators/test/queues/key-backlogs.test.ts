@@ -3,6 +3,7 @@
 import { Random } from "@varve/sim";
 import { beforeEach, expect, test, vi } from "vitest";
 import { hashText, queueLimits } from "../../src/queues/index.ts";
+import { BlockQueue } from "../../src/queues/partition/block-queue.ts";
 import { StoredQueue, settingsOf } from "./stored-queue.ts";
 
 const ordered = { "share.order": "key", "share.retry.backoff.ms": 200 };
@@ -159,4 +160,39 @@ test("random histories of an ordered queue are the same with and without packed 
     }
   }
   expect(stepsWithBacklogs).toBeGreaterThan(300);
+});
+
+test("a block queue returns its numbers in ascending order, however they were pushed", () => {
+  const random = new Random(1);
+  const blocks = new BlockQueue();
+  const expected = new Set<number>();
+  for (let step = 0, last = 0; step < 5_000; step += 1) {
+    if (random.below(100) < (step % 1_000 < 500 ? 70 : 20)) {
+      last += random.pick([1, 127, 128, 20_000, 2 ** 33]);
+      const block = random.below(10) === 0 ? Math.floor(last / 3) : last;
+      if (!expected.has(block)) blocks.push(block);
+      expected.add(block);
+    } else {
+      const first = expected.size === 0 ? undefined : Math.min(...expected);
+      expect(blocks.pop()).toBe(first);
+      expected.delete(first);
+    }
+  }
+});
+
+test("the short backlogs of many postponed keys are packed, and run in order afterwards", () => {
+  vi.restoreAllMocks();
+  const queue = new StoredQueue(ordered, { isPacked: true });
+  queue.jobs.packing.blockedJobsMax = 0;
+  const addRound = () => queue.append(...range(300).map((key) => ({ keyHash: key + 1 })));
+  addRound();
+  for (const offset of queue.acquire("w", 300)) queue.acknowledge("w", offset, { kind: "postpone", delayMs: 60_000 });
+  const bytes = range(20).map(() => {
+    addRound();
+    expect(queue.acquire("w", 1)).toEqual([]);
+    return queue.jobs.memory.heapBytes + queue.jobs.memory.bufferBytes;
+  });
+  expect((bytes[19] - bytes[9]) / 3_000).toBeLessThan(8);
+  queue.nowMs += 60_000;
+  expect(drain(queue)).toEqual(range(6_300));
 });

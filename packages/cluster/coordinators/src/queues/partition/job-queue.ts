@@ -134,6 +134,12 @@ export class JobQueue {
     return this.#index.backlogs.stalledSinceMs(keyHash);
   }
 
+  /** The Unix time until which a key's jobs wait for the postponement or backoff of its first job; 0 if they do not. */
+  heldUntilMs(keyHash: number): number {
+    const first = this.#index.firstOfKey(keyHash);
+    return first?.state === "delayed" ? first.dueMs : 0;
+  }
+
   get canLock(): boolean {
     return this.#locksLeft > 0 && !this.#store.keyWindow.isFull;
   }

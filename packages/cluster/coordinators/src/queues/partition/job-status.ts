@@ -21,6 +21,10 @@ export interface JobCounts {
   readonly waiting: number;
   /** The delayed jobs that are not packed. */
   readonly delayed: number;
+  /** The blocked jobs, packed or not. */
+  readonly blocked: number;
+  /** A lower bound on the keys that have blocked jobs. */
+  readonly blockedKeys: number;
   readonly locked: number;
   readonly dead: number;
   /** An upper bound on the stored blocks that the jobs take. */
@@ -36,6 +40,8 @@ export function countsOf({ index, packed, keyWindow }: JobStore): JobCounts {
     indexed: table.size,
     waiting: index.delayedCount + index.blockedCount,
     delayed: index.delayedCount,
+    blocked: index.blockedCount + packed.blockedCount,
+    blockedKeys: Math.max(index.keys.order?.waitingKeys ?? 0, index.backlogs.keyCount),
     locked: index.locks.size,
     dead: index.dead.size,
     blocks: table.blockCount + packed.blockCount,
@@ -52,8 +58,7 @@ export const heapBytesOf = {
   key: 450,
   packedBlock: 350,
   logEntry: 30,
-  backlog: 700,
-  backlogBlock: 24,
+  backlog: 560,
 } as const;
 
 export function memoryOf({ index, packed, keyWindow, finished }: JobStore): Required<MemoryUse> {
@@ -65,7 +70,7 @@ export function memoryOf({ index, packed, keyWindow, finished }: JobStore): Requ
     heapBytesOf.key * (index.keys.order?.waitingKeys ?? 0) +
     heapBytesOf.packedBlock * packed.blockCount +
     heapBytesOf.backlog * index.backlogs.size +
-    heapBytesOf.backlogBlock * index.backlogs.blockEntries +
+    index.backlogs.blockBytes +
     heapBytesOf.logEntry * (keyWindow.log.size + finished.log.size);
   return { heapBytes, bufferBytes: packed.bytes };
 }

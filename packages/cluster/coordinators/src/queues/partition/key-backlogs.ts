@@ -1,8 +1,8 @@
-// The long backlogs of record keys. Their jobs are packed, so that a paused or stuck key does not fill the
+// The backlogs of record keys. Their jobs are packed, so that a paused or stuck key does not fill the
 // queue and keep it from reading the jobs of other keys.
 
+import { BlockQueue } from "./block-queue.ts";
 import { blockOf, type Job } from "./job-table.ts";
-import { OffsetHeap } from "./offset-heap.ts";
 
 /**
  * The packed jobs of one key and one priority. Invariant: the job at `frontOffset` is in the index, was never
@@ -13,7 +13,7 @@ export interface Backlog {
   readonly priority: number;
   frontOffset: number;
   /** The numbers of the blocks that have its jobs. Entries may be stale or repeated. */
-  readonly blocks: OffsetHeap;
+  readonly blocks: BlockQueue;
   lastBlock: number;
 }
 
@@ -24,14 +24,15 @@ export interface Backlog {
 export type Refill = (backlog: Backlog, isOptional: boolean) => void;
 
 interface BackedUpKey {
-  readonly byPriority: Map<number, Backlog>;
+  /** One for each priority. */
+  backlogs: readonly Backlog[];
   /** The Unix time at which a job of the key was last locked, or else its backlog began. */
   servedMs: number;
 }
 
 export class KeyBacklogs {
-  /** The number of entries in all `Backlog.blocks`. */
-  blockEntries = 0;
+  /** The approximate heap of the entries in all `Backlog.blocks`. */
+  blockBytes = 0;
   readonly #keys = new Map<number, BackedUpKey>();
   readonly #byFront = new Map<number, Backlog>();
 
@@ -39,12 +40,16 @@ export class KeyBacklogs {
     return this.#byFront.size;
   }
 
+  get keyCount(): number {
+    return this.#keys.size;
+  }
+
   has(keyHash: number): boolean {
     return this.#keys.has(keyHash);
   }
 
   ofKey(keyHash: number): Iterable<Backlog> {
-    return this.#keys.get(keyHash)?.byPriority.values() ?? [];
+    return this.#keys.get(keyHash)?.backlogs ?? [];
   }
 
   /** The backlog whose front is the job at `offset`, if any. */
@@ -67,12 +72,12 @@ export class KeyBacklogs {
    * @returns true if the job must be packed, and false if it is the front and must be in the index.
    */
   add({ offset, keyHash, priority }: Job, nowMs: number): boolean {
-    const key = this.#keys.get(keyHash) ?? { byPriority: new Map<number, Backlog>(), servedMs: nowMs };
-    let backlog = key.byPriority.get(priority);
+    const key: BackedUpKey = this.#keys.get(keyHash) ?? { backlogs: [], servedMs: nowMs };
+    let backlog = key.backlogs.find((other) => other.priority === priority);
     if (backlog === undefined) {
-      backlog = { keyHash, priority, frontOffset: offset, blocks: new OffsetHeap(), lastBlock: -1 };
+      backlog = { keyHash, priority, frontOffset: offset, blocks: new BlockQueue(), lastBlock: -1 };
       this.#keys.set(keyHash, key);
-      key.byPriority.set(priority, backlog);
+      key.backlogs = key.backlogs.concat(backlog);
     }
     if (offset <= backlog.frontOffset) {
       this.moveFront(backlog, offset);
@@ -80,25 +85,25 @@ export class KeyBacklogs {
     }
     const block = blockOf(offset);
     if (block !== backlog.lastBlock) {
-      backlog.blocks.push(block, block);
+      this.blockBytes -= backlog.blocks.bytes;
+      backlog.blocks.push(block);
+      this.blockBytes += backlog.blocks.bytes;
       backlog.lastBlock = block;
-      this.blockEntries += 1;
     }
     return true;
   }
 
   /** Removes and returns the backlog's first block number. Ends the backlog if it has none. */
   takeBlock(backlog: Backlog): number | undefined {
+    this.blockBytes -= backlog.blocks.bytes;
     const block = backlog.blocks.pop();
+    this.blockBytes += backlog.blocks.bytes;
     backlog.lastBlock = -1;
-    if (block !== undefined) {
-      this.blockEntries -= 1;
-      return block;
-    }
-    const { byPriority } = this.#keys.get(backlog.keyHash)!;
+    if (block !== undefined) return block;
+    const key = this.#keys.get(backlog.keyHash)!;
     this.#byFront.delete(backlog.frontOffset);
-    byPriority.delete(backlog.priority);
-    if (byPriority.size === 0) this.#keys.delete(backlog.keyHash);
+    key.backlogs = key.backlogs.filter((other) => other !== backlog);
+    if (key.backlogs.length === 0) this.#keys.delete(backlog.keyHash);
     return undefined;
   }
 

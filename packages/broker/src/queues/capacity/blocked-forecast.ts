@@ -1,0 +1,37 @@
+// Estimates the memory that a queue's unread records will take as blocked jobs. While its keys wait, a queue
+// must read all of them to reach the job of another key, and producers can be faster than those reads.
+
+import { type JobQueue, queueLimits } from "@varve/coordinators";
+
+/** The memory of a packed blocked job, at its leader and its coordinator together. */
+const blockedJobBytes = 16;
+/** The length of a sample, in multiples of `uncountedRecordsMax`. It spans several reads. */
+const sampleLength = 4;
+
+/** Assumes that the unread records are like the latest ones that the queue has read. */
+export class BlockedForecast {
+  readonly #jobs: JobQueue;
+  #sample: { readonly readOffset: number; readonly blocked: number } | undefined;
+  /** The share of the last sample's records that are blocked jobs. A new leader assumes the worst. */
+  #share = 1;
+
+  constructor(jobs: JobQueue) {
+    this.#jobs = jobs;
+  }
+
+  /** Takes a sample if one is due, and returns the estimate for the records below the offset `end`. */
+  update(end: number): number {
+    const { readOffset } = this.#jobs.head;
+    const { blocked, blockedKeys, locked } = this.#jobs.counts;
+    this.#sample ??= { readOffset, blocked };
+    const read = readOffset - this.#sample.readOffset;
+    const added = blocked - this.#sample.blocked;
+    if (Math.max(Math.abs(read), -added) >= sampleLength * queueLimits.uncountedRecordsMax) {
+      this.#share = added > 0 && read > 0 ? Math.min(1, added / read) : 0;
+      this.#sample = { readOffset, blocked };
+    }
+    // A queue whose keys are being worked off leaves its backlog in the log.
+    const isWaiting = blocked >= queueLimits.blockedJobsMax && 2 * locked < blockedKeys;
+    return isWaiting ? this.#share * Math.max(0, end - readOffset) * blockedJobBytes : 0;
+  }
+}

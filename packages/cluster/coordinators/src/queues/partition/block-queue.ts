@@ -1,0 +1,74 @@
+// The numbers of the blocks in which one backlog has jobs. Among many keys, each job of a key lies in
+// another block, so an entry must cost less than a packed job.
+
+import { OffsetHeap } from "./offset-heap.ts";
+
+/** How many bytes one array element holds. A double represents 48 bits exactly. */
+const wordBytes = 6;
+const byteFactors = Array.from({ length: wordBytes }, (_, at) => 256 ** at);
+
+/** A min-queue of block numbers. A number that is pushed in ascending order takes a byte or two. */
+export class BlockQueue {
+  /** The distances between the ascending numbers, as varints. */
+  #words: number[] = [];
+  /** The positions in `#words`, in bytes. */
+  #readAt = 0;
+  #writeAt = 0;
+  /** The lowest and the highest of the ascending numbers, or -1 if there are none. */
+  #first = -1;
+  #last = -1;
+  /** The numbers that were pushed out of order, as when delayed jobs fall due. */
+  #late: OffsetHeap | undefined;
+
+  /** The approximate heap of the entries. */
+  get bytes(): number {
+    return 2 * (this.#writeAt - this.#readAt) + 24 * (this.#late?.size ?? 0);
+  }
+
+  push(block: number): void {
+    if (block < this.#last) {
+      this.#late ??= new OffsetHeap();
+      this.#late.push(block, block);
+      return;
+    }
+    if (this.#first < 0) this.#first = block;
+    else {
+      for (let rest = block - this.#last; rest > 0; rest = Math.floor(rest / 128))
+        this.#write(rest < 128 ? rest : 128 + (rest % 128));
+    }
+    this.#last = block;
+  }
+
+  /** Removes and returns the lowest number. A number that was pushed twice may be returned twice. */
+  pop(): number | undefined {
+    const first = this.#first;
+    if (this.#late?.size && (first < 0 || this.#late.firstRank < first)) return this.#late.pop();
+    if (first === this.#last) {
+      this.#first = -1;
+      this.#last = -1;
+      return first < 0 ? undefined : first;
+    }
+    for (let byte = 128, factor = 1; byte >= 128; factor *= 128) {
+      byte = this.#read();
+      this.#first += (byte % 128) * factor;
+    }
+    const readWords = Math.floor(this.#readAt / wordBytes);
+    if (2 * readWords > this.#words.length) {
+      this.#words = this.#words.slice(readWords);
+      this.#readAt -= readWords * wordBytes;
+      this.#writeAt -= readWords * wordBytes;
+    }
+    return first;
+  }
+
+  #write(byte: number): void {
+    const word = Math.floor(this.#writeAt / wordBytes);
+    this.#words[word] = (this.#words[word] ?? 0) + byte * byteFactors[this.#writeAt % wordBytes]!;
+    this.#writeAt += 1;
+  }
+
+  #read(): number {
+    const at = this.#readAt++;
+    return Math.floor(this.#words[Math.floor(at / wordBytes)]! / byteFactors[at % wordBytes]!) % 256;
+  }
+}
