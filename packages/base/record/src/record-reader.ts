@@ -272,6 +272,34 @@ export class RecordReader {
     return true;
   }
 
+  /**
+   * Passes over records below `offset` by their lengths, without checking their fields. It may stop early, as in a
+   * compacted batch or at the end of a window. No record is current until the caller has called `next`.
+   */
+  skipBelow(offset: number): void {
+    // Only without gaps does a record's position give its offset.
+    if (this.#recordCount !== this.#lastOffset - this.#baseOffset + 1) return;
+    const cursor = this.#cursor;
+    const { length } = cursor.bytes;
+    cursor.end = length;
+    const last = Math.min(offset, this.#lastOffset) - 1;
+    let start = cursor.at;
+    try {
+      while (this.offset < last && start < length) {
+        const recordLength = readVarint(cursor);
+        if (recordLength < recordBytesMin - 1 || cursor.at + recordLength > length) break;
+        cursor.at += recordLength;
+        start = cursor.at;
+        this.#read += 1;
+        this.offset += 1;
+      }
+    } catch (error) {
+      // `next` reports the malformed record.
+      if (!(error instanceof VarintError)) throw error;
+    }
+    cursor.at = start;
+  }
+
   /** Whether `next` would first decompress more of a large batch. */
   get needsWindow(): boolean {
     return (

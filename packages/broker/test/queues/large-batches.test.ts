@@ -6,6 +6,7 @@ import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
 import { jobHeadersMax } from "../../src/queues/limits.ts";
 import { readCommittedRecords } from "../../src/queues/reading/committed-records.ts";
+import { RecordRun } from "../../src/queues/reading/record-run.ts";
 import { withQueues } from "./queue-rig.ts";
 
 const mebibyte = 1_048_576;
@@ -69,4 +70,17 @@ test("a batch of very many records is decoded in parts, and each is delivered on
     for (let round = 0; round < 6; round += 1)
       offsets.push(...(await rig.acquire({ maxRecords: 10_000 })).map(({ offset }) => offset));
     expect([offsets.length, offsets.every((offset, at) => offset === at)]).toEqual([count, true]);
+  }));
+
+test("a read decodes only the selected records, also of a batch that is decompressed in pieces", () =>
+  withQueues(async (rig) => {
+    const sizes = Array.from({ length: 40 }, (_, at) => 100_000 + at);
+    await rig.sendBatch(compressed("zstd", sizes, rig.clock.wallMs()));
+    const { partition } = rig;
+    const { leadership } = partition.led();
+    const offsets = [2, 3, 10, 11, 25, 39];
+    const read = await readCommittedRecords(partition, leadership, 10, nodeCompression, undefined, 1, () => offsets);
+    const records = RecordRun.copyAll(read.runs).flatMap((run) => run.split().map((one) => one.record()));
+    expect(records.map(({ offset }) => offset)).toEqual(offsets);
+    expect(records.map(({ value }) => value.length)).toEqual(offsets.map((offset) => sizes[offset]));
   }));

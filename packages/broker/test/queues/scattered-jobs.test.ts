@@ -1,8 +1,13 @@
-// Delayed jobs that fall due far apart in the log.
+// Jobs whose turns come far apart in the log: delayed ones, and those of mixed priorities.
 
 import { featureLevels } from "@varve/model";
-import { expect, test, vi } from "vitest";
-import { controllerWith, withQueues } from "./queue-rig.ts";
+import { RecordReader } from "@varve/record";
+import { afterEach, expect, test, vi } from "vitest";
+import { RecordCacheBudget } from "../../src/queues/reading/record-cache.ts";
+import { orders } from "../broker-rig.ts";
+import { controllerWith, newEpoch, withQueues } from "./queue-rig.ts";
+
+afterEach(() => vi.restoreAllMocks());
 
 test("a scattered job costs one read of its batch, and the reads overlap", () =>
   withQueues(
@@ -30,3 +35,27 @@ test("a scattered job costs one read of its batch, and the reads overlap", () =>
     },
     { controller: controllerWith(1, featureLevels.packedJobs) },
   ));
+
+test.each(["none", "zstd"])(
+  "a pass over a backlog of mixed priorities (%s) serves several, and parses only those",
+  (codec) =>
+    withQueues(
+      async (rig) => {
+        const job = (offset) => ({ value: `${offset}`, headers: { "varve.priority": 1 + (offset % 20) } });
+        const offsets = Array.from({ length: 600 }, (_, offset) => offset);
+        for (let at = 0; at < 600; at += 200) await rig.send(offsets.slice(at, at + 200).map(job), { codec });
+        const values = await rig.values({ maxRecords: 1 });
+        // The next leader has no record in its cache, and space for a third of them.
+        await rig.commit(newEpoch(orders, 1));
+        vi.spyOn(RecordCacheBudget.prototype, "shareBytes", "get").mockReturnValue(120_000);
+        const read = vi.spyOn(rig.partition, "readCommitted");
+        const parse = vi.spyOn(RecordReader.prototype, "headers");
+        while (values.length < 600) values.push(...(await rig.values({ maxRecords: values.length === 1 ? 29 : 30 })));
+        expect(values.map(Number)).toEqual(offsets.toSorted((one, other) => (other % 20) - (one % 20)));
+        expect(read.mock.calls.length).toBeLessThan(15);
+        // The test parses each delivered record once more.
+        expect(parse.mock.calls.length).toBeLessThan(3 * 600);
+      },
+      { controller: controllerWith(1, featureLevels.packedJobs) },
+    ),
+);

@@ -44,6 +44,13 @@ export interface CommittedRecords {
   readonly corruption?: string;
 }
 
+/**
+ * Chooses the records to decode among the offsets [start, end) of a read's batches, which may begin before the
+ * requested offset.
+ * @returns their ascending offsets, or undefined for all from the requested offset on.
+ */
+export type RecordSelector = (start: number, end: number) => readonly number[] | undefined;
+
 /** Stands in for an unreadable record: an empty value, and no key or headers. */
 const emptyRecord = Uint8Array.of(12, 0, 0, 0, 1, 0, 0);
 const noRules: readonly RecordHeader[] = [];
@@ -80,6 +87,7 @@ export const headerOverheadBytes = 200;
  * @param clock if given, decompressing a large batch yields to the event loop between steps.
  * @param pooledBytes if given, reads about this much into pooled memory. The caller releases the result's `chunks`
  *   once it needs none of the records.
+ * @param select if given, the result has the records that it chooses.
  * @throws {ClusterError} KAFKA_STORAGE_ERROR, also for corruption that another replica can repair.
  */
 export function readCommittedRecords(
@@ -89,12 +97,13 @@ export function readCommittedRecords(
   compression: Compression,
   clock?: Clock,
   pooledBytes?: number,
+  select?: RecordSelector,
 ): CommittedRecords | Promise<CommittedRecords> {
   const memory = pooledBytes === undefined ? "owned" : "pooled";
   const read = partition.readCommitted(leadership, from as Offset, pooledBytes ?? readBytes, memory);
   return read instanceof Promise
-    ? read.catch(unreadable).then((loaded) => recordsOf(loaded, leadership, from, compression, clock))
-    : recordsOf(read, leadership, from, compression, clock);
+    ? read.catch(unreadable).then((loaded) => recordsOf(loaded, leadership, from, compression, clock, select))
+    : recordsOf(read, leadership, from, compression, clock, select);
 }
 
 /**
@@ -119,6 +128,7 @@ function recordsOf(
   from: number,
   compression: Compression,
   clock: Clock | undefined,
+  select?: RecordSelector,
 ): CommittedRecords | Promise<CommittedRecords> {
   if ("code" in read) throw new ClusterError(read.code, read.message);
   const { leaderEpoch } = leadership;
@@ -128,9 +138,19 @@ function recordsOf(
     const nextOffset = Math.min(read.resumeAt, leadership.lastStableOffset);
     return { runs: [], nextOffset, leaderEpoch, bytes: 0, corruption: read.error.message };
   }
-  const scanner = new RunScanner(new RecordReader(compression), from, leaderEpoch, read.chunks);
+  const selected =
+    read.chunks.length === 0 ? undefined : select?.(baseOffsetOf(read.chunks[0]!, 0), endOf(read.chunks.at(-1)!));
+  const start = Math.min(from, selected?.[0] ?? from);
+  const scanner = new RunScanner(new RecordReader(compression), start, leaderEpoch, read.chunks, selected);
   const steps = scanner.scan(new CommittedFilter(read.aborted));
   return clock === undefined ? runAtOnce(steps) : runInSteps(clock, steps);
+}
+
+/** The offset after the last of these batches. */
+function endOf(chunk: Uint8Array): number {
+  let end = 0;
+  for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) end = lastOffsetOf(chunk, at) + 1;
+  return end;
 }
 
 class RunScanner {
@@ -155,8 +175,18 @@ class RunScanner {
    * previous record must stay alone, because it is unreadable or has a queue header such as a delay.
    */
   #open: RecordRun | undefined;
+  /** The ascending offsets to decode, if not all. */
+  readonly #selected: readonly number[] | undefined;
+  #selectedAt = 0;
 
-  constructor(reader: RecordReader, from: number, leaderEpoch: number, chunks: readonly Uint8Array[]) {
+  constructor(
+    reader: RecordReader,
+    from: number,
+    leaderEpoch: number,
+    chunks: readonly Uint8Array[],
+    selected: readonly number[] | undefined,
+  ) {
+    this.#selected = selected;
     this.#reader = reader;
     this.#result = { runs: [], nextOffset: from, leaderEpoch, bytes: byteLengthOf(chunks), chunks };
   }
@@ -169,7 +199,7 @@ class RunScanner {
       const chunk = chunks[index]!;
       for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
         this.#bytesMax = result.bytes + batchBytesMax;
-        if (!filter.drops(chunk, at)) {
+        if (!filter.drops(chunk, at) && this.#nextWanted <= lastOffsetOf(chunk, at)) {
           const size = batchSize(chunk, at);
           const batch = {
             bytes: size === chunk.length ? chunk : chunk.subarray(at, at + size),
@@ -184,6 +214,15 @@ class RunScanner {
       }
     }
     return result;
+  }
+
+  /** The lowest offset that may still be decoded. */
+  get #nextWanted(): number {
+    const { nextOffset } = this.#result;
+    const selected = this.#selected;
+    if (selected === undefined) return 0;
+    while (this.#selectedAt < selected.length && selected[this.#selectedAt]! < nextOffset) this.#selectedAt += 1;
+    return selected[this.#selectedAt] ?? Number.POSITIVE_INFINITY;
   }
 
   get #isFull(): boolean {
@@ -202,6 +241,11 @@ class RunScanner {
       if (isFirst) reader.open(bytes, 0, unverified);
       else if (reader.needsWindow) reader.nextWindow();
       while (!reader.needsWindow) {
+        if (this.#selected !== undefined) {
+          if (this.#nextWanted > lastOffsetOf(bytes, 0)) return true;
+          reader.skipBelow(this.#nextWanted);
+          if (reader.needsWindow) break;
+        }
         if (!reader.next()) {
           if (reader.decompressedBytes <= storedRecordsBytesMax) batch.recordsBytes = reader.decompressedBytes;
           return true;
@@ -228,7 +272,7 @@ class RunScanner {
   #addCurrent(batch: StoredBatch): boolean {
     const reader = this.#reader;
     const { offset, window, keyAt, keyLength, headerCount } = reader;
-    if (offset < this.#result.nextOffset) return false;
+    if (offset < this.#result.nextOffset || offset < this.#nextWanted) return false;
     if (this.#records?.bytes !== window) {
       // A record keeps its whole decompressed buffer alive.
       const isCompressed = codecOf(attributesOf(batch.bytes, 0)) !== "none";
@@ -238,6 +282,10 @@ class RunScanner {
       this.#records = { batch, bytes: window, bounds };
       this.#recordCount = 0;
       this.#open = undefined;
+    }
+    if (this.#records.bounds[this.#recordCount] !== reader.recordAt) {
+      // The records in between were not selected.
+      this.#records.bounds[++this.#recordCount] = reader.recordAt;
     }
     const index = this.#recordCount++;
     this.#records.bounds[index + 1] = reader.recordEnd;

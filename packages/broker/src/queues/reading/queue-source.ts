@@ -19,11 +19,12 @@ import type { LossCause } from "../monitoring/queue-metrics.ts";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import type { Reservation } from "../state/reservation.ts";
 import { BacklogScanner } from "./backlog-scanner.ts";
-import { readBytes, readCommittedRecords } from "./committed-records.ts";
+import { type RecordSelector, readBytes, readCommittedRecords } from "./committed-records.ts";
 import { hasRedriveMark, withoutForeignCopies } from "./foreign-copies.ts";
 import { NewJobRules, wholeFlowsCount } from "./new-job-rules.ts";
 import type { RecordCache } from "./record-cache.ts";
 import type { RecordRun } from "./record-run.ts";
+import { RecordSelection } from "./record-selection.ts";
 import { ScatteredReads } from "./scattered-reads.ts";
 import { isCommon, type TaggedRecords } from "./tagged-reads.ts";
 
@@ -62,6 +63,7 @@ export class QueueSource {
   readonly #reservation: Reservation;
   readonly #rules: NewJobRules;
   readonly #scattered: ScatteredReads;
+  readonly #selection: RecordSelection;
   #reading: Reading;
   #failedRead: { readonly from: number; readonly message: string } | undefined;
   /**
@@ -88,7 +90,9 @@ export class QueueSource {
     this.#cache = cache;
     this.#tracker = tracker;
     this.#rules = new NewJobRules(place);
-    this.#scattered = new ScatteredReads(jobs, cache, (offset) => this.#fetchBatch(offset));
+    this.#selection = new RecordSelection(jobs, cache);
+    // A read returns at least one whole batch.
+    this.#scattered = new ScatteredReads(jobs, cache, (offset) => this.#fetchSelected(offset, 1));
     this.backlogScanner = new BacklogScanner(
       context,
       place,
@@ -174,9 +178,10 @@ export class QueueSource {
     const { logStart } = this.#place.partition.log;
     // Groups that filter by a header share their reads, and a read from the object store costs the same at any size.
     const isOwnRead = this.#filter.tag === undefined && offset >= logStart;
-    return isOwnRead && this.#scattered.isScattered(offset, this.#context.broker.clock.wallMs())
-      ? this.#scattered.fetch(offset, logStart)
-      : this.#start(this.#fetch(offset));
+    if (isOwnRead && this.#scattered.isScattered(offset, this.#context.broker.clock.wallMs()))
+      return this.#scattered.fetch(offset, logStart);
+    const isRanked = this.#filter.tag === undefined && this.#jobs.hasPriorities;
+    return this.#start(isRanked ? this.#fetchSelected(offset, readBytes) : this.#fetch(offset));
   }
 
   /** Previews the jobs in one read of unread records from the offset `from`, without adding them to the queue. */
@@ -287,11 +292,12 @@ export class QueueSource {
     this.#dropMissing(offset, read);
   }
 
-  *#fetchBatch(offset: number): Task<void> {
-    // A read returns at least one whole batch.
-    const read = yield* this.#read(offset, undefined, 1);
-    this.#scattered.keep(offset, read, this.#context.broker.clock.wallMs());
-    this.#dropMissing(offset, read);
+  *#fetchSelected(offset: number, bytesMax: number): Task<void> {
+    const { select, keep } = this.#selection.begin(offset, this.#context.broker.clock.wallMs());
+    const read = yield* this.#read(offset, undefined, bytesMax, select);
+    keep(read);
+    // Only a read of all records shows which ones are gone.
+    if (this.#cache.get(offset) === undefined && this.#jobs.has(offset)) yield* this.#fetch(offset);
   }
 
   /** Ends the jobs from `offset` on that a read from there has shown to have no records. */
@@ -303,10 +309,10 @@ export class QueueSource {
   }
 
   /** Reads committed records from the offset `from`, and remembers a failure for the queue's status. */
-  *#read(from: number, tag: JobTag | undefined, bytesMax?: number): Task<TaggedRecords> {
+  *#read(from: number, tag: JobTag | undefined, bytesMax?: number, select?: RecordSelector): Task<TaggedRecords> {
     let read: TaggedRecords;
     try {
-      const reading = this.#readRuns(from, tag, bytesMax);
+      const reading = this.#readRuns(from, tag, bytesMax, select);
       read = reading instanceof Promise ? yield* awaited(reading) : reading;
     } catch (error) {
       this.#failedRead = { from, message: failureOf(error).message };
@@ -318,12 +324,17 @@ export class QueueSource {
     return read;
   }
 
-  #readRuns(from: number, tag: JobTag | undefined, bytesMax = readBytes): TaggedRecords | Promise<TaggedRecords> {
+  #readRuns(
+    from: number,
+    tag: JobTag | undefined,
+    bytesMax = readBytes,
+    select?: RecordSelector,
+  ): TaggedRecords | Promise<TaggedRecords> {
     const { partition, leadership } = this.#place;
     const { clock, compression } = this.#context.broker;
     const reading =
       tag === undefined
-        ? readCommittedRecords(partition, leadership, from, compression, clock, bytesMax)
+        ? readCommittedRecords(partition, leadership, from, compression, clock, bytesMax, select)
         : this.#context.taggedReads.read(this.#place, from, tag);
     return reading instanceof Promise ? reading.then((read) => this.#ownOf(read)) : this.#ownOf(reading);
   }

@@ -72,15 +72,19 @@ interface Entry {
 /** Bounds the total memory of a broker's record caches, by evicting the oldest log reads first. */
 export class RecordCacheBudget {
   readonly #pages = new Set<Page>();
+  /** How many pages each cache has, by its entries. */
+  readonly #pageCounts = new Map<object, number>();
   #bytes = 0;
+
+  /** How much memory one cache can fill without evicting the records of the others. */
+  get shareBytes(): number {
+    return recordCacheBytesMax / Math.max(1, this.#pageCounts.size);
+  }
 
   /** Whether a queue may read further ahead than it must, since few queues compete for the cache. */
   get allowsBulkReads(): boolean {
     if (this.#bytes < recordCacheBytesMax / 4) return true;
-    if (this.#pages.size > bulkPagesMax) return false;
-    const caches = new Set<object>();
-    for (const { entries } of this.#pages) if (caches.add(entries).size > bulkReadersMax) return false;
-    return true;
+    return this.#pages.size <= bulkPagesMax && this.#pageCounts.size <= bulkReadersMax;
   }
 
   /**
@@ -91,11 +95,15 @@ export class RecordCacheBudget {
     this.#bytes += page.bytes;
     while (this.#bytes > recordCacheBytesMax && this.#pages.size > 0) this.evict(this.#pages.values().next().value!);
     this.#pages.add(page);
+    this.#pageCounts.set(page.entries, (this.#pageCounts.get(page.entries) ?? 0) + 1);
   }
 
   evict(page: Page): void {
     if (!this.#pages.delete(page)) return;
     this.#bytes -= page.bytes;
+    const pagesLeft = this.#pageCounts.get(page.entries)! - 1;
+    if (pagesLeft > 0) this.#pageCounts.set(page.entries, pagesLeft);
+    else this.#pageCounts.delete(page.entries);
     const { runs } = page;
     page.runs = [];
     releaseAll(page.chunks);
@@ -119,6 +127,11 @@ export class RecordCache {
 
   constructor(budget: RecordCacheBudget) {
     this.#budget = budget;
+  }
+
+  /** See `RecordCacheBudget.shareBytes`. */
+  get shareBytes(): number {
+    return this.#budget.shareBytes;
   }
 
   /** The run of consecutive records that includes `offset`, if that record is cached. */

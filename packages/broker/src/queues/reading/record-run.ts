@@ -44,6 +44,7 @@ export interface LockedRange extends AcquiredRange {
  * batch.
  */
 const slackBytes = 8;
+const noRules: readonly RecordHeader[] = [];
 const noBatch: StoredBatch = { bytes: new Uint8Array(0), recordsBytes: undefined };
 
 /**
@@ -137,6 +138,22 @@ export class RecordRun implements JobSource {
     const rules = this.rules.map(({ key, value }) => ({ key, value: value && copyOf(value) }));
     const records = { batch: noBatch, bytes, bounds: [0, bytes.length] };
     return new RecordRun(records, 0, { offset, timestamp, keyHash, rules }, this.defect);
+  }
+
+  /** Copies runs into one buffer of their own, for delivery. The copies have no `rules`. */
+  static copyAll(runs: readonly RecordRun[]): RecordRun[] {
+    const bytes = new Uint8Array(runs.reduce((sum, run) => sum + run.#boundOf(run.end) - run.#boundOf(run.offset), 0));
+    const records = { batch: noBatch, bytes, bounds: [0] };
+    return runs.map((run) => {
+      const { offset, timestamp, keyHash } = run;
+      const index = records.bounds.length - 1;
+      const shift = records.bounds[index]! - run.#boundOf(offset);
+      bytes.set(run.encodedThrough(run), records.bounds[index]);
+      for (let next = offset + 1; next <= run.end; next += 1) records.bounds.push(run.#boundOf(next) + shift);
+      const copy = new RecordRun(records, index, { offset, timestamp, keyHash, rules: noRules }, run.defect);
+      copy.count = run.count;
+      return copy;
+    });
   }
 
   /**

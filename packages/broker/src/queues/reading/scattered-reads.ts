@@ -2,18 +2,13 @@
 
 import type { JobQueue } from "@varve/coordinators";
 import { failureOf } from "@varve/model";
-import { releaseAll, runTask, type Task } from "@varve/runtime";
-import type { CommittedRecords } from "./committed-records.ts";
+import { runTask, type Task } from "@varve/runtime";
 import type { RecordCache } from "./record-cache.ts";
-import type { RecordRun } from "./record-run.ts";
-import { memoryOf } from "./tagged-reads.ts";
 
 /** The offsets after a job that show whether it is scattered, and how soon their jobs must be due to count. */
 const probe = { offsets: 64, dueWithinMs: 1_000 };
-/** The share of records that must be needed for a large read to pay, or for keeping a whole batch in memory. */
+/** The share of records that must be needed for a large read to pay. */
 const neededShareMin = 1 / 8;
-/** The other jobs of a batch are cached if they are due within this time. */
-const cachedAheadMs = 60_000;
 const readsMax = 8;
 
 /** Each job costs one read of its own batch, and the reads of the next jobs overlap with it. */
@@ -24,7 +19,7 @@ export class ScatteredReads {
   /** The reads in progress, by the offset of their job. */
   readonly #reads = new Map<number, Promise<void>>();
 
-  /** @param readBatch reads the batch with a job's record, and passes it to `keep`. */
+  /** @param readBatch reads the batch with a job's record, and caches that record. */
   constructor(jobs: JobQueue, cache: RecordCache, readBatch: (offset: number) => Task<void>) {
     this.#jobs = jobs;
     this.#cache = cache;
@@ -53,21 +48,6 @@ export class ScatteredReads {
       (async () => this.#read(next))().catch(failureOf);
     }
     return reading;
-  }
-
-  /** Caches the record of the job at `offset`, and those that the same read has found for jobs that are due soon. */
-  keep(offset: number, { runs, nextOffset, bytes, chunks = [] }: CommittedRecords, nowMs: number): void {
-    const needed = new Set(this.#jobs.dueIn(offset, runs.at(-1)?.end ?? offset, nowMs + cachedAheadMs));
-    if (needed.size >= (nextOffset - offset) * neededShareMin)
-      return this.#cache.add(runs, bytes, chunks, (cached) => needed.has(cached));
-    const copies: RecordRun[] = [];
-    for (const run of runs)
-      for (let at = run.offset; at < run.end; at += 1) if (needed.has(at)) copies.push(run.slice(at, at + 1).copy());
-    releaseAll(chunks);
-    this.#cache.add(
-      copies,
-      copies.reduce((sum, copy) => sum + memoryOf(copy), 0),
-    );
   }
 
   #read(offset: number): Promise<void> | undefined {

@@ -224,6 +224,6 @@ export function isCommon({ defect, rules }: RecordRun): boolean {
   return defect?.isOpaque || rules.some(({ key }) => key === queueHeaders.jobId || key === queueHeaders.keepResult);
 }
 
-export function memoryOf({ sizeBytes, rules }: RecordRun): number {
+function memoryOf({ sizeBytes, rules }: RecordRun): number {
   return sizeBytes + recordOverheadBytes + rules.length * headerOverheadBytes;
 }

@@ -20,6 +20,7 @@ export type { Instant } from "./partition/instant.ts";
 export type { JobEvent, JobQueueObserver, LastDelivery } from "./partition/job-endings.ts";
 export { JobQueue } from "./partition/job-queue.ts";
 export { heapBytesOf, summaryOf } from "./partition/job-status.ts";
+export type { Job } from "./partition/job-table.ts";
 export { KeyWindow } from "./partition/key-window.ts";
 export { unknownOwner } from "./partition/locks.ts";
 export { isReservable, type JobSource, type NewJob, ruleHeaders, toJob, traitsOf } from "./partition/new-job.ts";

@@ -125,6 +125,11 @@ export class JobQueue {
     return this.#index.hasBlocked;
   }
 
+  /** Whether jobs that are not packed may have different priorities. */
+  get hasPriorities(): boolean {
+    return this.#index.table.hasPriorities;
+  }
+
   get hasBacklogs(): boolean {
     return this.#index.backlogs.size > 0;
   }
@@ -322,12 +327,12 @@ export class JobQueue {
     return this.#index.upcoming(limit);
   }
 
-  /** The offsets of the jobs in [start, end) that are not delayed beyond the Unix time `untilMs`, ascending. */
-  dueIn(start: number, end: number, untilMs: number): number[] {
-    const offsets: number[] = [];
-    for (const { offset, state, dueMs } of jobsIn(this.#store, start, end))
-      if (state !== "delayed" || dueMs <= untilMs) offsets.push(offset);
-    return offsets;
+  /** Copies of the jobs in [start, end) that are not locked, nor delayed beyond the Unix time `untilMs`, ascending. */
+  dueIn(start: number, end: number, untilMs: number): Job[] {
+    const jobs: Job[] = [];
+    for (const job of jobsIn(this.#store, start, end))
+      if (job.state === "delayed" ? job.dueMs <= untilMs : job.state !== "locked") jobs.push(job);
+    return jobs;
   }
 
   /** How many consecutive jobs, from the one that `next` has just returned, can be locked in one step. At least 1. */

@@ -89,6 +89,8 @@ export function blockOf(offset: number): number {
 }
 
 export class JobTable {
+  /** Whether a job with a priority other than 0 was added since the table was last empty. */
+  hasPriorities = false;
   readonly #blocks = new BlockMap<Block>();
   #lastUsed: Block | undefined;
   /**
@@ -166,6 +168,7 @@ export class JobTable {
       block.size += 1;
       block.hasUrgent ||= priority > 0;
     }
+    this.hasPriorities = priority !== 0 || (this.hasPriorities && this.#size > 0);
     this.#size += 1;
   }
 
