@@ -10,9 +10,9 @@ import { connections, retainedMessages, subscriptions } from "./mqtt-kinds.ts";
 import { jobs, queues } from "./queue-kinds.ts";
 import { startSmallCluster } from "./small-cluster.ts";
 
-/** Each kind with a number of additions that takes about 10 MiB, when they are small and when they are large. */
+/** Each kind with a number of additions that takes 5 to 25 MiB, when they are small and when they are large. */
 const samples: [Kind, number, number?][] = [
-  [groups, 3_000, 100],
+  [groups, 9_000, 100],
   [transactionalIds, 10_000, 8_000],
   [producers, 1_000],
   [queues, 400, 20],
