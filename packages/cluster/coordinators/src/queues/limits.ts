@@ -16,6 +16,10 @@ export const queueLimits = {
    * are due. An entry takes several times the memory of a packed job.
    */
   registeredDelayedJobsMax: 100_000,
+  /** A partition packs its waiting retries once this many delayed jobs are not packed. */
+  indexedRetriesMax: 10_000,
+  /** The fewest retries for which a block's packed form takes less memory than the index. */
+  packedRetriesPerBlockMin: 8,
   /** The number of blocked and delayed jobs, read or not but apart from packed ones, at which a queue partition is full. */
   trackedJobsMax: 2_000_000,
   /** An overfull queue partition reads its log only while fewer of its jobs are ready or wait for their dead letters. */

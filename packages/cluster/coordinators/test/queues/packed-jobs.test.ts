@@ -1,9 +1,9 @@
 // Packed delayed jobs behave like those in the index, and passes over many jobs run in steps.
 
 import { Random } from "@varve/sim";
-import { expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { storedStartOf } from "../../src/queues/coordinator/progress.ts";
-import { droppedJobsPerStep, stepJobs } from "../../src/queues/index.ts";
+import { droppedJobsPerStep, queueLimits, stepJobs } from "../../src/queues/index.ts";
 import { decodeBlock } from "../../src/queues/partition/block-codec.ts";
 import { BlockMap } from "../../src/queues/partition/block-map.ts";
 import { StoredQueue, settingsOf } from "./stored-queue.ts";
@@ -11,6 +11,13 @@ import { StoredQueue, settingsOf } from "./stored-queue.ts";
 const monthMs = 30 * 86_400_000;
 const config = { "share.record.lock.duration.ms": 1_000, "share.retry.backoff.ms": 200 };
 const range = (length: number) => Array.from({ length }, (_, at) => at);
+
+afterEach(() => vi.restoreAllMocks());
+
+function packAllRetries() {
+  vi.spyOn(queueLimits, "indexedRetriesMax", "get").mockReturnValue(0);
+  vi.spyOn(queueLimits, "packedRetriesPerBlockMin", "get").mockReturnValue(1);
+}
 
 function randomJob(random, nowMs) {
   const deduplication = { key: `key-0${random.below(4)}`, mode: random.pick(["drop", "replace"]) };
@@ -42,7 +49,8 @@ function operate(queue, random) {
     const kinds = ["accept", "accept", "release", "return", "postpone"];
     return offsets.map((each) => {
       const kind = random.pick(kinds);
-      return queue.acknowledge("a", each, { kind, cause: "", delayMs: kind === "postpone" ? 400 : undefined });
+      const delayMs = random.pick([kind === "postpone" ? 400 : undefined, 5_500]);
+      return queue.acknowledge("a", each, { kind, cause: "", delayMs });
     });
   }
   if (choice < 78) return jobs.edits.change(offset, random.pick(["cancel", "promote"]), queue.nowMs);
@@ -78,10 +86,53 @@ function* history(seed: number, isPacked: boolean) {
 }
 
 test("random histories are the same with and without packing", () => {
+  packAllRetries();
   for (let seed = 1; seed <= 12; seed += 1) {
     const plain = history(seed, false);
     for (const step of history(seed, true)) expect(JSON.stringify(step)).toBe(JSON.stringify(plain.next().value));
   }
+});
+
+/** A queue whose 600 jobs, two for each key, have failed once and wait for a minute. */
+function retrying() {
+  packAllRetries();
+  const queue = new StoredQueue({}, { isPacked: true });
+  queue.append(...range(600).map((at) => ({ keyHash: 1 + (at % 300) })));
+  for (const offset of queue.acquire("a", 600))
+    queue.acknowledge("a", offset, { kind: "release", cause: "", delayMs: offset < 300 ? 60_000 : 30_000 });
+  queue.store();
+  expect(queue.jobs.counts).toMatchObject({ jobs: 600, indexed: 0 });
+  return queue;
+}
+
+test("packed retries keep their delivery counts and due times through a failover", () => {
+  const queue = retrying();
+  queue.reload();
+  expect(queue.jobs.counts.indexed).toBe(0);
+  queue.nowMs += 30_000;
+  expect(queue.acquire("a", 600)).toEqual(range(600).slice(300));
+  expect(queue.jobs.peek(299, 2)).toMatchObject([{ deliveryCount: 1 }, { deliveryCount: 2 }]);
+});
+
+test.each(["loaded", "unloaded"])("packed retries hold their keys once a %s queue is ordered by key", (kind) => {
+  const queue = retrying();
+  queue.jobs.configure(settingsOf({ "share.order": "key" }));
+  if (kind === "unloaded") queue.reload();
+  queue.append({ keyHash: 1 });
+  queue.nowMs += 30_000;
+  expect(queue.acquire("a", 600)).toEqual([]);
+  queue.nowMs += 30_000;
+  expect(queue.acquire("a", 600)).toEqual(range(300));
+});
+
+test("a clock that steps back does not prolong the backoff of packed retries", () => {
+  const queue = retrying();
+  queue.wallErrorMs = -600_000;
+  queue.jobs.advance(queue.now);
+  queue.store();
+  queue.reload();
+  queue.nowMs += 30_000;
+  expect(queue.acquire("a", 600)).toHaveLength(300);
 });
 
 test("a job that is due at any time within a month is stored in about four bytes", () => {

@@ -7,10 +7,13 @@ import type { JobStore } from "./job-store.ts";
 import { blockOf, type Job } from "./job-table.ts";
 import type { Backlog } from "./key-backlogs.ts";
 import type { NewJob } from "./new-job.ts";
-import { isPackable, type PackedJob } from "./packed-block.ts";
+import { isPackable, isPackableRetry, type PackedJob } from "./packed-block.ts";
+
+/** A retry that is due sooner than this stays in the index. */
+const packedWaitMsMin = 5_000;
 
 /**
- * Packs new delayed jobs and the long backlogs of keys, and unpacks them when it is their turn or they are about
+ * Packs new delayed jobs, masses of retries and the backlogs of keys, and unpacks them when it is their turn or they are about
  * to be changed. Invariant: an unfinished job is either packed or in the index, and only a job in the index is
  * changed or finished.
  */
@@ -93,6 +96,32 @@ export class JobPacking {
     if (this.#added.length === 0) return;
     this.#store.packed.add(this.#added);
     this.#added = [];
+  }
+
+  /**
+   * Packs the waiting retries in the blocks that are about to be stored, if the partition has many. Packing each
+   * retry when it begins would rewrite its block once per job.
+   */
+  packRetries(): void {
+    const { index, packed, forms, dirtyBlocks, nowMs } = this.#store;
+    if (!forms.packsJobs || index.delayedCount < queueLimits.indexedRetriesMax) return;
+    for (const block of dirtyBlocks) {
+      const retries: PackedJob[] = [];
+      for (const job of index.table.delayedIn(block, nowMs + packedWaitMsMin)) {
+        const rules = index.rules.get(job.offset);
+        const holdsKey = job.keyHash !== 0 && index.keys.order !== undefined;
+        job.dueMs = Math.ceil(job.dueMs);
+        if (!holdsKey && isPackableRetry(job, rules)) retries.push({ job, rules, isUnregistered: false });
+      }
+      if (retries.length < queueLimits.packedRetriesPerBlockMin && packed.bytesOf(block) === undefined) continue;
+      for (const { job } of retries) index.remove(job.offset, 1);
+      packed.add(retries);
+    }
+  }
+
+  /** Moves the retries that have a key to the index. Call before the queue is ordered by key. */
+  unpackKeyedRetries(): void {
+    for (const retry of this.#store.packed.takeKeyedRetries()) this.#index(retry);
   }
 
   /** Makes a bounded number of packed jobs that are due ready. */

@@ -198,6 +198,7 @@ export class JobQueue {
 
   configure(settings: QueueSettings): void {
     this.#settings = settings;
+    if (settings["share.order"] === "key" && this.#index.keys.order === undefined) this.packing.unpackKeyedRetries();
     this.#index.configure(settings);
     this.#store.finished.configure(settings["share.history.jobs"]);
   }
@@ -231,6 +232,7 @@ export class JobQueue {
    * these writes then loses no job.
    */
   takeChanges(): QueueStateBlock[] {
+    this.packing.packRetries();
     return this.#store.takeChanges();
   }
 

@@ -17,6 +17,16 @@ import { PackedJobs } from "./packed-jobs.ts";
 import { StoredForms } from "./stored-forms.ts";
 
 const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
+/** The details of a stored job that only waits. */
+const unlocked = {
+  owner: 0,
+  chosenLock: undefined,
+  cause: "",
+  target: undefined,
+  revocation: undefined,
+  isAccepted: false,
+  isHeld: false,
+};
 /** Scratch objects for the jobs of the block being encoded. They are reused to avoid an allocation per job. */
 const encodedJobs: Job[] = [];
 
@@ -85,6 +95,11 @@ export class JobStore {
     return this.head !== unstarted;
   }
 
+  /** The blocks whose jobs the next `takeChanges` will encode. */
+  get dirtyBlocks(): ReadonlySet<number> {
+    return this.#dirtyBlocks;
+  }
+
   get hasChanges(): boolean {
     if (this.finished.log.hasChanges || this.keyWindow.log.hasChanges) return true;
     return this.#dirtyBlocks.size > 0 || this.head !== this.#storedHead || this.bookkeeping !== this.#storedBookkeeping;
@@ -137,7 +152,7 @@ export class JobStore {
     }
     const { packed, jobs } = decodeBlock(block);
     const packable: PackedJob[] = [];
-    let voided = packed === undefined ? 0 : this.#restorePacked(block, packed);
+    let voided = packed === undefined ? 0 : this.#restorePacked(block, packed, jobs);
     for (const stored of jobs) {
       const { job, cause, target, revocation, rules } = stored;
       if (this.#isVoid(job.offset)) {
@@ -246,16 +261,28 @@ export class JobStore {
     return offset < this.head.floor || offset >= this.head.readOffset;
   }
 
-  /** Loads the packed jobs of a stored block, and returns how many of them were ignored. */
-  #restorePacked({ index, bytes }: QueueStateBlock, packed: PackedBlock): number {
+  /**
+   * Loads the packed jobs of a stored block, and returns how many of them were ignored.
+   * @param others the block's other jobs. If the queue has been ordered by key since the block was stored, its keyed
+   *   retries are moved there, since they hold their keys now.
+   */
+  #restorePacked({ index, bytes }: QueueStateBlock, packed: PackedBlock, others: StoredJob[]): number {
     const { offsets, byteLength } = packed;
-    const voidRows: number[] = [];
-    for (let row = 0; row < offsets.length; row += 1) if (this.#isVoid(offsets[row]!)) voidRows.push(row);
-    if (voidRows.length > 0) this.touch(offsets[0]!);
-    const isWhole = voidRows.length === 0 && byteLength === bytes.length;
-    if (voidRows.length < offsets.length)
-      this.packed.set(index - 1, isWhole ? keepable(bytes) : packed.without(voidRows));
-    return voidRows.length;
+    const isOrdered = this.index.keys.order !== undefined;
+    const leftOut: number[] = [];
+    let voided = 0;
+    for (let row = 0; row < offsets.length; row += 1) {
+      if (this.#isVoid(offsets[row]!)) voided += 1;
+      else if (isOrdered && packed.isKeyedRetry(row)) others.push({ ...unlocked, ...packed.job(row) });
+      else continue;
+      leftOut.push(row);
+    }
+    if (leftOut.length > voided) others.sort((one, other) => one.job.offset - other.job.offset);
+    if (leftOut.length > 0) this.touch(offsets[0]!);
+    const isWhole = leftOut.length === 0 && byteLength === bytes.length;
+    if (leftOut.length < offsets.length)
+      this.packed.set(index - 1, isWhole ? keepable(bytes) : packed.without(leftOut));
+    return voided;
   }
 
   #encode(block: number): QueueStateBlock {

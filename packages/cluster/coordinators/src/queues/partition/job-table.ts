@@ -126,7 +126,7 @@ export class JobTable {
     return at < 0 ? undefined : read(blockOf(offset), this.#block(blockOf(offset))!.entries, at);
   }
 
-  /** Updates an existing job, or adds a job that the table has never held. */
+  /** Updates an existing job, or adds one. */
   put({
     offset,
     state,
@@ -160,10 +160,12 @@ export class JobTable {
     } else {
       const found = position > positionOf(block.entries[block.end - stride]!) ? -1 : find(block, offset);
       const at = found < 0 ? insert(block, position) : found;
+      // A job that was deleted in order to be packed may still have its entry.
+      const isKnown = found >= 0 && stateCode(block.entries[at]!) !== finished;
       block.entries[at] = packed;
       block.entries[at + 1] = dueMs;
       block.entries[at + 2] = traits;
-      if (found >= 0) return;
+      if (isKnown) return;
       block.entries[at + 3] = expiresMs;
       block.size += 1;
       block.hasUrgent ||= priority > 0;
@@ -253,6 +255,16 @@ export class JobTable {
       count += 1;
     }
     return reused.slice(0, count);
+  }
+
+  /** Copies of a block's delayed jobs that are due after the Unix time `afterMs`, ascending. */
+  delayedIn(block: number, afterMs: number): Job[] {
+    const { entries = [], end = 0 } = this.#blocks.get(block) ?? {};
+    const jobs: Job[] = [];
+    for (let at = 0; at < end; at += stride)
+      if (entries[at + 1]! > afterMs && states[stateCode(entries[at]!)] === "delayed")
+        jobs.push(read(block, entries, at));
+    return jobs;
   }
 
   /**

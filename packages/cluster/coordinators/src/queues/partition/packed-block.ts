@@ -24,6 +24,8 @@ const optionBias = 2;
 const tracking = { none: 0, registered: 1, unregistered: 2 };
 /** Added to the tracking field of a job that is due, and waits in its key's backlog. */
 const blockedFlag = 4;
+/** The tracking field also holds the job's delivery count, times this factor. */
+const deliveryFactor = 8;
 
 /** The fields of a row, in their stored order. Each is a safe integer. */
 const fields: readonly ((packed: PackedJob) => number)[] = [
@@ -32,7 +34,9 @@ const fields: readonly ((packed: PackedJob) => number)[] = [
   ({ job }) => job.priority,
   ({ job }) => job.expiresMs && job.expiresMs - job.dueMs,
   ({ job, isUnregistered }) =>
-    (isUnregistered ? tracking.unregistered : Number(job.isTracked)) + (job.state === "blocked" ? blockedFlag : 0),
+    (isUnregistered ? tracking.unregistered : Number(job.isTracked)) +
+    (job.state === "blocked" ? blockedFlag : 0) +
+    job.deliveryCount * deliveryFactor,
   ({ rules }) => (rules?.attempts ?? -optionBias) + optionBias,
   ({ rules }) => (rules?.backoffMs ?? -optionBias) + optionBias,
   ({ rules }) => (rules?.backoffMsMax ?? -optionBias) + optionBias,
@@ -40,7 +44,15 @@ const fields: readonly ((packed: PackedJob) => number)[] = [
 
 /** Whether a waiting job was never delivered, does not expire before it is due, and no other job depends on it. */
 export function isPackable(job: Job, rules: JobRules | undefined): boolean {
-  if (job.deliveryCount + job.excused > 0 || job.keepsKeyPlace) return false;
+  return job.deliveryCount === 0 && isPackableRetry(job, rules);
+}
+
+/**
+ * Like `isPackable`, but the job may have been delivered. A job whose lock has expired is excluded, because its worker
+ * may still acknowledge it. The caller must not pack a job that holds its key.
+ */
+export function isPackableRetry(job: Job, rules: JobRules | undefined): boolean {
+  if (job.excused > 0 || job.keepsKeyPlace) return false;
   if (job.dueMs < 0 || !Number.isSafeInteger(job.dueMs) || !Number.isSafeInteger(job.expiresMs)) return false;
   if (job.expiresMs > 0 && job.expiresMs <= job.dueMs) return false;
   return (rules?.deduplicationKey ?? rules?.origin ?? rules?.parent ?? rules?.children) === undefined;
@@ -48,7 +60,7 @@ export function isPackable(job: Job, rules: JobRules | undefined): boolean {
 
 /**
  * Encodes the jobs of one block into a buffer of their own.
- * @param jobs at least one, in offset order. Each must be delayed or blocked, and pass `isPackable`.
+ * @param jobs at least one, in offset order. Each must be delayed or blocked, and pass `isPackableRetry`.
  */
 export function packJobs(jobs: readonly PackedJob[]): Uint8Array {
   let rowsAt = fieldsAt;
@@ -132,13 +144,27 @@ export class PackedBlock {
     return count;
   }
 
+  get hasRetries(): boolean {
+    const { base, width } = this.#columns[4]!;
+    return base >= deliveryFactor || (width > 0 && this.offsets.some((_, row) => this.deliveryCount(row) > 0));
+  }
+
   /** The Unix time at which a delayed job is due, or a blocked one expires; Infinity if it never does. */
   unpackMs(row: number): number {
     return this.#field(row, 0) + (this.isBlocked(row) ? this.#field(row, 3) || Number.POSITIVE_INFINITY : 0);
   }
 
   isBlocked(row: number): boolean {
-    return this.#field(row, 4) >= blockedFlag;
+    return this.#field(row, 4) % deliveryFactor >= blockedFlag;
+  }
+
+  deliveryCount(row: number): number {
+    return Math.floor(this.#field(row, 4) / deliveryFactor);
+  }
+
+  /** Whether the job would hold its key if the queue were ordered by key. */
+  isKeyedRetry(row: number): boolean {
+    return this.deliveryCount(row) > 0 && this.keyHash(row) !== 0;
   }
 
   keyHash(row: number): number {
@@ -160,7 +186,7 @@ export class PackedBlock {
       job: {
         offset: this.offsets[row]!,
         state: this.isBlocked(row) ? "blocked" : "delayed",
-        deliveryCount: 0,
+        deliveryCount: this.deliveryCount(row),
         excused: 0,
         dueMs,
         keyHash: this.keyHash(row),

@@ -1,4 +1,4 @@
-// The jobs of a partition that only wait for their first due time, or in their key's backlog. Each takes a few
+// The jobs of a partition that only wait for their due time, or in their key's backlog. Each takes a few
 // bytes, and only their blocks are indexed.
 
 import { BlockMap } from "./block-map.ts";
@@ -12,6 +12,7 @@ interface Block {
   readonly size: number;
   readonly blockedCount: number;
   readonly firstUnpackMs: number;
+  readonly hasRetries: boolean;
 }
 
 const stepBlocks = 4_096;
@@ -60,7 +61,7 @@ export class PackedJobs {
     return bytes === undefined ? [] : new PackedBlock(block, bytes).jobs();
   }
 
-  /** Adds jobs, which must be in offset order and pass `isPackable`. */
+  /** Adds jobs, which must be in offset order and pass `isPackableRetry`. */
   add(jobs: readonly PackedJob[]): void {
     for (let start = 0, end = 0; start < jobs.length; start = end) {
       const block = blockOf(jobs[start]!.job.offset);
@@ -80,8 +81,8 @@ export class PackedJobs {
     this.bytes -= before?.bytes.length ?? 0;
     if (bytes === undefined) this.#blocks.delete(block);
     else {
-      const { offsets, blockedCount, firstUnpackMs } = new PackedBlock(block, bytes);
-      this.#blocks.set(block, { bytes, size: offsets.length, blockedCount, firstUnpackMs });
+      const { offsets, blockedCount, firstUnpackMs, hasRetries } = new PackedBlock(block, bytes);
+      this.#blocks.set(block, { bytes, size: offsets.length, blockedCount, firstUnpackMs, hasRetries });
       this.size += offsets.length;
       this.blockedCount += blockedCount;
       this.bytes += bytes.length;
@@ -130,9 +131,30 @@ export class PackedJobs {
     return jobs;
   }
 
+  /** Removes and returns the retries that have a key, ascending. */
+  takeKeyedRetries(): PackedJob[] {
+    const jobs: PackedJob[] = [];
+    for (const block of this.#blocksWithRetries()) this.#take(block, (packed, row) => packed.isKeyedRetry(row), jobs);
+    return jobs;
+  }
+
+  /** Moves the due time of each retry `byMs` earlier. @returns an offset in each block that has changed. */
+  hastenRetries(byMs: number): number[] {
+    return this.#blocksWithRetries().map((block) => {
+      const jobs = this.inBlock(block);
+      for (const { job } of jobs) if (job.deliveryCount > 0) job.dueMs = Math.max(0, job.dueMs - Math.floor(byMs));
+      this.set(block, packJobs(jobs));
+      return block * blockOffsets;
+    });
+  }
+
   /** Frees a bounded number of obsolete index entries. */
   trim(): void {
     this.#waiting.trim(this.#blocks.size);
+  }
+
+  #blocksWithRetries(): number[] {
+    return [...this.#blocks.keysFrom(0)].filter((block) => this.#blocks.get(block)!.hasRetries);
   }
 
   #take(block: number, isTaken: (packed: PackedBlock, row: number) => boolean, into: PackedJob[]): void {

@@ -56,6 +56,7 @@ export class Timekeeper {
     this.#wallOffsetMs = now.wallMs - now.monotonicMs;
     if (stepMs < clockStepMsMin) return;
     for (const offset of store.index.hastenRetries(stepMs)) store.touch(offset);
+    for (const offset of store.packed.hastenRetries(stepMs)) store.touch(offset);
     store.record({ backoffAtMs: Math.max(0, backoffAtMs - stepMs) });
   }
 }
