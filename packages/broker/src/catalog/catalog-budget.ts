@@ -1,48 +1,44 @@
 // Reports the catalog to the memory budget and the limits: its shards, and the copies that watchers keep.
 
 import type { CatalogTable, CatalogWatchEvent } from "@varve/api";
-import { type CatalogShard, catalogEntityLimitNames, tableCopyMemory } from "@varve/coordinators";
+import { type CatalogShard, catalogEntityLimitNames, copiedEntryMemory } from "@varve/coordinators";
 import { type Holder, type LimitUse, type MemoryUse, totalUse } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import type { ShardHost } from "../coordinators/shard-host.ts";
 
-/** The sizes of the entries that one watch has delivered. */
+/** The memory of the entries that one watch has delivered. */
 class CopyTotals {
-  bytes = 0;
-  valueBytes = 0;
+  heapBytes = 0;
+  bufferBytes = 0;
   readonly table: string;
   /** A deletion does not say how large its entry was. */
-  readonly #valueLengths = new Map<string, number>();
+  readonly #entries = new Map<string, Required<MemoryUse>>();
 
   constructor(table: string) {
     this.table = table;
   }
 
-  get size(): number {
-    return this.#valueLengths.size;
-  }
-
   apply(event: CatalogWatchEvent): void {
     if (event.kind === "synced") return;
     if (event.kind === "reset") {
-      this.#valueLengths.clear();
-      this.bytes = 0;
-      this.valueBytes = 0;
+      this.#entries.clear();
+      this.heapBytes = 0;
+      this.bufferBytes = 0;
       return;
     }
     for (const { key, entry } of event.updates) {
       this.#count(key, -1);
-      if (entry === undefined) this.#valueLengths.delete(key);
-      else this.#valueLengths.set(key, entry.value.length);
+      if (entry === undefined) this.#entries.delete(key);
+      else this.#entries.set(key, copiedEntryMemory(this.table, key, entry.value));
       this.#count(key, 1);
     }
   }
 
   #count(key: string, sign: 1 | -1): void {
-    const length = this.#valueLengths.get(key);
-    if (length === undefined) return;
-    this.bytes += sign * (key.length + length);
-    this.valueBytes += sign * length;
+    const use = this.#entries.get(key);
+    if (use === undefined) return;
+    this.heapBytes += sign * use.heapBytes;
+    this.bufferBytes += sign * use.bufferBytes;
   }
 }
 
@@ -59,10 +55,9 @@ export class CatalogBudget {
       (shard) => totalUse(shard.memory(), ([, use]) => use),
       (shard) => Array.from(shard.memory(), ([table, use]) => holderOf(`table ${table}`, use)),
     );
-    const memoryOf = (copy: CopyTotals) => tableCopyMemory(copy.table, copy);
     memory.add("catalog", {
-      use: () => totalUse(this.#copies, memoryOf),
-      holders: () => Array.from(this.#copies, (copy) => holderOf(`the copy of table ${copy.table}`, memoryOf(copy))),
+      use: () => totalUse(this.#copies, (copy) => copy),
+      holders: () => Array.from(this.#copies, (copy) => holderOf(`the copy of table ${copy.table}`, copy)),
     });
     limits.watch("catalog-entries", () => this.#uses("entries"));
     limits.watch("catalog-bytes", () => this.#uses("bytes"));

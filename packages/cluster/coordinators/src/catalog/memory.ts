@@ -3,6 +3,7 @@
 import type { CatalogUpdate } from "@varve/api";
 import type { Failure } from "@varve/model";
 import type { MemoryGate, MemoryUse } from "@varve/runtime";
+import { parsedJsonBytes } from "./parsed-json-size.ts";
 import type { TableState } from "./table-state.ts";
 
 interface TableProfile {
@@ -50,16 +51,9 @@ const profiles = new Map<string, TableProfile>([
 const entryHeapBytes = 380;
 /** An entity's name and amount in `EntityAmounts`. */
 const countedEntityBytes = 80;
-const copiedEntryHeapBytes = { bytes: 1_400, none: 280, parsed: 400 };
+const copiedEntryHeapBytes = { bytes: 1_400, none: 320, parsed: 400 };
 /** An entity may always grow by this much in one write, so that it can be marked as paused or deleted. */
 const statusBytesMax = 256;
-
-export interface TableTotals {
-  readonly size: number;
-  /** The total size of the entries' keys and values. */
-  readonly bytes: number;
-  readonly valueBytes: number;
-}
 
 export function tableMemory(name: string, { size, bytes, valueBytes, entityCount }: TableState): Required<MemoryUse> {
   const perEntry = entryHeapBytes + (profiles.get(name)?.serviceBytes ?? 0);
@@ -69,12 +63,12 @@ export function tableMemory(name: string, { size, bytes, valueBytes, entityCount
   };
 }
 
-/** The memory of the copy that a watcher keeps of these entries. */
-export function tableCopyMemory(name: string, { size, bytes, valueBytes }: TableTotals): Required<MemoryUse> {
-  const values = profiles.get(name)?.copiedValues ?? "parsed";
+/** The memory of one entry in the copy that a watcher keeps. */
+export function copiedEntryMemory(table: string, key: string, value: Uint8Array): Required<MemoryUse> {
+  const values = profiles.get(table)?.copiedValues ?? "parsed";
   return {
-    heapBytes: size * copiedEntryHeapBytes[values] + bytes - (values === "parsed" ? 0 : valueBytes),
-    bufferBytes: values === "bytes" ? valueBytes : 0,
+    heapBytes: copiedEntryHeapBytes[values] + key.length + (values === "parsed" ? parsedJsonBytes(value) : 0),
+    bufferBytes: values === "bytes" ? value.length : 0,
   };
 }
 
