@@ -53,4 +53,10 @@ export class RequestMemory {
   cacheBytes(bytesMax: number): number {
     return Math.floor(cacheScale(this.#capacity) * bytesMax);
   }
+
+  /** See `StateMemory.sheddableBytes`. */
+  sheddableBytes(bytesMax: number): number {
+    const scale = Math.min(cacheScale(this.#capacity), this.#capacity.heapBytes / largeHeapBytes);
+    return Math.floor(scale * bytesMax);
+  }
 }

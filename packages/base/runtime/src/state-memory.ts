@@ -68,8 +68,8 @@ export interface MemoryGate {
    * @param user may be any name under which such additions are counted together.
    */
   rejectionOfDependency(what: string, user: string, use: MemoryUse): Failure | undefined;
-  /** Whether `rejectionOfNew` or `rejectionOfGrowth` would fail. It does not count as a rejection, so it may be polled. */
-  wouldReject(kind: "new" | "growth"): boolean;
+  /** Whether the `rejectionOf…` call of that kind would fail. It does not count as a rejection, so it may be polled. */
+  wouldReject(kind: "new" | "growth" | "essential"): boolean;
   /** Whether the reserve for existing work is used up too, here or on a broker that may inherit the state. */
   isExhausted(): boolean;
 }
@@ -86,6 +86,8 @@ export interface StateMemory {
   allowance(bytesMax: number, bytesMin?: number): Allowance;
   /** The size on this node of a cache that takes `bytesMax` on a large one. */
   cacheBytes(bytesMax: number): number;
+  /** The bound on this node for state that the budget counts and can shed, and that has `bytesMax` on a large one. */
+  sheddableBytes(bytesMax: number): number;
 }
 
 /** How much long-lived state a node may hold. */

@@ -94,6 +94,10 @@ export class MemoryBudget implements StateMemory {
     return this.#requests.cacheBytes(bytesMax);
   }
 
+  sheddableBytes(bytesMax: number): number {
+    return this.#requests.sheddableBytes(bytesMax);
+  }
+
   /** A peer's report counts from the next assessment. */
   receive(report: MemoryReport): void {
     this.#peers.set(report.nodeId, { ...report, atMs: this.#options.clock.monotonicMs() });

@@ -9,9 +9,10 @@ import { Routes } from "./bus/routes.ts";
 import { SubjectBus } from "./bus/subject-bus.ts";
 import { type ClientLease, ClientPool } from "./client-pool.ts";
 import { FairPool } from "./fairness/fair-pool.ts";
+import { cacheAllowance } from "./fairness/sized-cache.ts";
 import { IgnoredOptions } from "./ignored-options.ts";
 import { Interests } from "./interest/interests.ts";
-import { gatewayRequestMs, heapPerSubscriptionByte, subscriptionBytesMax } from "./limits.ts";
+import { decoderCacheBytesMax, gatewayRequestMs, heapPerSubscriptionByte, subscriptionBytesMax } from "./limits.ts";
 import type { NamedResources } from "./named-queues/contract.ts";
 import { namedResources } from "./named-queues/named-resources.ts";
 import { NodeClient } from "./node-client.ts";
@@ -88,7 +89,8 @@ export class Gateway {
     const busTopics = new BusTopics({ ports, node, cluster, topicOf });
     this.node = node;
     this.busTopics = busTopics;
-    this.decoders = new Decoders(clock, (principal) => this.acquire(principal));
+    const decoderBytes = cacheAllowance(options.memory, decoderCacheBytesMax);
+    this.decoders = new Decoders(clock, (principal) => this.acquire(principal), decoderBytes);
     // Live reads and catch-up reads have one cache each.
     const cacheBytes = options.memory.cacheBytes(2 * streamCacheBytesMax) / 2;
     this.subscriptions = new Subscriptions({ gateway: this, topicOf, catalog, cacheBytes }, this.decoders);
@@ -108,8 +110,8 @@ export class Gateway {
     this.queues = new Queues({ ports, nodeId, groups: this.queueGroups, queueNode: this.queueNode, node, busTopics });
     const { feeds } = this.subscriptions;
     this.bus = new SubjectBus({ ports, routes: this.routes, feeds, ensure: (name) => busTopics.ensure(name) });
-    this.interest = new Interests({ ports, nodeId, links });
-    this.subscriptionMemory.chargeTo(this.memory, heapPerSubscriptionByte);
+    this.interest = new Interests({ ports, nodeId, links, memory: this.memory });
+    this.subscriptionMemory.chargeTo(this.memory, "subscriptions", heapPerSubscriptionByte);
     this.limits.watch("subscription-bytes", () => [this.subscriptionMemory.limitUse(`node ${nodeId}`)]);
     this.subscriptions.reportTo(options);
     ports.metrics.gauge(

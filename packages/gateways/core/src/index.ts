@@ -2,6 +2,7 @@
 
 export { excerpt, membersOf, RecordRules, toField, toHeaders, toKey } from "@varve/record";
 export { type ActingClient, actingClient } from "./acting-client.ts";
+export { BranchingNode } from "./bus/branching-node.ts";
 export type { BusReader, BusSubscription } from "./bus/bus-reader.ts";
 export type * from "./bus/contract.ts";
 export { filterSyntaxes } from "./bus/filter-syntax.ts";
@@ -21,6 +22,7 @@ export { hasCode } from "./error-codes.ts";
 export { anonymousHolder, FairPool, holderOf, PoolError } from "./fairness/fair-pool.ts";
 export { FairQueue } from "./fairness/fair-queue.ts";
 export { awaitQuota, quotaRecheckMs } from "./fairness/quota-wait.ts";
+export { cacheAllowance, SizedCache } from "./fairness/sized-cache.ts";
 export { SubscriptionAccount, subscriptionBytes } from "./fairness/subscription-account.ts";
 export { Gateway } from "./gateway.ts";
 export type { InterestEntry, InterestTable, ParseInterest } from "./interest/interest-table.ts";

@@ -61,5 +61,10 @@ export const heapPerSubscriptionByte = 1.3;
 /** What a pattern counts against that for each step that it takes per byte of a subject, which bounds the time to match. */
 export const patternSearchBytes = 32_768;
 
+/** The measured heap of a parsed schema, for each character of a schema with many short fields. */
+export const parsedSchemaBytesPerCharacter = 24;
+/** The heap of the parsed schemas with which a large node decodes records. */
+export const decoderCacheBytesMax = 100_663_296;
+
 /** Of the patterns that one request runs from a JSON Schema, with their repeats written out. */
 export const schemaPatternsSizeMax = 20_000;

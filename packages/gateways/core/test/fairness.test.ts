@@ -24,7 +24,7 @@ test("the only user can subscribe again, but no further, while the budget reject
     rejectionOfEssential: () => undefined,
     wouldReject: (kind: string) => kind === "new",
   };
-  pool.chargeTo({ add() {}, gate: () => gate }, 1);
+  pool.chargeTo({ add() {}, gate: () => gate }, "subscriptions", 1);
   pool.release("a", 10);
   expect(fill(pool, "a")).toBe(10);
 });

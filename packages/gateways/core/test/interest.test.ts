@@ -1,7 +1,7 @@
 // Interest tables on simulated nodes, joined by links that a test can cut.
 
 import { ClusterError } from "@varve/model";
-import { sleep } from "@varve/runtime";
+import { type MemorySource, type StateMemory, sleep } from "@varve/runtime";
 import { startCluster } from "@varve/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { type GatewayPorts, type LinkHandler, type NodeLinks, parseFilter } from "../src/index.ts";
@@ -17,6 +17,9 @@ async function startNodes() {
     for (const table of tables) table.close();
     await cluster[Symbol.asyncDispose]();
   });
+  /** Each node's source in its budget, and the kinds of additions that its budget rejects. */
+  const sources = new Map<number, MemorySource>();
+  const rejected = new Map<number, string[]>();
   function start(nodeId: number) {
     const links = {
       liveNodes: () => network.live,
@@ -31,11 +34,26 @@ async function startNodes() {
         return { [Symbol.dispose]: () => handlers.delete(nodeId) };
       },
     } as NodeLinks;
-    const table = new InterestTable({ ports: ports as unknown as GatewayPorts, nodeId, links }, "mqtt", parseFilter);
+    const memory = {
+      add: (_, source) => void sources.set(nodeId, source),
+      gate: () => ({ wouldReject: (kind) => rejected.get(nodeId)?.includes(kind) === true }),
+    } as StateMemory;
+    const table = new InterestTable(
+      { ports: ports as unknown as GatewayPorts, nodeId, links, memory },
+      "mqtt",
+      parseFilter,
+    );
     tables.push(table);
     return table;
   }
-  return { start, network, run: cluster.run.bind(cluster), pass: (ms: number) => cluster.run(cluster.pass(ms)) };
+  return {
+    start,
+    network,
+    sources,
+    rejected,
+    run: cluster.run.bind(cluster),
+    pass: (ms: number) => cluster.run(cluster.pass(ms)),
+  };
 }
 
 const countsOf = (table: InterestTable, subject: string) =>
@@ -99,4 +117,31 @@ test("lost responses change no count, and a fenced node's subscriptions end", as
   network.live = [2];
   await pass(600);
   expect(two.get("a")).toBeUndefined();
+});
+
+test("a node counts its copy of a peer's subscriptions by their levels, until the peer is fenced", async () => {
+  const { start, network, sources, run, pass } = await startNodes();
+  const one = start(1);
+  start(2);
+  one.add("level/".repeat(100));
+  await run(one.announced());
+  expect(sources.get(1)!.use().heapBytes).toBe(0);
+  expect(sources.get(2)!.use().heapBytes).toBeGreaterThan(10_000);
+  network.live = [2];
+  await pass(1_000);
+  expect(sources.get(2)!.use().heapBytes).toBe(0);
+});
+
+test("a peer without memory for its copy stops large users first, until it has recovered", async () => {
+  const { start, rejected, pass } = await startNodes();
+  const one = start(1);
+  start(2);
+  async function fullPeersWhen(kinds: string[]) {
+    rejected.set(2, kinds);
+    await pass(1_000);
+    return { forLarge: one.fullPeer(false), forSmall: one.fullPeer(true) };
+  }
+  expect(await fullPeersWhen(["growth"])).toEqual({ forLarge: 2, forSmall: undefined });
+  expect(await fullPeersWhen(["growth", "essential"])).toEqual({ forLarge: 2, forSmall: 2 });
+  expect(await fullPeersWhen([])).toEqual({ forLarge: undefined, forSmall: undefined });
 });

@@ -19,8 +19,8 @@ export const operationMsMax = 25_000;
 export const parsingPerCallerMax = 1_024;
 /** Those of them that run at once. Each may hold several schemas with all their references. */
 export const parsingAtOnceMax = 8;
-/** Schema text that a node keeps in memory. */
-export const cachedCharactersMax = 16_777_216;
+/** The heap of the schema texts that a large node keeps in memory. */
+export const cachedBytesMax = 33_554_432;
 /** A version takes up to three of a catalog write's 1,000 changes. */
 export const deletionsPerWriteMax = 300;
 /** Of the response to `GET /schemas`. */

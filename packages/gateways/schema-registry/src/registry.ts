@@ -39,7 +39,7 @@ export function registryOf({ gateway, catalog }: ProtocolContext): Registry {
   invariant(hashing !== undefined, "the schema registry needs the hashing port");
   const registry =
     registries.get(gateway) ??
-    new Registry({ catalog, ports: { clock, entropy, hashing }, closing: gateway.node.signal });
+    new Registry({ catalog, ports: { clock, entropy, hashing }, memory: gateway.memory, closing: gateway.node.signal });
   registries.set(gateway, registry);
   return registry;
 }

@@ -78,8 +78,7 @@ export class Subscriber implements Role, BusSubscriber<undefined> {
   }
 
   closed(): void {
-    this.#reader.close();
-    this.#account.close();
+    this.#reader.close(() => this.#account.close());
   }
 
   #add(text: Subject): void {

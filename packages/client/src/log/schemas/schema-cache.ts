@@ -2,7 +2,7 @@
 
 import type { ResolvedSchema, SchemaFormat } from "@varve/api";
 import { ClusterError } from "@varve/model";
-import { type Clock, sleep, stepBudgetMs } from "@varve/runtime";
+import { Allowance, type Clock, sleep, stepBudgetMs } from "@varve/runtime";
 import type { Serde } from "@varve/schemas";
 
 export const schemaCacheLimits = {
@@ -73,10 +73,18 @@ export class SchemaCache {
   /** Oldest first. */
   readonly #entries = new Map<string, Entry>();
   readonly #loading = new Map<string, Promise<Entry>>();
-  #characters = 0;
+  readonly #allowance: Allowance;
+  readonly #weightPerCharacter: number;
   #parsesAfterMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Clock) {
+  /** @param weightPerCharacter what a character of a schema takes from `allowance`. */
+  constructor(
+    clock: Clock,
+    allowance: Allowance = new Allowance(schemaCacheLimits.charactersMax),
+    weightPerCharacter = 1,
+  ) {
+    this.#allowance = allowance;
+    this.#weightPerCharacter = weightPerCharacter;
     this.#clock = clock;
   }
 
@@ -145,13 +153,14 @@ export class SchemaCache {
   }
 
   #store(key: string, entry: Entry): void {
-    const { charactersMax, entryCharacters } = schemaCacheLimits;
-    const weightOf = (one: Entry | undefined) => (one === undefined ? 0 : Math.max(entryCharacters, one.characters));
-    this.#characters += weightOf(entry) - weightOf(this.#entries.get(key));
+    const { entryCharacters } = schemaCacheLimits;
+    const weightOf = (one: Entry | undefined) =>
+      one === undefined ? 0 : this.#weightPerCharacter * Math.max(entryCharacters, one.characters);
+    this.#allowance.held += weightOf(entry) - weightOf(this.#entries.get(key));
     this.#entries.delete(key);
     for (const [oldKey, old] of this.#entries) {
-      if (this.#characters <= charactersMax) break;
-      this.#characters -= weightOf(old);
+      if (this.#allowance.held <= this.#allowance.max) break;
+      this.#allowance.held -= weightOf(old);
       this.#entries.delete(oldKey);
     }
     this.#entries.set(key, entry);

@@ -212,7 +212,7 @@ export class BusPartition implements Waiter {
     const [topic, topicId, partition] = [this.#topic, this.#topicId, this.#index];
     const next = Math.min(gap.next, this.#limitOf(scan));
     const skipping = [...(scan === this.live ? this.#source.tracks : scan.members)]
-      .filter((track) => track.scans[partition] === scan)
+      .filter((track) => track.scans[partition] === scan && !track.owner.isClosed)
       .map((track) => [track.owner, Math.max(track.position(partition), track.startIn(topicId, partition))] as const);
     scan.offset = next;
     for (const [{ caller, subscriber }, from] of skipping) {

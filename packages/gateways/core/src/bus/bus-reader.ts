@@ -1,7 +1,7 @@
 // One connection's subscriptions on the subject bus. It holds offsets and no records.
 
 import { type Failure, protocols, separatorOfTopic, translateSubject } from "@varve/model";
-import type { Clock, Timer } from "@varve/runtime";
+import { type Clock, forEachInSlices, type Timer } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
 import type { BusTopic } from "./bus-topic.ts";
 import type { BusCaller, BusCursor, BusMessage, BusSubscriber } from "./contract.ts";
@@ -119,18 +119,29 @@ export class BusReader<Value> implements TrackOwner {
     return this.#tracks.reduce((sum, [topic, track]) => sum + topic.lagOf(track), 0);
   }
 
-  /** Idempotent. */
-  close(): void {
+  /**
+   * Delivers nothing more. Very many subscriptions are removed in steps. Idempotent.
+   * @param removed is called once those of this call are gone.
+   */
+  close(removed?: () => void): void {
     this.#lastCursor = this.cursor();
     this.#isClosed = true;
     this.#delay?.cancel();
-    for (const [topic, { entries }] of this.#tracks) for (const entry of entries) topic.remove(entry);
+    const removals = this.#tracks.map(([topic, { entries }]) =>
+      forEachInSlices(this.#host.clock, entries, (entry) => topic.remove(entry)),
+    );
     this.#tracks = [];
+    if (removed !== undefined) void Promise.all(removals).then(removed);
+  }
+
+  /** @internal */
+  get isClosed(): boolean {
+    return this.#isClosed;
   }
 
   /** @internal */
   isReady(message: BusMessage): boolean {
-    if (this.#isPaused || this.#delay !== undefined) return false;
+    if (this.#isPaused || this.#isClosed || this.#delay !== undefined) return false;
     for (const { topicId, offsets } of this.#stops) {
       const { position } = message;
       if (topicId === position.topicId && position.offset >= (offsets[position.partition] ?? 0)) return false;

@@ -1,28 +1,27 @@
 // Finds the filters that match a subject, at a cost that does not grow with those that do not.
 
 import type { Subject } from "@varve/model";
+import { BranchingNode } from "./branching-node.ts";
 import type { SubjectFilter } from "./subject-filter.ts";
 
 type Entries<Value> = Map<Value, SubjectFilter["test"]>;
 
-/** Its collections exist only while they hold something, since a fleet has a branch per device. */
-class TrieNode<Value> {
-  /** By level; null is the wildcard. */
-  children: Map<Subject | null, TrieNode<Value>> | undefined;
+/** The level null is the wildcard. Its collections exist only while they hold something, since a fleet has a branch per device. */
+class TrieNode<Value> extends BranchingNode<Subject | null, TrieNode<Value>> {
   exact: Entries<Value> | undefined;
   anyRest: Entries<Value> | undefined;
   /** Filters that need a further level, by the length of its required start and then by that start. */
   partials: Map<number, Map<Subject, Entries<Value>>> | undefined;
 
   get isEmpty(): boolean {
-    return (this.children ?? this.exact ?? this.anyRest ?? this.partials) === undefined;
+    return !this.hasChildren && (this.exact ?? this.anyRest ?? this.partials) === undefined;
   }
 }
 
 /** A value is held at most once per filter, and is reported once for each of its filters that match. */
 export class SubjectTrie<Value> {
   readonly #separator: string;
-  readonly #root = new TrieNode<Value>();
+  readonly #root = new TrieNode<Value>(null);
 
   constructor(separator: string) {
     this.#separator = separator;
@@ -34,10 +33,7 @@ export class SubjectTrie<Value> {
 
   add({ levels, rest, partial = "", test }: SubjectFilter, value: Value): void {
     let node = this.#root;
-    for (const level of levels) {
-      node.children ??= new Map();
-      node = getOrAdd(node.children, level, () => new TrieNode());
-    }
+    for (const level of levels) node = node.child(level) ?? node.addChild(new TrieNode(level));
     if (rest === "none") node.exact = (node.exact ?? new Map()).set(value, test);
     else if (rest === "any") node.anyRest = (node.anyRest ?? new Map()).set(value, test);
     else {
@@ -50,7 +46,7 @@ export class SubjectTrie<Value> {
   remove({ levels, rest, partial = "" }: SubjectFilter, value: Value): void {
     const path = [this.#root];
     for (const level of levels) {
-      const child = path.at(-1)!.children?.get(level);
+      const child = path.at(-1)!.child(level);
       if (child === undefined) return;
       path.push(child);
     }
@@ -63,7 +59,7 @@ export class SubjectTrie<Value> {
         node.partials = without(node.partials, partial.length);
     }
     for (let depth = levels.length; depth > 0 && path[depth]!.isEmpty; depth -= 1)
-      path[depth - 1]!.children = without(path[depth - 1]!.children, levels[depth - 1]!);
+      path[depth - 1]!.removeChild(path[depth]!);
   }
 
   /** Appends the values of the matching filters to `found`. */
@@ -73,18 +69,19 @@ export class SubjectTrie<Value> {
     // The start of the next level; past the subject's length once there is none.
     let at = 0;
     while (node !== undefined) {
-      const { children, exact, anyRest, partials }: TrieNode<Value> = node;
+      const parent: TrieNode<Value> = node;
+      const { exact, anyRest, partials } = parent;
       node = undefined;
       collect(anyRest, subject, found);
       if (at > subject.length) collect(exact, subject, found);
       else {
         if (partials !== undefined)
           for (const [length, starts] of partials) collect(starts.get(subject.slice(at, at + length)), subject, found);
-        if (children !== undefined) {
+        if (parent.hasChildren) {
           const separatorAt = subject.indexOf(this.#separator, at);
           const end = separatorAt < 0 ? subject.length : separatorAt;
-          const wildcard = children.get(null);
-          node = children.get(subject.slice(at, end));
+          const wildcard = parent.child(null);
+          node = parent.child(subject.slice(at, end));
           at = end + 1;
           if (node === undefined) node = wildcard;
           else if (wildcard !== undefined) {

@@ -40,6 +40,11 @@ export class SubscriptionSet<Subscription extends CountedSubscription> {
 
   /** Takes a subscription's memory from the caller's share, until `release` or `close`. */
   reserve(subscription: CountedSubscription): Failure | undefined {
+    const peer = this.#interest.fullPeer(this.#account.holdsLittle);
+    if (peer !== undefined) {
+      const message = `there is no memory for another subscription on broker ${peer}, which keeps a copy of each. To free memory, close unused subscriptions`;
+      return { code: "THROTTLING_QUOTA_EXCEEDED", message };
+    }
     try {
       this.#account.take(subscription.bytes);
     } catch (error) {
@@ -107,12 +112,18 @@ export class SubscriptionSet<Subscription extends CountedSubscription> {
     if (!this.#isAdding) this.#reader.resume();
   }
 
-  close(): void {
+  /**
+   * Delivers nothing more, and removes the subscriptions in steps. Their memory stays taken until they are gone.
+   * @param cleanup the caller's own work on them, which must not reject.
+   */
+  close(cleanup?: Promise<unknown>): void {
     this.#isClosed = true;
-    this.#reader.close();
-    for (const subscription of this.#active.keys()) this.#uncount(subscription);
-    this.#active.clear();
-    this.#account.close();
+    const removed = new Promise<void>((resolve) => this.#reader.close(resolve));
+    const uncounted = forEachInSlices(this.#gateway.ports.clock, this.#active.keys(), (subscription) => {
+      this.#uncount(subscription);
+      this.#active.delete(subscription);
+    });
+    void Promise.all([removed, uncounted, cleanup]).then(() => this.#account.close());
   }
 
   #uncount(subscription: Subscription): void {

@@ -1,6 +1,6 @@
 // Shares a node-wide limit between callers, so that none of them can use it up.
 
-import { ClusterError, type Failure } from "@varve/model";
+import { anonymousUser, ClusterError, type Failure } from "@varve/model";
 import { Allowance, type Holder, isLargeShare, type LimitUse, type MemoryGate, type StateMemory } from "@varve/runtime";
 import type { Principal } from "@varve/security";
 import { poolReserveShare } from "../limits.ts";
@@ -14,7 +14,7 @@ export function holderOf(
 }
 
 export function anonymousHolder(address: string): string {
-  return address === "" ? "the anonymous user" : `address ${address}`;
+  return address === "" ? `user ${anonymousUser}` : `address ${address}`;
 }
 
 /** Its advice blames the caller only if the caller holds much of the pool. */
@@ -62,20 +62,24 @@ export class FairPool {
     return { place, used: this.total, max: this.#units.max, holders: () => this.#holders(1) };
   }
 
-  /** Counts the pool in the node's memory budget, which can then reject a `take` too. */
-  chargeTo(memory: StateMemory, heapBytesPerUnit: number): void {
+  /**
+   * Counts the pool in the node's memory budget, which can then reject a `take` too.
+   * @param held a plural for what a holder has, as in "subscriptions".
+   */
+  chargeTo(memory: StateMemory, held: string, heapBytesPerUnit: number): void {
     this.#gate = memory.gate("gateways");
     memory.add("gateways", {
       use: () => ({ heapBytes: this.total * heapBytesPerUnit }),
-      holders: () => this.#holders(heapBytesPerUnit),
+      holders: () => this.#holders(heapBytesPerUnit, `the ${held} of `),
     });
   }
 
-  *#holders(scale: number): Iterable<Holder> {
-    for (const [name, held] of this.#held) yield { name, amount: held * scale };
+  *#holders(scale: number, prefix = ""): Iterable<Holder> {
+    for (const [name, held] of this.#held) yield { name: prefix + name, amount: held * scale };
   }
 
-  #holdsLittle(holder: string): boolean {
+  /** Whether it has less than a quarter of what is in use. */
+  holdsLittle(holder: string): boolean {
     return !isLargeShare(this.#heldBy(holder), this.total);
   }
 
@@ -86,7 +90,7 @@ export class FairPool {
   #requireMemory(gate: MemoryGate, holder: string, amount: number): void {
     const what = `more ${this.#what} of ${holder}`;
     let rejection: Failure | undefined;
-    if (this.#holdsLittle(holder)) rejection = gate.rejectionOfEssential(what);
+    if (this.holdsLittle(holder)) rejection = gate.rejectionOfEssential(what);
     else rejection = this.total + amount <= this.#peak ? gate.rejectionOfGrowth(what) : gate.rejectionOfNew(what);
     if (rejection !== undefined)
       throw new PoolError(rejection.message, "Close unused subscriptions, or use another node.");
@@ -144,7 +148,7 @@ export class FairPool {
   #errorFor(holder: string): PoolError {
     const held = this.#heldBy(holder);
     const usage = `${held} of the ${this.total} in use`;
-    if (this.#holdsLittle(holder)) {
+    if (this.holdsLittle(holder)) {
       const message = `other callers have used up this node's ${this.#what}; ${holder} has ${usage}`;
       return new PoolError(message, "Retry shortly, or use another node.");
     }

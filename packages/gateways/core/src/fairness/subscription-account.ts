@@ -29,6 +29,11 @@ export class SubscriptionAccount {
     this.#principal = principal;
   }
 
+  /** As `FairPool.holdsLittle`, for the connection's user. */
+  get holdsLittle(): boolean {
+    return this.#pool.holdsLittle(holderOf(this.#principal));
+  }
+
   /** @throws {ClusterError} if the share is used up, or after `close`. */
   take(bytes: number): void {
     if (this.#isClosed) throw new ClusterError("NETWORK_EXCEPTION", "the connection has closed");

@@ -2,12 +2,13 @@
 // each node pushes its own part to the others. Design: docs/decisions/0041-subject-bus.md.
 
 import { type NodeId, type ProtocolName, protocols, type Subject, uuidToText } from "@varve/model";
-import type { Timer } from "@varve/runtime";
+import { forEachInSlices, type MemoryGate, type StateMemory, type Timer } from "@varve/runtime";
 import type { SubjectFilter } from "../bus/subject-filter.ts";
 import { SubjectTrie } from "../bus/subject-trie.ts";
+import { subscriptionBytes } from "../fairness/subscription-account.ts";
 import type { NodeLinks } from "../node-links.ts";
 import type { GatewayPorts } from "../options.ts";
-import { type InterestUpdate, InterestUpdater, updateTimeoutMs } from "./interest-updater.ts";
+import { type InterestUpdate, InterestUpdater, peerPressures, updateTimeoutMs } from "./interest-updater.ts";
 
 export interface InterestEntry {
   readonly key: string;
@@ -24,12 +25,15 @@ export interface InterestOptions {
   readonly ports: GatewayPorts;
   readonly nodeId: NodeId;
   readonly links: NodeLinks;
+  readonly memory: StateMemory;
 }
 
 interface Entry extends InterestEntry {
   total: number;
   readonly nodes: Map<NodeId, number>;
   readonly filter: SubjectFilter | undefined;
+  /** What it adds to `InterestTable.#peerBytes`. */
+  peerBytes: number;
 }
 
 /** What a peer has told this node. */
@@ -46,6 +50,9 @@ interface PeerInterest {
 const heartbeatMs = 500;
 /** A peer's subscriptions are forgotten after this long without a heartbeat, or once it is fenced. */
 const peerSilenceMs = 5_000;
+/** The heap of an entry beyond its filter, and for each peer that has it. */
+const entryBytes = 200;
+const bytesPerPeer = 100;
 
 export class InterestTable {
   readonly #options: InterestOptions;
@@ -61,18 +68,27 @@ export class InterestTable {
   readonly #serving: Disposable;
   readonly #ready = Promise.withResolvers<void>();
   readonly #readyByMs: number;
+  readonly #gate: MemoryGate;
+  /** The heap that the peers' subscriptions take here. Those of this node include their entries in their own cost. */
+  #peerBytes = 0;
   #heartbeat: Timer | undefined;
 
   constructor(options: InterestOptions, protocol: ProtocolName, parse: ParseInterest) {
-    const { ports, links } = options;
+    const { ports, links, memory } = options;
     this.#options = options;
     this.#service = `${protocol}.interest`;
     this.#parse = parse;
     this.#sender = uuidToText(ports.entropy.bytes(16));
     this.#trie = new SubjectTrie(protocols[protocol].separator);
     this.#readyByMs = ports.clock.monotonicMs() + updateTimeoutMs;
+    this.#gate = memory.gate("gateways");
+    memory.add("gateways", {
+      use: () => ({ heapBytes: this.#peerBytes }),
+      holders: () =>
+        this.#peerBytes > 0 ? [{ name: `the ${protocol} subscriptions of other nodes`, amount: this.#peerBytes }] : [],
+    });
     this.#serving = links.serve(this.#service, (from, request) =>
-      Uint8Array.of(Number(this.#apply(from, JSON.parse(new TextDecoder().decode(request))))),
+      Uint8Array.of(Number(this.#apply(from, JSON.parse(new TextDecoder().decode(request)))), this.#pressure()),
     );
     this.#tick();
   }
@@ -97,6 +113,16 @@ export class InterestTable {
     await Promise.all([...this.#updaters.values()].map((updater) => updater.flush()));
   }
 
+  /**
+   * A peer that has no memory for its copy of another subscription, as of its last response.
+   * @param isEssential the subscription's user holds little, and so is rejected last.
+   */
+  fullPeer(isEssential: boolean): NodeId | undefined {
+    const pressureMin = isEssential ? peerPressures.rejectsEssential : peerPressures.rejectsGrowth;
+    for (const [peer, { pressure }] of this.#updaters) if (pressure >= pressureMin) return peer;
+    return undefined;
+  }
+
   get(key: string): InterestEntry | undefined {
     return this.#entries.get(key);
   }
@@ -117,6 +143,11 @@ export class InterestTable {
     this.#ready.resolve();
   }
 
+  #pressure(): number {
+    if (this.#gate.wouldReject("essential")) return peerPressures.rejectsEssential;
+    return this.#gate.wouldReject("growth") ? peerPressures.rejectsGrowth : peerPressures.none;
+  }
+
   #change(key: string, change: number): void {
     const count = (this.#own.get(key) ?? 0) + change;
     if (count > 0) this.#own.set(key, count);
@@ -129,13 +160,16 @@ export class InterestTable {
     let entry = this.#entries.get(key);
     if (entry === undefined) {
       if (count <= 0) return;
-      entry = { key, total: 0, nodes: new Map(), filter: this.#parse(key) };
+      entry = { key, total: 0, nodes: new Map(), filter: this.#parse(key), peerBytes: 0 };
       this.#entries.set(key, entry);
       if (entry.filter !== undefined) this.#trie.add(entry.filter, entry);
     }
     entry.total += count - (entry.nodes.get(nodeId) ?? 0);
     if (count > 0) entry.nodes.set(nodeId, count);
     else entry.nodes.delete(nodeId);
+    this.#peerBytes -= entry.peerBytes;
+    entry.peerBytes = peerBytesOf(entry, this.#options.nodeId);
+    this.#peerBytes += entry.peerBytes;
     if (entry.nodes.size > 0) return;
     this.#entries.delete(key);
     if (entry.filter !== undefined) this.#trie.remove(entry.filter, entry);
@@ -167,9 +201,13 @@ export class InterestTable {
     return true;
   }
 
+  /** Very many keys are removed in steps, and the peer may announce some of them again meanwhile. */
   #forget(nodeId: NodeId): void {
-    for (const key of this.#peers.get(nodeId)?.keys ?? []) this.#set(nodeId, key, 0);
+    const keys = this.#peers.get(nodeId)?.keys ?? [];
     this.#peers.delete(nodeId);
+    void forEachInSlices(this.#options.ports.clock, keys, (key) => {
+      if (!this.#peers.get(nodeId)?.keys.has(key)) this.#set(nodeId, key, 0);
+    });
   }
 
   #followNodes(): void {
@@ -205,4 +243,13 @@ export class InterestTable {
     for (const updater of this.#updaters.values()) void updater.probe().then(() => this.#checkReady());
     this.#checkReady();
   }
+}
+
+function peerBytesOf({ key, nodes, filter }: Entry, ownId: NodeId): number {
+  const isOwn = nodes.has(ownId);
+  const peerCount = nodes.size - Number(isOwn);
+  const keyBytes = peerCount * (bytesPerPeer + key.length);
+  if (isOwn || peerCount === 0) return keyBytes;
+  // The time to match a pattern is charged on its own node.
+  return keyBytes + entryBytes + (filter ? subscriptionBytes({ ...filter, stepsPerByte: 0 }, key.length) : 0);
 }

@@ -3,7 +3,13 @@
 import { ClusterError } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
-/** Sent as JSON. The response is one byte: 1 if the update was applied. */
+/** What the receiver's memory budget rejects for the owner `gateways`. */
+export const peerPressures = { none: 0, rejectsGrowth: 1, rejectsEssential: 2 } as const;
+
+/**
+ * Sent as JSON. The first byte of the response is 1 if the update was applied. The second is one of
+ * `peerPressures`; releases up to 0.4.0 omit it.
+ */
 export interface InterestUpdate {
   readonly sender: string;
   /** One more than that of the previous update, unless `isFirst`. */
@@ -30,6 +36,8 @@ const sequencesPerMs = 1_000;
 export class InterestUpdater {
   /** False while the peer does not serve the protocol. */
   isServed = true;
+  /** One of `peerPressures`, from the peer's response to the last update. */
+  pressure: number = peerPressures.none;
   readonly #clock: Clock;
   readonly #sender: string;
   readonly #counts: ReadonlyMap<string, number>;
@@ -115,6 +123,7 @@ export class InterestUpdater {
       const update = { sender: this.#sender, sequence: this.#sequence, isFirst, hasMore, counts };
       const response = await this.#call(update, signal);
       this.isServed = response !== undefined;
+      this.pressure = response?.[1] ?? peerPressures.none;
       if (response?.[0] !== 1) return false;
       isFirst = false;
     } while (hasMore);

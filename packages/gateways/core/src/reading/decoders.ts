@@ -4,9 +4,10 @@
 import { type DecodeNeeds, RecordDecoder, type SchemaAdmin } from "@varve/client";
 import { SchemaCache } from "@varve/client/tooling";
 import type { RecordFilter } from "@varve/replay";
-import type { Clock } from "@varve/runtime";
+import { Allowance, type Clock } from "@varve/runtime";
 import type { Principal } from "@varve/security";
 import { type ClientLease, clientKeyOf } from "../client-pool.ts";
+import { decoderCacheBytesMax, parsedSchemaBytesPerCharacter } from "../limits.ts";
 
 /** How one read decodes its records. */
 export interface Decoding {
@@ -20,8 +21,12 @@ export class Decoders {
   readonly cache: SchemaCache;
   readonly #acquire: (principal: Principal) => Promise<ClientLease>;
 
-  constructor(clock: Clock, acquire: (principal: Principal) => Promise<ClientLease>) {
-    this.cache = new SchemaCache(clock);
+  constructor(
+    clock: Clock,
+    acquire: (principal: Principal) => Promise<ClientLease>,
+    cacheBytes: Allowance = new Allowance(decoderCacheBytesMax),
+  ) {
+    this.cache = new SchemaCache(clock, cacheBytes, parsedSchemaBytesPerCharacter);
     this.#acquire = acquire;
   }
 

@@ -100,7 +100,7 @@ export class Subscriptions {
 
   reportTo({ nodeId, memory, limits }: Pick<GatewayOptions, "nodeId" | "memory" | "limits">): void {
     const place = `node ${nodeId}`;
-    this.#pool.chargeTo(memory, streamHeapBytes);
+    this.#pool.chargeTo(memory, "streams", streamHeapBytes);
     limits.watch("streams", () => [this.#pool.limitUse(place)]);
     limits.watch("streamed-topics", () => [this.feeds.topicPool.limitUse(place)]);
     limits.watch("stream-filters", () => [this.#filters.complexPool.limitUse(place)]);

@@ -27,9 +27,6 @@ export interface Revision extends Definition {
 
 export type Encoding = Parameters<PayloadCheck>[1];
 
-/** A node's copy of a schema keeps its objects until the schema changes. */
-const checks = new WeakMap<Definition, PayloadCheck>();
-
 /** @throws {StatusError} INVALID_ARGUMENT, as do the other functions. */
 export function parseDefinition(message: Decoded<typeof schema> | undefined): Definition {
   const type = schemaTypes[message?.type ?? 0];
@@ -43,9 +40,7 @@ export function parseDefinition(message: Decoded<typeof schema> | undefined): De
 }
 
 export function checkOf(definition: Definition): PayloadCheck {
-  const check = checks.get(definition) ?? payloadCheck(parse(definition));
-  checks.set(definition, check);
-  return check;
+  return payloadCheck(parse(definition));
 }
 
 /** Each must read what the other wrote, since publishers and subscribers upgrade in any order. */

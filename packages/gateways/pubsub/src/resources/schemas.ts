@@ -1,8 +1,9 @@
 // Stores schemas with their revisions, and checks the messages of a topic that has one.
 
-import type { JsonTable, Row } from "@varve/gateway";
+import { cacheAllowance, type JsonTable, parsedSchemaBytesPerCharacter, type Row, SizedCache } from "@varve/gateway";
 import { type AclResource, ClusterError } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
+import type { PayloadCheck } from "@varve/schemas";
 import { alreadyExists, invalidArgument, notFound, StatusError } from "../errors.ts";
 import { schemaRevisionsMax, schemaTotalBytesMax } from "../limits.ts";
 import { parseName } from "../names.ts";
@@ -16,13 +17,19 @@ export type SchemaAccess = "describe" | "alter-configs" | "delete";
 
 const revisionIdBytes = 4;
 
+/** The heap of the compiled revisions on a large node. */
+const compiledBytesMax = 67_108_864;
+
 export class Schemas {
   readonly #registries: Registries;
   readonly #table: JsonTable<StoredSchema>;
+  /** A node's copy of a schema keeps its revisions' objects until the schema changes. */
+  readonly #checks: SizedCache<Revision, PayloadCheck>;
 
   constructor(registries: Registries) {
     this.#registries = registries;
     this.#table = registries.schemas;
+    this.#checks = new SizedCache(cacheAllowance(registries.gateway.memory, compiledBytesMax));
   }
 
   async get(call: Call, name: string, access: SchemaAccess): Promise<StoredSchema> {
@@ -123,6 +130,15 @@ export class Schemas {
     }
   }
 
+  #checkOf(revision: Revision): PayloadCheck {
+    let check = this.#checks.get(revision);
+    if (check === undefined) {
+      check = checkOf(revision);
+      this.#checks.set(revision, check, parsedSchemaBytesPerCharacter * revision.text.length);
+    }
+    return check;
+  }
+
   async #validate(row: Row<StoredSchema> | undefined, settings: SchemaSettings, messages: readonly Message[]) {
     const { schema, encoding } = settings;
     const revisions = allowedRevisions(row?.value.revisions ?? [], settings);
@@ -133,7 +149,7 @@ export class Schemas {
       let latestProblem: string | undefined;
       for (const revision of revisions) {
         if (slicer.shouldYield) await slicer.yieldNow();
-        const problem = checkOf(revision)(data, encoding);
+        const problem = this.#checkOf(revision)(data, encoding);
         if (problem === undefined) return revision.id;
         latestProblem ??= problem;
       }

@@ -2,11 +2,11 @@
 // write commits only if the head is unchanged, so all operations on all nodes take effect in one order.
 
 import { type Catalog, type CatalogChange, schemaIdMargin } from "@varve/api";
-import { type TableCopy, TableFollower } from "@varve/gateway";
+import { cacheAllowance, SizedCache, type TableCopy, TableFollower } from "@varve/gateway";
 import { failureOf, featureLevels } from "@varve/model";
-import { Backoff, type Clock, type Entropy, sleep, untilAborted } from "@varve/runtime";
+import { Backoff, type Clock, type Entropy, type StateMemory, sleep, untilAborted } from "@varve/runtime";
 import { withDeadline } from "../deadline.ts";
-import { cachedCharactersMax, lostRegistryIdMax, numberMax } from "../limits.ts";
+import { cachedBytesMax, lostRegistryIdMax, numberMax } from "../limits.ts";
 import {
   bodyKeyOf,
   decodeBody,
@@ -34,6 +34,7 @@ export interface Decision<Result> {
 export interface StoreOptions {
   readonly catalog: Catalog;
   readonly ports: { readonly clock: Clock; readonly entropy: Entropy };
+  readonly memory: Pick<StateMemory, "allowance">;
   /** Aborts when the node stops. */
   readonly closing: AbortSignal;
 }
@@ -41,9 +42,8 @@ export interface StoreOptions {
 export class Store {
   readonly #options: StoreOptions;
   readonly #backoff: Backoff;
-  /** By id, the least recently used first. */
-  readonly #bodies = new Map<number, SchemaBody>();
-  #cachedCharacters = 0;
+  /** By id. */
+  readonly #bodies: SizedCache<number, SchemaBody>;
   #index: RegistryIndex;
   readonly #follower: TableFollower;
   readonly #copy: TableCopy;
@@ -53,6 +53,7 @@ export class Store {
   constructor(options: StoreOptions) {
     this.#options = options;
     const { catalog, ports, closing: signal } = options;
+    this.#bodies = new SizedCache(cacheAllowance(options.memory, cachedBytesMax));
     this.#index = new RegistryIndex(catalog);
     this.#copy = this.#newCopy();
     this.#follower = new TableFollower({
@@ -87,19 +88,13 @@ export class Store {
 
   /** An id names one schema for ever, so its body can be cached. @throws {SchemaError} if it was removed. */
   async bodyOf(id: number, signal: AbortSignal): Promise<SchemaBody> {
-    let body = this.#bodies.get(id);
-    if (body === undefined) {
-      const entry = await this.#options.catalog.get(schemasTable, bodyKeyOf(id), signal);
-      if (entry === undefined) throw schemaNotFound(id);
-      body = decodeBody(entry.value);
-    }
-    this.#evict(id);
-    this.#bodies.set(id, body);
-    this.#cachedCharacters += sizeOf(body);
-    for (const oldest of this.#bodies.keys()) {
-      if (this.#cachedCharacters <= cachedCharactersMax) break;
-      this.#evict(oldest);
-    }
+    const cached = this.#bodies.get(id);
+    if (cached !== undefined) return cached;
+    const entry = await this.#options.catalog.get(schemasTable, bodyKeyOf(id), signal);
+    if (entry === undefined) throw schemaNotFound(id);
+    const body = decodeBody(entry.value);
+    // A string takes up to two bytes for a character.
+    this.#bodies.set(id, body, 2 * (body.text.length + (body.contractJson?.length ?? 0)));
     return body;
   }
 
@@ -151,20 +146,15 @@ export class Store {
       apply: (update) => {
         const entry = index.apply(update);
         if (entry?.kind !== "schema" || !entry.isRemoved) return;
-        this.#evict(entry.id);
+        this.#bodies.delete(entry.id);
         this.#packIfDue();
       },
       synced: () => {
         this.#index = index;
         // The catalog's topic may have been lost, and its ids with it.
-        for (const id of this.#bodies.keys()) this.#evict(id);
+        this.#bodies.clear();
       },
     };
-  }
-
-  #evict(id: number): void {
-    const body = this.#bodies.get(id);
-    if (body !== undefined && this.#bodies.delete(id)) this.#cachedCharacters -= sizeOf(body);
   }
 }
 
@@ -180,9 +170,4 @@ function endLapsedImport(index: RegistryIndex): CatalogChange[] {
   return index.hasLapsedImport
     ? [put({ kind: "settings", subject: "", settings: index.settingsOf(undefined).own })]
     : [];
-}
-
-/** Includes an allowance for the cache's own objects. */
-function sizeOf({ text, contractJson = "" }: SchemaBody): number {
-  return 128 + text.length + contractJson.length;
 }

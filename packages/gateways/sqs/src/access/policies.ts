@@ -1,6 +1,6 @@
 // Applies the Deny statements in the `Policy` of queues and SNS topics, while ACLs are enforced.
 
-import type { Named, ProtocolContext } from "@varve/gateway";
+import { cacheAllowance, type Named, type ProtocolContext, SizedCache } from "@varve/gateway";
 import { featureLevels } from "@varve/model";
 import { SqsError, type SqsErrorType } from "../errors.ts";
 import { userArnOf } from "../queues/names.ts";
@@ -8,6 +8,9 @@ import type { RecentFindings } from "../recent-findings.ts";
 import { compileDenies, type Denies, type PolicyRequest } from "./deny-statements.ts";
 
 const remedy = "correct or remove that statement; to deny a user or an address, use a deny ACL";
+/** The heap of the compiled policies on a large node. */
+const compiledBytesMax = 33_554_432;
+const compiledBytesPerCharacter = 32;
 
 /** An SQS queue or an SNS topic. */
 export type Resource = Named<{ readonly attributes: { readonly Policy?: string } }>;
@@ -21,13 +24,14 @@ export class Policies {
   readonly areEnforced: boolean;
   readonly #node: ProtocolContext["gateway"]["node"];
   readonly #findings: RecentFindings;
-  /** Compiled policies, by the attributes that hold them. */
-  readonly #compiled = new WeakMap<object, Denies>();
+  /** Compiled policies, by their text. */
+  readonly #compiled: SizedCache<string, Denies>;
 
   constructor({ config, gateway }: ProtocolContext, findings: RecentFindings) {
     this.areEnforced = config["access.control"] === "enforce";
     this.#node = gateway.node;
     this.#findings = findings;
+    this.#compiled = new SizedCache(cacheAllowance(gateway.memory, compiledBytesMax));
   }
 
   /** Checks a policy that a client sets. @throws {SqsError} of this type, for a deny that Varve cannot evaluate. */
@@ -40,8 +44,7 @@ export class Policies {
   denies({ user, ...context }: Requester, action: string, resource: Resource): boolean {
     const { attributes } = resource.attributes;
     if (!this.areEnforced || !attributes.Policy) return false;
-    const compiled = this.#compiled.get(attributes) ?? compileDenies(attributes.Policy);
-    this.#compiled.set(attributes, compiled);
+    const compiled = this.#compile(attributes.Policy);
     if (compiled.unsupported !== undefined)
       this.#report(resource, `has a Deny with ${compiled.unsupported}, which is not applied`, remedy);
     const resourceArn = `arn:aws:${action.split(":")[0]}:::${resource.name}`;
@@ -57,6 +60,15 @@ export class Policies {
   require(requester: Requester, action: string, resource: Resource): void {
     if (this.denies(requester, action, resource))
       throw new SqsError("AccessDenied", `the Policy of ${resource.name} denies ${action} to ${requester.user}`);
+  }
+
+  #compile(policy: string): Denies {
+    let compiled = this.#compiled.get(policy);
+    if (compiled === undefined) {
+      compiled = compileDenies(policy);
+      this.#compiled.set(policy, compiled, compiledBytesPerCharacter * policy.length);
+    }
+    return compiled;
   }
 
   get #hasLevel(): boolean {

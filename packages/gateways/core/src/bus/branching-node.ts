@@ -1,0 +1,38 @@
+// The links between the nodes of a trie. Most nodes have one child, and a Map would triple their size.
+
+export class BranchingNode<Level, Child extends BranchingNode<Level, Child>> {
+  /** The level that leads from its parent to it. */
+  readonly level: Level;
+  /** A Map has at least two. */
+  #children: Child | Map<Level, Child> | undefined;
+
+  constructor(level: Level) {
+    this.level = level;
+  }
+
+  get hasChildren(): boolean {
+    return this.#children !== undefined;
+  }
+
+  child(level: Level): Child | undefined {
+    const children = this.#children;
+    if (children instanceof Map) return children.get(level);
+    return children?.level === level ? children : undefined;
+  }
+
+  /** The node must have no child of that level yet. @returns the child. */
+  addChild(child: Child): Child {
+    const children = this.#children;
+    if (children === undefined) this.#children = child;
+    else if (children instanceof Map) children.set(child.level, child);
+    else this.#children = new Map<Level, Child>().set(children.level, children).set(child.level, child);
+    return child;
+  }
+
+  /** It must be one of this node's children. */
+  removeChild({ level }: Child): void {
+    const children = this.#children;
+    if (!(children instanceof Map)) this.#children = undefined;
+    else if (children.delete(level) && children.size === 1) [this.#children] = children.values();
+  }
+}
