@@ -8,7 +8,7 @@ export { ExchangeError, type ExchangeErrorKind, InequivalentError } from "./erro
 export { type Address, bindingKeyOf, formatAddress, parseAddress, topicExchange } from "./message/address.ts";
 export { deathHeaders } from "./message/death-headers.ts";
 export type * from "./message/message.ts";
-export { selectorOf } from "./message/selector.ts";
+export { selectorBytesOf, selectorOf } from "./message/selector.ts";
 export * from "./rabbitmq.ts";
 export { QueueFullError } from "./sending/length-limit.ts";
 export { awaitAcks } from "./session/await-acks.ts";

@@ -225,3 +225,17 @@ describe("declarations", () => {
     stored.admit(binding, 100, pending);
   });
 });
+
+test("the estimate of the indexes grows with words and selectors, and returns to zero", () => {
+  const host = new Host().exchange("events", "topic").bind("events", "q", "a");
+  const { state } = host;
+  function growthOf(routingKey: string, selector?: string): number {
+    const before = state.indexBytes;
+    host.bind("events", "q", routingKey, {}, selector);
+    return state.indexBytes - before;
+  }
+  expect(growthOf(`b${".w".repeat(119)}`)).toBeGreaterThan(7_000);
+  expect(growthOf("c", `a${"+1".repeat(30)}=1`)).toBeGreaterThan(12_000);
+  for (const key of [...state.entries.keys()]) state.set(key, undefined);
+  expect(state.indexBytes).toBe(0);
+});

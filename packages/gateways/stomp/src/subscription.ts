@@ -18,6 +18,8 @@ export interface SubscriptionOptions {
   readonly destination: string;
   readonly kind: Destination["kind"];
   readonly headers: Headers;
+  /** The heap of the selector that it applies itself, if any. */
+  readonly selectorBytes?: number;
 }
 
 const ackModes = ["auto", "client", "client-individual"];
@@ -29,6 +31,7 @@ export class Subscription implements Subscriber {
   readonly id: string | undefined;
   readonly destination: string;
   readonly isBrowser: boolean;
+  readonly selectorBytes: number;
   /** Set by `start`. "own" ends with the subscription, and "durable" when the client says so. */
   queue: { readonly name: string; readonly lifetime: "own" | "durable" | "other" } | undefined;
   readonly #client: Client;
@@ -43,11 +46,12 @@ export class Subscription implements Subscriber {
   #isDraining = false;
 
   /** @throws {StompError} */
-  constructor(client: Client, { serial, id, destination, kind, headers }: SubscriptionOptions) {
+  constructor(client: Client, { serial, id, destination, kind, headers, selectorBytes = 0 }: SubscriptionOptions) {
     this.#client = client;
     this.serial = serial;
     this.id = id;
     this.destination = destination;
+    this.selectorBytes = selectorBytes;
     this.#kind = kind;
     this.isBrowser = flag(headers, "browser") ?? false;
     this.#ackMode = headers.get("ack") ?? "auto";

@@ -1,6 +1,6 @@
 // A connection's subscriptions and temporary queues: finds or declares the queue that each one reads.
 
-import { type BindingSpec, bindingKeyOf, type QueueSpec, selectorOf } from "@varve/gateway-exchanges";
+import { type BindingSpec, bindingKeyOf, type QueueSpec, selectorBytesOf, selectorOf } from "@varve/gateway-exchanges";
 import type { Client } from "./client.ts";
 import type { Frame, Headers } from "./codec.ts";
 import { type Destination, isPlain, parseDestination, queueSpecOf } from "./destinations.ts";
@@ -51,7 +51,9 @@ export class Subscriptions {
         ?.replace(/^convert_string_expressions:/, "")
         .trim() || undefined;
     if (selector !== undefined) selectorOf(selector);
-    const subscription = this.#create({ id, destination: text, kind: destination.kind, headers });
+    // On an exchange, the selector belongs to a binding, which the catalog counts.
+    const selectorBytes = selector === undefined || destination.kind === "exchange" ? 0 : selectorBytesOf(selector);
+    const subscription = this.#create({ id, destination: text, kind: destination.kind, headers, selectorBytes });
     this.#byId.set(id ?? text, subscription);
     if (destination.kind !== "exchange")
       await subscription.start({ name: await this.#queueOf(destination, headers), lifetime: "other" }, selector);
@@ -193,8 +195,8 @@ export class Subscriptions {
   }
 }
 
-function bytesOf({ id = "", destination }: Subscription): number {
-  return stompSubscriptionBytes + 2 * (id.length + destination.length);
+function bytesOf({ id = "", destination, selectorBytes }: Subscription): number {
+  return stompSubscriptionBytes + 2 * (id.length + destination.length) + selectorBytes;
 }
 
 /** The queue of a durable subscription in RabbitMQ's form, which its id and destination identify. */

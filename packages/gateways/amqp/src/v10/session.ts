@@ -11,6 +11,7 @@ import { linksMax } from "./limits.ts";
 import { IncomingLink } from "./links/incoming-link.ts";
 import { type Attach, type Link, type LinkSession, readAttach } from "./links/link.ts";
 import { OutgoingLink } from "./links/outgoing-link.ts";
+import { compiledFilterBytes } from "./links/source.ts";
 import { OutgoingDeliveries } from "./outgoing-deliveries.ts";
 import type { Peer, StopCause } from "./peer.ts";
 
@@ -137,7 +138,11 @@ export class Session implements LinkSession {
     if (this.#slots.has(handle)) throw new AmqpError("amqp:session:handle-in-use", `handle ${handle} is in use`);
     for (const name of attach.ignoredProperties) peer.warnIgnored("link property", name);
     const link = attach.isReceiver ? new OutgoingLink(this, attach) : new IncomingLink(this, attach);
-    const slot: Slot = { link, bytes: endpointBytes + 4 * frameBytes, stopped: undefined };
+    const slot: Slot = {
+      link,
+      bytes: endpointBytes + 4 * frameBytes + compiledFilterBytes(attach),
+      stopped: undefined,
+    };
     // A rejected link keeps its handle too, so only the end of the connection can bound these.
     peer.account.take(slot.bytes);
     this.#slots.set(handle, slot);

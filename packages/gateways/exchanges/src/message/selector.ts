@@ -1,6 +1,13 @@
 // Applies a JMS message selector on this node, exactly as a queue's leader applies it to a record.
 
-import { amqpHeaders, ClusterError, compileJobFilter, compileSelector, type HeaderLookup } from "@varve/model";
+import {
+  amqpHeaders,
+  ClusterError,
+  compileJobFilter,
+  compileSelector,
+  type HeaderLookup,
+  selectorLengthMax,
+} from "@varve/model";
 import { ExchangeError } from "../errors.ts";
 import type { Message } from "./message.ts";
 import { recordOf } from "./record.ts";
@@ -25,6 +32,11 @@ export function selectorOf(text: string): Selector {
       return budget.characters < 0 ? null : value;
     });
   };
+}
+
+/** The most heap that `selectorOf` takes for this text. */
+export function selectorBytesOf(text: string): number {
+  return 1_000 + 200 * Math.min(text.length, selectorLengthMax);
 }
 
 /** The selector as a worker's job filter. @throws {ExchangeError} "invalid" */

@@ -11,6 +11,7 @@ import {
   type QueueEntry,
   type VirtualHostEntry,
 } from "./entries.ts";
+import { derivedBytesOf, indexBytes } from "./index-memory.ts";
 import { defaultVirtualHost, isSecretName, topicPrefixOf } from "./names.ts";
 import { BindingIndex } from "./routing/binding-index.ts";
 import { addTo, removeFrom } from "./set-map.ts";
@@ -42,6 +43,13 @@ export class Declarations {
   readonly #policies = new Map<string, Set<PolicyEntry>>();
   /** The virtual hosts that were created or have a declaration, by topic prefix. */
   readonly #byPrefix = new Map<string, Set<string>>();
+  #derivedBytes = 0;
+
+  /** An estimate of the heap of the indexes, and of compiled selectors and patterns. */
+  get indexBytes(): number {
+    const bindingBytes = this.#bySource.size * indexBytes.source + this.#byDestination.size * indexBytes.destination;
+    return this.#derivedBytes + bindingBytes + this.#byPrefix.size * indexBytes.virtualHost;
+  }
 
   get entries(): ReadonlyMap<string, Entry> {
     return this.#entries;
@@ -178,6 +186,7 @@ export class Declarations {
 
   #index(entry: Entry): void {
     this.usage.count("user" in entry ? entry : undefined, entry.bytes, 1);
+    this.#derivedBytes += derivedBytesOf(entry);
     if (entry.kind === "claim") addTo(this.#claims, entry.queueId, entry);
     else if (entry.kind === "policy") addTo(this.#policies, entry.virtualHost, entry);
     else if (entry.kind === "binding") {
@@ -197,6 +206,7 @@ export class Declarations {
 
   #unindex(entry: Entry): void {
     this.usage.count("user" in entry ? entry : undefined, entry.bytes, -1);
+    this.#derivedBytes -= derivedBytesOf(entry);
     if (entry.kind === "claim") removeFrom(this.#claims, entry.queueId, entry);
     else if (entry.kind === "policy") removeFrom(this.#policies, entry.virtualHost, entry);
     else if (entry.kind === "binding") {

@@ -61,8 +61,12 @@ export class Model implements Topology {
     this.mirror = new Mirror(gateway.ports.clock, catalog, gateway.node.signal);
     this.state = this.mirror.state;
     this.state.usage.reportTo(gateway.limits);
+    gateway.memory.add("catalog", {
+      use: () => ({ heapBytes: this.state.indexBytes }),
+      holders: () => [{ name: "the index of AMQP bindings and policies", amount: this.state.indexBytes }],
+    });
     this.leases = new RoutingLeases(context, this.mirror, this.tasks);
-    this.writer = new Writer(catalog, this.mirror, this.leases, this.tasks);
+    this.writer = new Writer(catalog, this.mirror, this.leases, this.tasks, gateway.memory.gate("catalog"));
     this.holds = new Holds(this);
     this.proofs = new UserProofs(this);
     this.access = new Access(this.state, gateway.routes);

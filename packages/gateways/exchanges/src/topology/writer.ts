@@ -8,7 +8,7 @@ import {
   exchangesTable,
 } from "@varve/api";
 import { ClusterError } from "@varve/model";
-import { untilAborted } from "@varve/runtime";
+import { type MemoryGate, untilAborted } from "@varve/runtime";
 import { ExchangeError } from "../errors.ts";
 import type { Declarations } from "./declarations.ts";
 import { encodeValue, keys, type Value } from "./entries.ts";
@@ -24,7 +24,7 @@ const draftsPerWriteMax = 100;
 export class Draft {
   readonly state: Declarations;
   readonly changes: CatalogChange[] = [];
-  added: { readonly declaration: Declaration; readonly bytes: number } | undefined;
+  added: { readonly declaration: Declaration; readonly bytes: number; readonly isNew: boolean } | undefined;
 
   constructor(state: Declarations) {
     this.state = state;
@@ -48,7 +48,7 @@ export class Draft {
 
   /** Puts an entry that must be within its user's limits. */
   add(key: string, declaration: Declaration, owner?: CatalogOwnership): void {
-    this.added = { declaration, bytes: this.put(key, declaration, owner) };
+    this.added = { declaration, bytes: this.put(key, declaration, owner), isNew: this.state.versionOf(key) === 0 };
   }
 
   /** Makes a concurrent deletion of the exchange decide again. It conflicts with no other binding. */
@@ -74,14 +74,16 @@ export class Writer {
   readonly #mirror: Mirror;
   readonly #leases: RoutingLeases;
   readonly #tasks: Tasks;
+  readonly #memory: MemoryGate;
   readonly #pending: Pending[] = [];
   #isWriting = false;
 
-  constructor(catalog: CatalogApi, mirror: Mirror, leases: RoutingLeases, tasks: Tasks) {
+  constructor(catalog: CatalogApi, mirror: Mirror, leases: RoutingLeases, tasks: Tasks, memory: MemoryGate) {
     this.#catalog = catalog;
     this.#mirror = mirror;
     this.#leases = leases;
     this.#tasks = tasks;
+    this.#memory = memory;
   }
 
   /**
@@ -152,6 +154,12 @@ export class Writer {
     return deferred;
   }
 
+  /** The table's leader asks only its own budget, and it may keep no copy. @throws {ExchangeError} "limit" */
+  #requireMemory(): void {
+    const rejection = this.#memory.rejectionOfNew(`a new entry in ${exchangesTable.name}`);
+    if (rejection !== undefined) throw new ExchangeError("limit", rejection.message);
+  }
+
   /** Defers a draft that shares a key with an earlier one, unless both only check or mark it. */
   #merge(batch: readonly Pending[]): {
     changes: Map<string, CatalogChange>;
@@ -178,7 +186,10 @@ export class Writer {
         if (draft.isEmpty) pending.resolve();
         else if (!draft.changes.every(fits)) deferred.push(pending);
         else {
-          if (draft.added !== undefined) state.usage.admit(draft.added.declaration, draft.added.bytes, added);
+          if (draft.added !== undefined) {
+            if (draft.added.isNew) this.#requireMemory();
+            state.usage.admit(draft.added.declaration, draft.added.bytes, added);
+          }
           for (const change of draft.changes) changes.set(change.key, change);
           included.push(pending);
           if (draft.added !== undefined) adding.push(pending);

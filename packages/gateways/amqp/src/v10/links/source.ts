@@ -6,6 +6,7 @@ import {
   type Consumer,
   formatAddress,
   type Subscriber,
+  selectorBytesOf,
   selectorOf,
   topicExchange,
 } from "@varve/gateway-exchanges";
@@ -231,6 +232,16 @@ export class Source {
 
 function bindingOf(queue: string, topic: Topic): BindingSpec {
   return { ...topic, destination: queue, destinationKind: "queue", arguments: [] };
+}
+
+/** The heap that a receiver's selectors and SQL filters may take once they are compiled. */
+export function compiledFilterBytes({ isReceiver, source }: Attach): number {
+  const filters = isReceiver ? (source?.any(7) ?? null) : null;
+  if (!isKind(filters, "map")) return 0;
+  let bytes = 0;
+  for (const [, filter] of filters.entries)
+    if (isKind(filter, "described") && typeof filter.value === "string") bytes += selectorBytesOf(filter.value);
+  return bytes;
 }
 
 function filtersOf(source: Fields): Filters {

@@ -1,15 +1,13 @@
 // Matches routing keys against the patterns of a topic exchange: `*` is one word, and `#` any number.
 
-class TrieNode<Value> {
-  children: Map<string, TrieNode<Value>> | undefined;
-  values: Set<Value> | undefined;
+import { BranchingNode } from "@varve/gateway";
+
+/** Its level is a word. */
+class TrieNode<Value> extends BranchingNode<string, TrieNode<Value>> {
+  /** Most patterns have one value, which then needs no Set. */
+  values: Value | Set<Value> | undefined;
   /** The last step of a match that reached it. */
   step = 0;
-  readonly isHash: boolean;
-
-  constructor(isHash: boolean) {
-    this.isHash = isHash;
-  }
 }
 
 /** The empty key has no words. */
@@ -19,28 +17,25 @@ export function wordsOf(key: string): string[] {
 
 /** A match advances all candidates together, so it visits a node at most once per word and never backtracks. */
 export class TopicTrie<Value> {
-  readonly #root = new TrieNode<Value>(false);
+  readonly #root = new TrieNode<Value>("");
   #step = 0;
 
   add(pattern: string, value: Value): void {
     let node = this.#root;
-    for (const word of wordsOf(pattern)) {
-      node.children ??= new Map();
-      const child = node.children.get(word) ?? new TrieNode(word === "#");
-      node.children.set(word, child);
-      node = child;
-    }
-    node.values = (node.values ?? new Set()).add(value);
+    for (const word of wordsOf(pattern)) node = node.child(word) ?? node.addChild(new TrieNode(word));
+    if (node.values instanceof Set) node.values.add(value);
+    else node.values = node.values === undefined ? value : new Set([node.values, value]);
   }
 
   /** The value must have been added with this pattern. */
   remove(pattern: string, value: Value): void {
-    const words = wordsOf(pattern);
     const path = [this.#root];
-    for (const [at, word] of words.entries()) path.push(path[at]!.children!.get(word)!);
-    path.at(-1)!.values!.delete(value);
-    for (let at = words.length; at > 0 && !path[at]!.values?.size && !path[at]!.children?.size; at -= 1)
-      path[at - 1]!.children!.delete(words[at - 1]!);
+    for (const word of wordsOf(pattern)) path.push(path.at(-1)!.child(word)!);
+    const last = path.at(-1)!;
+    if (last.values instanceof Set) last.values.delete(value);
+    if (!(last.values instanceof Set) || last.values.size === 0) last.values = undefined;
+    for (let at = path.length - 1; at > 0 && path[at]!.values === undefined && !path[at]!.hasChildren; at -= 1)
+      path[at - 1]!.removeChild(path[at]!);
   }
 
   /** Appends the value of each matching pattern to `found`. @returns the number of nodes that it has visited. */
@@ -53,21 +48,24 @@ export class TopicTrie<Value> {
       const next: TrieNode<Value>[] = [];
       this.#step += 1;
       for (const node of nodes) {
-        if (node.isHash) this.#enter(node, next);
-        this.#enter(node.children?.get(word), next);
-        this.#enter(node.children?.get("*"), next);
+        if (node.level === "#") this.#enter(node, next);
+        this.#enter(node.child(word), next);
+        this.#enter(node.child("*"), next);
       }
       visits += nodes.length;
       if (next.length === 0) return visits;
       nodes = next;
     }
-    for (const { values } of nodes) if (values !== undefined) for (const value of values) found.push(value);
+    for (const { values } of nodes) {
+      if (values instanceof Set) for (const value of values) found.push(value);
+      else if (values !== undefined) found.push(values);
+    }
     return visits + nodes.length;
   }
 
   /** Also enters each `#` that follows, since it may match no word. */
   #enter(first: TrieNode<Value> | undefined, nodes: TrieNode<Value>[]): void {
-    for (let node = first; node !== undefined && node.step !== this.#step; node = node.children?.get("#")) {
+    for (let node = first; node !== undefined && node.step !== this.#step; node = node.child("#")) {
       node.step = this.#step;
       nodes.push(node);
     }

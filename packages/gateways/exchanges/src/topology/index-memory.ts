@@ -1,0 +1,24 @@
+// Estimates the heap of what a node derives from the declarations. The catalog counts the entries themselves.
+
+import { expandedSize } from "@varve/gateway";
+import { selectorBytesOf } from "../message/selector.ts";
+import type { Entry } from "./entries.ts";
+import { wordsOf } from "./routing/topic-trie.ts";
+
+/** For each exchange with bindings, each destination of bindings, and each virtual host in use. */
+export const indexBytes = { source: 450, destination: 200, virtualHost: 850 } as const;
+
+/** A node of the routing trie with its word. Patterns that share a start take less. */
+const wordBytes = 80;
+const directKeyBytes = 160;
+const patternBytes = { base: 12_000, perCharacter: 100 };
+
+/** The entry's part of the routing indexes, and its compiled selector or pattern. */
+export function derivedBytesOf(entry: Entry): number {
+  if (entry.kind === "policy") return patternBytes.base + patternBytes.perCharacter * expandedSize(entry.pattern);
+  if (entry.kind !== "binding") return 0;
+  const { routing, routingKey, selector } = entry;
+  const compiled = selector === undefined ? 0 : selectorBytesOf(selector);
+  if (routing === "topic") return compiled + wordsOf(routingKey).length * wordBytes;
+  return compiled + (routing === "direct" ? directKeyBytes : 0);
+}
