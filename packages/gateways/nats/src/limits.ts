@@ -21,6 +21,8 @@ export const lameDuckMs = 500;
 /** Messages that wait on a node for their queue group's view, and per group, for another node to take them. */
 export const groupBacklogMax = 16_384;
 export const groupBacklogBytesMax = 4_194_304;
+/** The members of one connection that leave their groups together. */
+export const leavingBatchMax = 500;
 /** The live NATS nodes with the lowest ids are the arbiters. */
 export const arbitersMax = 3;
 /** The time for one call to an arbiter, and the backoff after a failed one. */

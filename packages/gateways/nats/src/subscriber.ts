@@ -11,6 +11,7 @@ import {
 } from "@varve/gateway";
 import type { Connection } from "@varve/listener";
 import type { Subject } from "@varve/model";
+import { forEachInSlices } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
 import type { Subscribe } from "./codec.ts";
 import { errorTexts, subscriptionDenial } from "./errors.ts";
@@ -41,6 +42,9 @@ export class Subscriber implements BusSubscriber<Subscription>, Recipient<Subscr
   /** Messages that wait in the dealer, behind those for queue groups. */
   #deferredCount = 0;
   #isSocketBehind = false;
+  /** Ended members that have not begun to leave their groups. */
+  readonly #ended: Subscription[] = [];
+  #isClosed = false;
 
   constructor(node: NatsNode, options: SubscriberOptions) {
     const { caller } = options;
@@ -81,7 +85,7 @@ export class Subscriber implements BusSubscriber<Subscription>, Recipient<Subscr
     const join = async (member: Subscription) => {
       await groups.join(member.queue!, member, start);
       member.isMember = true;
-      if (member.isEnded) void this.#leave(member);
+      if (member.isEnded) this.#leaveSoon(member);
     };
     await Promise.all(members.filter(({ isEnded }) => !isEnded).map(join));
   }
@@ -89,9 +93,9 @@ export class Subscriber implements BusSubscriber<Subscription>, Recipient<Subscr
   /** Ends the subscriptions after the messages that were published before, so that a draining client loses none. */
   async drain(subscriptions: readonly Subscription[] = [...this.#bySid.values()]): Promise<void> {
     const plain = subscriptions.filter(({ queue }) => queue === undefined);
-    await Promise.all([this.#set.drain(plain), ...subscriptions.map((subscription) => this.#leave(subscription))]);
+    await Promise.all([this.#set.drain(plain), this.#node.groups.leave(takeMembers(subscriptions))]);
     await this.#node.groups.dealer.dealt;
-    for (const subscription of subscriptions) this.#end(subscription);
+    await forEachInSlices(this.#node.gateway.ports.clock, subscriptions, (subscription) => this.#end(subscription));
   }
 
   deliver(message: BusMessage, matches: readonly Subscription[]): boolean {
@@ -119,6 +123,10 @@ export class Subscriber implements BusSubscriber<Subscription>, Recipient<Subscr
     this.resume();
     if (this.#memberCount === 0) return;
     for (const { queue } of this.#bySid.values()) if (queue !== undefined) this.#node.groups.resume(queue);
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
   }
 
   get isSocketBehind(): boolean {
@@ -151,8 +159,8 @@ export class Subscriber implements BusSubscriber<Subscription>, Recipient<Subscr
   }
 
   close(): void {
-    this.#set.close();
-    for (const subscription of this.#bySid.values()) this.#end(subscription);
+    this.#isClosed = true;
+    this.#set.close(this.#node.groups.leave(takeMembers(this.#bySid.values())));
   }
 
   #isOwn(message: BusMessage): boolean {
@@ -175,21 +183,30 @@ export class Subscriber implements BusSubscriber<Subscription>, Recipient<Subscr
     if (subscription.delivered >= subscription.messagesMax) this.#end(subscription);
   }
 
-  #leave(subscription: Subscription): Promise<void> | undefined {
-    if (!subscription.isMember) return undefined;
-    subscription.isMember = false;
-    return this.#node.groups.leave(subscription.queue!, subscription);
+  /** The members that end in one turn leave together. */
+  #leaveSoon(member: Subscription): void {
+    if (this.#ended.push(member) > 1) return;
+    void Promise.resolve().then(() => this.#node.groups.leave(takeMembers(this.#ended.splice(0))));
   }
 
   #end(subscription: Subscription): void {
     if (subscription.isEnded) return;
-    subscription.isEnded = true;
+    subscription.end();
     this.#bySid.delete(subscription.sid);
     this.#set.release(subscription);
     this.#bySubject?.remove(subscription.filter, subscription);
     this.#options.connection.labels.subscriptions = this.#bySid.size;
     if (subscription.queue === undefined) return this.#set.remove(subscription);
     this.#memberCount -= 1;
-    void this.#leave(subscription);
+    if (subscription.isMember) this.#leaveSoon(subscription);
+  }
+}
+
+/** Yields those that are still members of their groups. The caller must then have them leave. */
+function* takeMembers(subscriptions: Iterable<Subscription>): Iterable<Subscription> {
+  for (const subscription of subscriptions) {
+    if (!subscription.isMember) continue;
+    subscription.isMember = false;
+    yield subscription;
   }
 }

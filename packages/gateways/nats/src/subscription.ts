@@ -9,6 +9,8 @@ import { filterOfKey, memberKey } from "./subjects.ts";
 /** The connection's side of a queue group's member. */
 export interface SubscriptionOwner {
   readonly isBehind: boolean;
+  /** All its subscriptions have ended. */
+  readonly isClosed: boolean;
   accepts(message: BusMessage): boolean;
   takeForGroup(subscription: Subscription, message: BusMessage): void;
 }
@@ -25,7 +27,7 @@ export class Subscription implements CountedSubscription, Member {
   messagesMax: number = Number.POSITIVE_INFINITY;
   /** It has joined its group and has not begun to leave. */
   isMember = false;
-  isEnded = false;
+  #isEnded = false;
   readonly #owner: SubscriptionOwner;
 
   constructor(owner: SubscriptionOwner, { subject, queue, sid }: Subscribe, filter: SubjectFilter) {
@@ -39,6 +41,14 @@ export class Subscription implements CountedSubscription, Member {
     this.bytes = subscriptionBytes(filter, subject.length + sid.length, queue === undefined ? 2 : 3);
     const key = queue === undefined ? undefined : memberKey(queue, subject);
     if (key !== undefined) this.bytes += subscriptionBytes(filterOfKey(key)!, key.length);
+  }
+
+  get isEnded(): boolean {
+    return this.#isEnded || this.#owner.isClosed;
+  }
+
+  end(): void {
+    this.#isEnded = true;
   }
 
   get interestKey(): string {

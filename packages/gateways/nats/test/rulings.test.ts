@@ -38,7 +38,7 @@ function setUp() {
       {
         nodeId,
         links,
-        memory: { allowance: (max: number) => new Allowance(max) },
+        memory: { add() {}, allowance: (max: number) => new Allowance(max) },
         ports: { clock, logger: { warn() {} } },
       } as unknown as Gateway,
       5_000,

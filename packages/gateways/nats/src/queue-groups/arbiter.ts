@@ -48,6 +48,11 @@ export class Arbiter {
     this.#gateway = gateway;
     this.#waitMsMax = waitMsMax;
     this.#rulings = new Rulings(gateway.memory.allowance(arbiterBytesMax));
+    // Clients that keep creating and leaving groups are stopped by the budget, since their histories must stay for a while.
+    gateway.memory.add("gateways", {
+      use: () => ({ heapBytes: this.#rulings.excessBytes }),
+      shed: () => this.#rulings.forgetIdle(gateway.ports.clock.monotonicMs()),
+    });
     this.#names = new ViewNames(gateway);
     this.#serving = serveJson(gateway, ruleService, (request: RuleRequest) => this.#rule(request));
   }

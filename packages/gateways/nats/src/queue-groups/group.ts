@@ -8,7 +8,6 @@ import {
   type BusReader,
   type BusSubscriber,
   type BusSubscription,
-  catchUp,
   consumedBytes,
   type Gateway,
   type InterestTable,
@@ -26,6 +25,7 @@ import { NodeChooser, type View, viewOf } from "./view.ts";
 
 /** A subscription with a queue name. */
 export interface Member {
+  readonly queue: string | undefined;
   readonly subject: Subject;
   readonly filter: SubjectFilter;
   /** Its connection is slow or over its quota. */
@@ -64,13 +64,14 @@ interface Branch {
 
 /** How often a group whose members are all behind looks again. A quota's end has no event. */
 const behindPollMs = 50;
+const noMembers = new NodeChooser("");
 
 export class QueueGroup implements BusSubscriber<Branch>, Recipient<Branch> {
   readonly queue: string;
   readonly #host: GroupHost;
   readonly #reader: BusReader<Branch>;
   readonly #branches = new Map<Subject, Branch>();
-  #chooser = new NodeChooser("");
+  #chooser = noMembers;
   #offerTurn = 0;
   #poll: Timer | undefined;
   /** Messages to offer to other nodes. */
@@ -109,25 +110,37 @@ export class QueueGroup implements BusSubscriber<Branch>, Recipient<Branch> {
     this.#resumeSoon();
   }
 
-  /** Resolves once every record that was given to this node because of the member is delivered. Never rejects. */
-  async leave(member: Member): Promise<void> {
-    const { interest } = this.#host;
-    const { subject, filter } = member;
-    const branch = this.#branches.get(subject)!;
+  /** The first step of leaving: the member now gets only what no active member takes. */
+  beginLeave(member: Member): void {
+    const branch = this.#branches.get(member.subject)!;
     branch.active.splice(branch.active.indexOf(member), 1);
     branch.leaving.add(member);
     this.#resumeSoon();
-    // What was published before still counts on the member, which may be the last of its group.
-    await this.#catchUp(filter);
-    interest.remove(subject);
-    interest.remove(memberKey(this.queue, subject));
-    await interest.announced();
-    await this.#catchUp(filter);
+  }
+
+  /** The second step: the group's view no longer has the member. */
+  withdraw({ subject }: Member): void {
+    this.#host.interest.remove(subject);
+    this.#host.interest.remove(memberKey(this.queue, subject));
+  }
+
+  /** The last step, once every record that was given to this node because of the member is delivered. */
+  finishLeave(member: Member): void {
+    const branch = this.#branches.get(member.subject)!;
     branch.leaving.delete(member);
     branch.users -= 1;
     if (branch.users > 0) return;
     this.#reader.remove(branch.handle);
-    this.#branches.delete(subject);
+    this.#branches.delete(member.subject);
+  }
+
+  cursor(): BusCursor {
+    return this.#reader.cursor();
+  }
+
+  /** Resolves once the messages so far have been offered to other nodes. Undefined if they have. */
+  get offered(): Promise<void> | undefined {
+    return this.#offered;
   }
 
   close(): void {
@@ -244,12 +257,6 @@ export class QueueGroup implements BusSubscriber<Branch>, Recipient<Branch> {
       else member.take(message);
     }
     this.resume();
-  }
-
-  async #catchUp(filter: SubjectFilter): Promise<void> {
-    await catchUp(this.#host.gateway, "nats", [filter], this.#reader, () => false);
-    await this.#host.dealer.dealt;
-    await this.#offered;
   }
 
   #fixViewsBefore(start: BusCursor): Promise<unknown> {

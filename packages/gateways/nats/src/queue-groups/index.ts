@@ -1,10 +1,11 @@
 // A node's queue groups. Each record goes to exactly one member of a group, on whichever node; no choice is
 // stored, so records from any producer or a replay are treated alike. Design: docs/decisions/0046-nats-queue-groups.md.
 
-import type { BusCursor, Gateway, InterestTable, RecordPosition } from "@varve/gateway";
+import { type BusCursor, catchUp, type Gateway, type InterestTable, type RecordPosition } from "@varve/gateway";
 import { failureOf, type NodeId } from "@varve/model";
+import { turn } from "@varve/runtime";
 import { allPermissions, gatewayNodePrincipal, type RateQuota } from "@varve/security";
-import { arbiterGraceMs, offerCallMs } from "../limits.ts";
+import { arbiterGraceMs, leavingBatchMax, offerCallMs } from "../limits.ts";
 import { Arbiter } from "./arbiter.ts";
 import { callNode, serveJson } from "./calls.ts";
 import { Dealer } from "./dealer.ts";
@@ -20,6 +21,8 @@ interface Offer {
 }
 
 const offerService = "nats.offer";
+/** The heap of a group with its reader, beyond what its members count. */
+const groupBytes = 1_500;
 const noQuota: RateQuota = { bytesPerSecond: Number.POSITIVE_INFINITY, charge() {}, delayMs: () => 0 };
 
 export class QueueGroups {
@@ -51,6 +54,13 @@ export class QueueGroups {
       offer: (nodeId, queue, positions) => this.#offer(nodeId, { queue, positions }),
       dropped,
     };
+    gateway.memory.add("gateways", {
+      use: () => ({ heapBytes: this.#groups.size * groupBytes }),
+      holders: () => {
+        const { size } = this.#groups;
+        return size > 0 ? [{ name: `${size} NATS queue groups`, amount: size * groupBytes }] : [];
+      },
+    });
     this.#serving = serveJson(gateway, offerService, (offer: Offer, signal) => this.#takeOffer(offer, signal));
   }
 
@@ -61,14 +71,13 @@ export class QueueGroups {
     return group.join(member, start);
   }
 
-  /** Call it once, after `join` has resolved. The member may get messages until this resolves. */
-  leave(queue: string, member: Member): Promise<void> {
-    const group = this.#groups.get(queue)!;
-    const left: Promise<void> = group.leave(member).then(() => {
+  /**
+   * Call it once for each member, after its `join` has resolved. They may get messages until this resolves.
+   * @param members is read in batches, so that very many take little further memory.
+   */
+  leave(members: Iterable<Member>): Promise<void> {
+    const left: Promise<void> = this.#leaveInBatches(members).then(() => {
       this.#leaving.delete(left);
-      if (!group.isEmpty || this.#groups.get(queue) !== group) return;
-      this.#groups.delete(queue);
-      group.close();
     });
     this.#leaving.add(left);
     return left;
@@ -90,6 +99,42 @@ export class QueueGroups {
     await Promise.all(this.#leaving);
     this.#serving[Symbol.dispose]();
     this.#host.arbiter.close();
+  }
+
+  async #leaveInBatches(members: Iterable<Member>): Promise<void> {
+    let batch: Member[] = [];
+    for (const member of members) {
+      if (batch.push(member) < leavingBatchMax) continue;
+      await this.#leaveTogether(batch);
+      await turn(this.#host.gateway.ports.clock);
+      batch = [];
+    }
+    if (batch.length > 0) await this.#leaveTogether(batch);
+  }
+
+  /** The members share the lookups of the log's ends, and one announcement. Never rejects. */
+  async #leaveTogether(members: readonly Member[]): Promise<void> {
+    const groups = members.map(({ queue }) => this.#groups.get(queue!)!);
+    for (const [at, group] of groups.entries()) group.beginLeave(members[at]!);
+    // What was published before still counts on a member, which may be the last of its group.
+    await this.#catchUp(members, groups);
+    for (const [at, group] of groups.entries()) group.withdraw(members[at]!);
+    await this.#host.interest.announced();
+    await this.#catchUp(members, groups);
+    for (const [at, group] of groups.entries()) {
+      group.finishLeave(members[at]!);
+      if (!group.isEmpty) continue;
+      this.#groups.delete(group.queue);
+      group.close();
+    }
+  }
+
+  async #catchUp(members: readonly Member[], groups: readonly QueueGroup[]): Promise<void> {
+    const filters = members.map(({ filter }) => filter);
+    const readers = { cursor: () => groups.flatMap((group) => group.cursor()) };
+    await catchUp(this.#host.gateway, "nats", filters, readers, () => false);
+    await this.dealer.dealt;
+    await Promise.all(groups.flatMap(({ offered }) => offered ?? []));
   }
 
   async #offer(nodeId: NodeId, offer: Offer): Promise<readonly boolean[] | undefined> {

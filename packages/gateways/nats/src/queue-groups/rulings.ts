@@ -32,6 +32,7 @@ interface History {
 }
 
 const epochOverheadBytes = 64;
+const forgottenPerStepMax = 20_000;
 
 export class Rulings {
   /** The least recently used is first. */
@@ -60,12 +61,24 @@ export class Rulings {
     return { key, epochs: [{ from, view: epochs[first]!.view }, ...later], to };
   }
 
-  #use(key: string, nowMs: number): History {
+  /** The heap of the histories beyond their allowance, which are too recent to forget. */
+  get excessBytes(): number {
+    return Math.max(0, this.#bytes.held - this.#bytes.max);
+  }
+
+  /** Forgets at most `forgottenPerStepMax` idle histories. */
+  forgetIdle(nowMs: number): void {
+    let count = 0;
     for (const [oldest, { usedMs, bytes }] of this.#histories) {
       if (nowMs - usedMs < (this.#bytes.held > this.#bytes.max ? arbiterMemoryMsMin : arbiterMemoryMsMax)) break;
       this.#histories.delete(oldest);
       this.#bytes.held -= bytes;
+      if (++count === forgottenPerStepMax) break;
     }
+  }
+
+  #use(key: string, nowMs: number): History {
+    this.forgetIdle(nowMs);
     const history = this.#histories.get(key) ?? { epochs: [], next: 0, bytes: 0, usedMs: 0 };
     history.usedMs = nowMs;
     if (!this.#histories.delete(key)) this.#count(history, key.length + 4 * epochOverheadBytes);

@@ -6,6 +6,7 @@ import { healthyNetwork, noFaults, type SimPorts } from "@varve/sim";
 import { expect, test } from "vitest";
 import { inPlannedCluster, type SmallCluster, settings } from "../../../../../test/sim/scenarios/small-world.ts";
 import { bothRoles, planServers } from "../../../../../test/sim/server-plans.ts";
+import { leavingBatchMax } from "../../src/limits.ts";
 
 class Client {
   /** The payloads of its messages. */
@@ -227,4 +228,24 @@ test("a connection that ignores two PINGs is stale", () =>
     await sleep(cluster.ports.clock, 361_000);
     expect(silent).toMatchObject({ isClosed: true, lines: ["PING", "PING", "-ERR 'Stale Connection'"] });
     expect(alive).toMatchObject({ isClosed: false, lines: ["PING", "PING", "PING"] });
+  }));
+
+test("a client with more groups than leave in one batch disconnects, and the remaining members get every message", () =>
+  inNatsCluster(1, 2, async (cluster) => {
+    const [leaving, staying] = [await Client.connect(cluster, 1), await Client.connect(cluster, 2)];
+    const count = 2 * leavingBatchMax + 1;
+    await leaving.flush(
+      upTo(count)
+        .map((at) => `SUB jobs.${at} group-${at} ${at}\r\n`)
+        .join(""),
+    );
+    await staying.flush(`SUB jobs.0 group-0 1\r\nSUB jobs.${count - 1} group-${count - 1} 2\r\n`);
+    leaving.socket.destroy();
+    await sleep(cluster.ports.clock, 20);
+    for (const at of upTo(10))
+      await cluster.varve.send("nats", { key: `jobs.${at % 2 === 0 ? 0 : count - 1}`, value: `${at}` });
+    await sleep(cluster.ports.clock, 2_000);
+    expect(sorted([staying])).toEqual(upTo(10));
+    const gatewayBytes = cluster.servers[0]!.ports!.metrics.value("varve_memory_state_bytes", { owner: "gateways" });
+    expect(gatewayBytes).toBeLessThan(10_000);
   }));
