@@ -1,6 +1,6 @@
 // Pure rules for subscriptions and cursors, shared by connected and offline sessions.
 
-import type { BusCursor, RecordPosition, SubjectFilter } from "@varve/gateway";
+import type { BusCursor, RecordPosition } from "@varve/gateway";
 import type { Subject } from "@varve/model";
 import type { Qos } from "../codec/index.ts";
 import type { Message } from "../mapping/index.ts";
@@ -81,11 +81,6 @@ export function combine(
     identifiers.push(match.identifier);
   }
   return qos < 0 ? undefined : { qos: Math.min(qos, message.qos) as Qos, retain, identifiers };
-}
-
-/** What a filter costs in the bus's trie. */
-export function levelsOf(filter: SubjectFilter): number {
-  return filter.levels.length + 1;
 }
 
 export function offsetIn(cursor: BusCursor, topicId: RecordPosition["topicId"], partition: number): number {

@@ -2,114 +2,27 @@
 // positions of the messages that matched. A client that returns after weeks then reads only those.
 
 import type { CatalogEntry } from "@varve/api";
-import type { BusCursor, BusMessage, BusReader, BusSubscriber, Gateway } from "@varve/gateway";
+import type { BusCursor, Gateway } from "@varve/gateway";
 import { failureOf, type NodeId } from "@varve/model";
-import { forEachInSlices, turn } from "@varve/runtime";
-import { parseTopicFilter } from "../codec/index.ts";
+import { forEachInSlices, type MemoryGate, TimeSlicer, turn } from "@varve/runtime";
 import { withDeadline } from "../deadline.ts";
-import { deliverableOf } from "../mapping/index.ts";
-import { copiesOf, isWorthStoring, levelsOf, type Match } from "../session/matching.ts";
-import { offlineChange } from "./claim.ts";
+import { type Followable, followableOf, OfflineQueue, type QueueHost, queuedMax } from "./offline-queue.ts";
 import type { SessionStore } from "./session-store.ts";
-import {
-  clientIdOfKey,
-  decodeSession,
-  hashOf,
-  nextPacketId,
-  queueingSubscriptions,
-  type StoredDelivery,
-  type StoredSession,
-} from "./stored-session.ts";
-import { offlineCaller } from "./wills.ts";
+import { decodeSession, hashOf } from "./stored-session.ts";
 
-/** With this many stored, the cursor stays, and the log holds the rest of the queue. */
-export const queuedMax = 256;
-/** Of the filters that one node follows at a time. Beyond that, sessions take turns of `turnMs`. */
+/** Of the filters that one node follows at a time. Beyond that, or its memory, sessions take turns of `turnMs`. */
 const followedLevelsMax = 250_000;
+/** The heap of the running queues on a large node, and what they may take even if the budget is full. */
+const followedBytesMax = 335_544_320;
+const followedBytesMin = 1_048_576;
+/** Queues start in this share of their memory, and the rest is for the messages that they find. */
+const startingShare = 0.75;
+/** Under memory pressure, the queues keep this share of their memory each second. */
+const keptShare = 0.75;
+/** Each pass gives them back this share of their limit. */
+const regainedShare = 0.05;
 const turnMs = 600_000;
 const writesMax = 100;
-
-class OfflineQueue implements BusSubscriber<Match> {
-  readonly isStandIn = true;
-  readonly levels: number;
-  /** Of the entry that it continues. */
-  version: number;
-  readonly key: string;
-  /** Monotonic. */
-  readonly startedAtMs: number;
-  readonly #session: StoredSession;
-  readonly #reader: BusReader<Match>;
-  readonly #copiesPerIdentifier: boolean;
-  readonly #deliveries: Map<number, StoredDelivery>;
-  #lastPacketId: number;
-  #storedCursor: BusCursor;
-  #storedAtMs: number;
-  #storedCount: number;
-  #isClosed = false;
-
-  constructor(gateway: Gateway, { key, version }: CatalogEntry, session: StoredSession, copiesPerIdentifier: boolean) {
-    this.key = key;
-    this.#copiesPerIdentifier = copiesPerIdentifier;
-    this.version = version;
-    this.#session = session;
-    this.#deliveries = new Map(session.deliveries.map((delivery) => [delivery.packetId, delivery]));
-    this.#lastPacketId = session.lastPacketId;
-    this.#storedCursor = session.cursor;
-    this.#storedCount = session.deliveries.length;
-    this.startedAtMs = gateway.ports.clock.monotonicMs();
-    this.#storedAtMs = this.startedAtMs;
-    const caller = offlineCaller(gateway, session.principal, clientIdOfKey(key));
-    this.#reader = gateway.bus.open(caller, this, { from: session.cursor });
-    let levels = 0;
-    for (const subscription of queueingSubscriptions(session)) {
-      const { filter } = parseTopicFilter(subscription.text)!;
-      levels += levelsOf(filter);
-      this.#reader.add(filter, subscription, subscription.start);
-    }
-    this.levels = levels;
-  }
-
-  deliver(message: BusMessage, matches: readonly Match[]): boolean {
-    const deliverable = message.encoded(deliverableOf);
-    if (deliverable === null) return true;
-    const { position: source } = message;
-    const clientId = clientIdOfKey(this.key);
-    for (const options of copiesOf(deliverable.message, source, matches, clientId, this.#copiesPerIdentifier)) {
-      if (options.qos === 0) continue;
-      const packetId = nextPacketId(this.#lastPacketId, this.#deliveries);
-      this.#lastPacketId = packetId;
-      this.#deliveries.set(packetId, { ...options, packetId, source, isQueued: true });
-    }
-    return this.#deliveries.size < queuedMax;
-  }
-
-  /** The stored cursor stays before the gap, so the session ends when its client returns. */
-  skipped(): void {
-    this.close();
-  }
-
-  /** Stores its progress if that saves enough work, or any at all if `isLast`. One call at a time. */
-  async save(store: SessionStore, nowMs: number, logStarts: BusCursor, isLast: boolean): Promise<void> {
-    // The log has the messages, so positions only save time.
-    if (this.#deliveries.size > this.#storedCount && !store.mirror.isHalfEmpty) return;
-    const cursor = this.#reader.cursor();
-    const ageMs = isLast ? Number.POSITIVE_INFINITY : nowMs - this.#storedAtMs;
-    if (this.#isClosed || !isWorthStoring(this.#storedCursor, cursor, ageMs, logStarts)) return;
-    const deliveries = [...this.#deliveries.values()];
-    const session = { ...this.#session, cursor, deliveries, lastPacketId: this.#lastPacketId };
-    const result = await store.write(offlineChange(this.key, session, this.version)).catch(failureOf);
-    if (!("version" in result)) return;
-    this.version = result.version;
-    this.#storedCursor = cursor;
-    this.#storedAtMs = nowMs;
-    this.#storedCount = deliveries.length;
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    this.#reader.close();
-  }
-}
 
 export class OfflineQueues {
   readonly #gateway: Gateway;
@@ -119,15 +32,29 @@ export class OfflineQueues {
   /** Those that have just become offline, and whether the last `adopt` saw them so. Many return at once. */
   readonly #recent = new Map<string, boolean>();
   readonly #queues = new Map<string, OfflineQueue>();
-  readonly #copiesPerIdentifier: boolean;
+  readonly #host: QueueHost;
+  readonly #gate: MemoryGate;
+  readonly #bytesLimit: number;
+  /** What the queues may take now. It falls below the limit under memory pressure. */
+  #bytesMax: number;
+  #bytes = 0;
   #levels = 0;
   /** Whether a session has had to wait for its turn since the last pass began. */
   #isCrowded = false;
 
   constructor(gateway: Gateway, store: SessionStore, copiesPerIdentifier: boolean) {
-    this.#copiesPerIdentifier = copiesPerIdentifier;
+    const { memory } = gateway;
     this.#gateway = gateway;
     this.#store = store;
+    this.#host = { gateway, copiesPerIdentifier, grow: (bytes) => this.#grow(bytes) };
+    this.#gate = memory.gate("catalog");
+    this.#bytesLimit = memory.sheddableBytes(followedBytesMax);
+    this.#bytesMax = this.#bytesLimit;
+    memory.add("catalog", {
+      use: () => ({ heapBytes: this.#bytes }),
+      holders: () => (this.#bytes > 0 ? [{ name: "the readers for absent MQTT sessions", amount: this.#bytes }] : []),
+      shed: () => this.#shed(),
+    });
   }
 
   get isIdle(): boolean {
@@ -156,7 +83,7 @@ export class OfflineQueues {
       this.#recent.delete(key);
       this.#follow(key, nodes);
     };
-    await forEachInSlices(this.#gateway.ports.clock, this.#recent, visit, () => signal.aborted);
+    await this.#visitSessions(this.#recent, visit, signal);
   }
 
   /** Spreads the adopted sessions over the MQTT nodes, and stores their progress. */
@@ -165,11 +92,12 @@ export class OfflineQueues {
     const nodes = await this.#servingNodes(signal);
     const running: OfflineQueue[] = [];
     this.#isCrowded = false;
+    this.#bytesMax = Math.min(this.#bytesLimit, this.#bytesMax + regainedShare * this.#bytesLimit);
     const visit = (key: string) => {
       const queue = this.#recent.has(key) ? undefined : this.#follow(key, nodes);
       if (queue !== undefined) running.push(queue);
     };
-    await forEachInSlices(clock, this.#offline, visit, () => signal.aborted);
+    await this.#visitSessions(this.#offline, visit, signal);
     // All queues fall due together. In groups, they neither delay other writes nor outrun the mirror's count.
     for (let at = 0; at < running.length && !signal.aborted; at += writesMax) {
       await Promise.all(running.slice(at, at + writesMax).map((queue) => this.#save(queue, logStarts)));
@@ -181,15 +109,40 @@ export class OfflineQueues {
     for (const key of this.#queues.keys()) this.#stop(key);
   }
 
+  /** Reads the clock after each session, since one can have thousands of filters. */
+  async #visitSessions<Item>(items: Iterable<Item>, visit: (item: Item) => void, signal: AbortSignal): Promise<void> {
+    const slicer = new TimeSlicer(this.#gateway.ports.clock);
+    for (const item of items) {
+      if (signal.aborted) return;
+      visit(item);
+      if (slicer.shouldYield) await slicer.yieldNow();
+    }
+  }
+
+  #grow(bytes: number): boolean {
+    this.#bytes += bytes;
+    return this.#bytes < this.#bytesMax;
+  }
+
+  /** Ends the oldest turns. Their sessions continue later from their stored cursors. */
+  #shed(): void {
+    this.#bytesMax = Math.max(followedBytesMin / startingShare, keptShare * Math.min(this.#bytesMax, this.#bytes));
+    const fits = () => this.#bytes <= this.#bytesMax;
+    void forEachInSlices(this.#gateway.ports.clock, this.#queues.keys(), (key) => this.#endTurn(key), fits);
+  }
+
   /** Ends the queue's turn if others wait, since a session that is never followed ends with the topic's retention. */
   async #save(queue: OfflineQueue, logStarts: BusCursor): Promise<void> {
     const nowMs = this.#gateway.ports.clock.monotonicMs();
-    const isLast = this.#isCrowded && nowMs - queue.startedAtMs >= turnMs;
+    const isLast = queue.isStarved || (this.#isCrowded && nowMs - queue.startedAtMs >= turnMs);
     await queue.save(this.#store, nowMs, logStarts, isLast);
-    if (!isLast || this.#queues.get(queue.key) !== queue) return;
-    this.#stop(queue.key);
+    if (isLast && this.#queues.get(queue.key) === queue) this.#endTurn(queue.key);
+  }
+
+  #endTurn(key: string): void {
+    this.#stop(key);
     // A pass starts the sessions in this order.
-    if (this.#offline.delete(queue.key)) this.#offline.add(queue.key);
+    if (this.#offline.delete(key)) this.#offline.add(key);
   }
 
   #servingNodes(signal: AbortSignal): Promise<readonly NodeId[]> {
@@ -204,29 +157,28 @@ export class OfflineQueues {
     const queue = this.#queues.get(key);
     if (queue !== undefined && queue.version >= entry.version) return queue;
     this.#stop(key);
-    if (this.#levels < followedLevelsMax) this.#start(entry);
-    else this.#isCrowded = true;
+    // Once one session waits, so do those behind it, or small ones would keep a large one out for ever.
+    this.#isCrowded ||= this.#levels >= followedLevelsMax;
+    if (!this.#isCrowded) this.#start(entry);
     return undefined;
   }
 
   #start(entry: CatalogEntry): void {
-    let session: StoredSession | undefined;
-    try {
-      session = decodeSession(entry);
-    } catch (error) {
-      failureOf(error);
-    }
-    if (
-      session === undefined ||
-      session.deliveries.length >= queuedMax ||
-      queueingSubscriptions(session).length === 0
-    ) {
+    const followable = readFollowable(entry);
+    if (followable === undefined || followable.bytes > startingShare * this.#bytesLimit) {
       this.#offline.delete(entry.key);
       return;
     }
-    const queue = new OfflineQueue(this.#gateway, entry, session, this.#copiesPerIdentifier);
+    const bytesMax = this.#gate.wouldReject("new") ? followedBytesMin : startingShare * this.#bytesMax;
+    if (this.#bytes + followable.bytes > bytesMax) {
+      // A session that does not fit even alone must not hold up the others.
+      this.#isCrowded = followable.bytes <= bytesMax;
+      return;
+    }
+    const queue = new OfflineQueue(this.#host, followable);
     this.#queues.set(entry.key, queue);
     this.#levels += queue.levels;
+    this.#bytes += queue.bytes;
   }
 
   #stop(key: string): void {
@@ -235,5 +187,19 @@ export class OfflineQueues {
     queue.close();
     this.#queues.delete(key);
     this.#levels -= queue.levels;
+    this.#bytes -= queue.bytes;
+  }
+}
+
+/** Undefined if there is nothing to follow, or if a newer release has stored the session. */
+function readFollowable(entry: CatalogEntry): Followable | undefined {
+  try {
+    const session = decodeSession(entry);
+    if (session.deliveries.length >= queuedMax) return undefined;
+    const followable = followableOf(entry, session);
+    return followable.subscriptions.length === 0 ? undefined : followable;
+  } catch (error) {
+    failureOf(error);
+    return undefined;
   }
 }

@@ -28,6 +28,7 @@ export class SessionStore implements ClaimHost {
   readonly #writer: SessionWriter;
   readonly #claims = new Map<string, SessionClaim>();
   readonly #changed: (key: string) => void;
+  readonly #expiryMsMax: number;
   #takingCount = 0;
 
   /** @param changed called when a key's entry in the mirror changes, or its claim here ends. */
@@ -35,6 +36,7 @@ export class SessionStore implements ClaimHost {
     this.mirror = new SessionMirror(config["mqtt.sessions.bytes"]);
     gateway.limits.watch("mqtt-session-bytes", () => [this.mirror.limitUse()]);
     this.memory = gateway.memory.gate("catalog");
+    this.#expiryMsMax = config["mqtt.session.expiry.max.ms"];
     this.#gateway = gateway;
     this.#catalog = catalog;
     this.#changed = changed;
@@ -111,9 +113,15 @@ export class SessionStore implements ClaimHost {
     }
   }
 
+  /** The session in an entry, with no longer an expiry than this node now allows. @throws as `decodeSession` */
+  decode(entry: CatalogEntry): StoredSession {
+    const session = decodeSession(entry);
+    return session.expiryMs > this.#expiryMsMax ? { ...session, expiryMs: this.#expiryMsMax } : session;
+  }
+
   /** The session in an entry that no connection uses. @throws as `decodeSession` */
   abandoned(entry: CatalogEntry): StoredSession {
-    const session = decodeSession(entry);
+    const session = this.decode(entry);
     return { ...session, disconnectedAtMs: session.disconnectedAtMs ?? this.#gateway.ports.clock.wallMs() };
   }
 

@@ -1,4 +1,5 @@
-// Publishes the wills of sessions without a connection, and ends the sessions of failed nodes.
+// Publishes the wills of sessions without a connection, and ends the sessions that the catalog does not
+// expire in time: those of failed nodes, and those from before `mqtt.session.expiry.max.ms` was lowered.
 
 import type { CatalogEntry } from "@varve/api";
 import type { BusCaller, Gateway, WriteTicket } from "@varve/gateway";
@@ -8,16 +9,9 @@ import type { Principal } from "@varve/security";
 import { withDeadline } from "../deadline.ts";
 import { decodePublication, type Message, messageOf, toOutgoing } from "../mapping/index.ts";
 import { type Retained, withoutQuotas } from "../retained/index.ts";
-import type { ClaimHolder, SessionClaim } from "./claim.ts";
+import { type ClaimHolder, offlineChange, type SessionClaim } from "./claim.ts";
 import type { SessionStore } from "./session-store.ts";
-import {
-  clientIdOfKey,
-  decodeSession,
-  expiresAtMs,
-  hashOf,
-  type StoredSession,
-  willDueAtMs,
-} from "./stored-session.ts";
+import { clientIdOfKey, expiresAtMs, hashOf, type StoredSession, willDueAtMs } from "./stored-session.ts";
 
 /** Every node handles every entry, in an order that depends on the key, this far apart. */
 const staggerMs = 1_000;
@@ -26,6 +20,8 @@ const retryMs = 2_000;
 const waitMsMax = 600_000;
 /** Sessions that are handled at once. */
 const runningMax = 500;
+/** Their stored size. A decoded session takes several times as much. */
+const runningBytesMax = 1_048_576;
 
 /** A will that fails with one of these would fail again. */
 const rejectionCodes: readonly ErrorCode[] = [
@@ -66,6 +62,7 @@ export class Wills {
   /** Taken from the end, since the busy node works from the start. It may have keys that are no longer overdue. */
   readonly #overdueStack: string[] = [];
   #running = 0;
+  #runningBytes = 0;
 
   /** @param signal ends the handling of other connections' sessions. */
   constructor(gateway: Gateway, store: SessionStore, retained: Retained, signal: AbortSignal) {
@@ -164,12 +161,13 @@ export class Wills {
 
   #dueAtMs(entry: CatalogEntry): number {
     const never = Number.POSITIVE_INFINITY;
-    if (entry.expiresAtMs !== undefined || this.#store.isClaimed(entry.key)) return never;
+    if (this.#store.isClaimed(entry.key)) return never;
     // A write with an unknown outcome can leave this node as the owner.
     if (entry.owner !== undefined) return entry.owner.nodeId === this.#gateway.nodeId ? 0 : never;
     try {
-      const session = decodeSession(entry);
-      return Math.min(willDueAtMs(session), expiresAtMs(session));
+      const session = this.#store.decode(entry);
+      const dueAtMs = Math.min(willDueAtMs(session), expiresAtMs(session));
+      return Math.ceil(dueAtMs) < (entry.expiresAtMs ?? never) ? dueAtMs : never;
     } catch (error) {
       if (error instanceof ClusterError) return never;
       throw error;
@@ -182,15 +180,18 @@ export class Wills {
   }
 
   #runDue(): void {
-    while (this.#running < runningMax) {
+    while (this.#running < runningMax && this.#runningBytes < runningBytesMax) {
       const key = this.#due.size > 0 ? this.#dueKeys.next().value : this.#overdueStack.pop();
       if (key === undefined) return;
       if (!this.#due.delete(key) && !this.#overdue.delete(key)) continue;
+      const bytes = this.#store.mirror.get(key)?.value.length ?? 0;
       this.#running += 1;
+      this.#runningBytes += bytes;
       void this.#handle(key)
         .catch(failureOf)
         .then(() => {
           this.#running -= 1;
+          this.#runningBytes -= bytes;
           this.review(key, retryMs);
           this.#runDue();
         });
@@ -203,6 +204,9 @@ export class Wills {
     const { owner } = store;
     if (entry === undefined || owner === undefined || this.#dueAtMs(entry) > this.#gateway.ports.clock.wallMs()) return;
     const session = store.abandoned(entry);
+    // Without a will, the session is due only because it has expired.
+    if (entry.owner === undefined && session.will === undefined)
+      return void (await store.write(offlineChange(key, undefined, entry.version)));
     const claim = await store.reserve(key, brief, this.#signal);
     try {
       if ((await claim.take(owner, entry.version, session)).kind === "written") await this.finish(claim, session);

@@ -8,6 +8,22 @@ import type { SupervisedServer } from "../../../../../test/sim/supervised-server
 import { closeCount, inMqttCluster, numbers, onOneNode, onThreeNodes, persistent, publishOf, willOf } from "./world.ts";
 
 describe("a session", () => {
+  test("that is already absent ends by a lowered mqtt.session.expiry.max.ms", () =>
+    onOneNode(async ({ connect, world, awaitHealthy }, node) => {
+      const sessionCount = () => node.ports!.metrics.value("varve_mqtt_sessions");
+      for (const name of ["returns", "stays away"]) await (await connect(node, name, persistent)).disconnect();
+      await world.runFor(1_000);
+      node.reconfigure({ "mqtt.session.expiry.max.ms": 30_000 });
+      node.kill("process", 100);
+      await world.runFor(10_000);
+      await awaitHealthy();
+      expect((await connect(node, "returns", persistent)).connack.sessionPresent).toBe(true);
+      expect(sessionCount()).toBe(2);
+      await world.runFor(25_000);
+      expect(sessionCount()).toBe(1);
+      expect((await connect(node, "stays away", persistent)).connack.sessionPresent).toBe(false);
+    }));
+
   test("resumes on another node with its unacknowledged and queued messages, until it expires", () =>
     onThreeNodes(async ({ connect, world }, leader, other, third) => {
       const options = { clean: false, properties: { sessionExpiryInterval: 10 } };

@@ -1,0 +1,157 @@
+// Follows the log for one session that is offline, and notes the positions of the messages that match.
+
+import type { CatalogEntry } from "@varve/api";
+import {
+  type BusCursor,
+  type BusMessage,
+  type BusReader,
+  type BusSubscriber,
+  type Gateway,
+  type SubjectFilter,
+  subscriptionBytes,
+} from "@varve/gateway";
+import { failureOf } from "@varve/model";
+import { parseTopicFilter } from "../codec/index.ts";
+import { deliverableOf } from "../mapping/index.ts";
+import { copiesOf, isWorthStoring, type Match } from "../session/matching.ts";
+import { offlineChange } from "./claim.ts";
+import type { SessionStore } from "./session-store.ts";
+import {
+  clientIdOfKey,
+  nextPacketId,
+  queueingSubscriptions,
+  type StoredDelivery,
+  type StoredSession,
+} from "./stored-session.ts";
+import { offlineCaller } from "./wills.ts";
+
+/** With this many stored, the cursor stays, and the log holds the rest of the queue. */
+export const queuedMax = 256;
+
+/** The heap of a queue with its reader, of a noted message, and of a subscription that is kept but not followed. */
+const queueBytes = 2_500;
+const deliveryBytes = 300;
+const storedSubscriptionBytes = 150;
+
+export interface QueueHost {
+  readonly gateway: Gateway;
+  readonly copiesPerIdentifier: boolean;
+  /** Counts more heap for a running queue. @returns false if the queue must stop growing. */
+  grow(bytes: number): boolean;
+}
+
+/** A decoded session, and what it would take to follow it. */
+export interface Followable {
+  readonly entry: CatalogEntry;
+  readonly session: StoredSession;
+  readonly subscriptions: readonly (readonly [
+    filter: SubjectFilter,
+    ReturnType<typeof queueingSubscriptions>[number],
+  ])[];
+  /** Of its filters, and one more for each. */
+  readonly levels: number;
+  /** An estimate of its queue's heap. */
+  readonly bytes: number;
+}
+
+export function followableOf(entry: CatalogEntry, session: StoredSession): Followable {
+  const storedCount = session.subscriptions.length + (session.formers?.length ?? 0);
+  let bytes =
+    queueBytes +
+    2 * entry.value.length +
+    storedCount * storedSubscriptionBytes +
+    session.deliveries.length * deliveryBytes;
+  let levels = 0;
+  const subscriptions = queueingSubscriptions(session).map((subscription) => {
+    const { filter } = parseTopicFilter(subscription.text)!;
+    levels += filter.levels.length + 1;
+    bytes += subscriptionBytes(filter, 0);
+    return [filter, subscription] as const;
+  });
+  return { entry, session, subscriptions, levels, bytes };
+}
+
+export class OfflineQueue implements BusSubscriber<Match> {
+  readonly isStandIn = true;
+  readonly levels: number;
+  /** An estimate of its heap. */
+  bytes: number;
+  /** It has stopped reading for lack of memory. */
+  isStarved = false;
+  /** Of the entry that it continues. */
+  version: number;
+  readonly key: string;
+  /** Monotonic. */
+  readonly startedAtMs: number;
+  readonly #session: StoredSession;
+  readonly #reader: BusReader<Match>;
+  readonly #host: QueueHost;
+  readonly #deliveries: Map<number, StoredDelivery>;
+  #lastPacketId: number;
+  #storedCursor: BusCursor;
+  #storedAtMs: number;
+  #storedCount: number;
+  #isClosed = false;
+
+  constructor(host: QueueHost, { entry: { key, version }, session, subscriptions, levels, bytes }: Followable) {
+    const { gateway } = host;
+    this.key = key;
+    this.#host = host;
+    this.levels = levels;
+    this.bytes = bytes;
+    this.version = version;
+    this.#session = session;
+    this.#deliveries = new Map(session.deliveries.map((delivery) => [delivery.packetId, delivery]));
+    this.#lastPacketId = session.lastPacketId;
+    this.#storedCursor = session.cursor;
+    this.#storedCount = session.deliveries.length;
+    this.startedAtMs = gateway.ports.clock.monotonicMs();
+    this.#storedAtMs = this.startedAtMs;
+    const caller = offlineCaller(gateway, session.principal, clientIdOfKey(key));
+    this.#reader = gateway.bus.open(caller, this, { from: session.cursor });
+    for (const [filter, subscription] of subscriptions) this.#reader.add(filter, subscription, subscription.start);
+  }
+
+  deliver(message: BusMessage, matches: readonly Match[]): boolean {
+    const deliverable = message.encoded(deliverableOf);
+    if (deliverable === null) return true;
+    const { position: source } = message;
+    const clientId = clientIdOfKey(this.key);
+    for (const options of copiesOf(deliverable.message, source, matches, clientId, this.#host.copiesPerIdentifier)) {
+      if (options.qos === 0) continue;
+      const packetId = nextPacketId(this.#lastPacketId, this.#deliveries);
+      this.#lastPacketId = packetId;
+      this.#deliveries.set(packetId, { ...options, packetId, source, isQueued: true });
+      this.bytes += deliveryBytes;
+      if (!this.#host.grow(deliveryBytes)) this.isStarved = true;
+    }
+    return !this.isStarved && this.#deliveries.size < queuedMax;
+  }
+
+  /** The stored cursor stays before the gap, so the session ends when its client returns. */
+  skipped(): void {
+    this.close();
+  }
+
+  /** Stores its progress if that saves enough work, or any at all if `isLast`. One call at a time. */
+  async save(store: SessionStore, nowMs: number, logStarts: BusCursor, isLast: boolean): Promise<void> {
+    // The log has the messages, so positions only save time.
+    if (this.#deliveries.size > this.#storedCount && !store.mirror.isHalfEmpty) return;
+    const cursor = this.#reader.cursor();
+    const ageMs = isLast ? Number.POSITIVE_INFINITY : nowMs - this.#storedAtMs;
+    if (this.#isClosed || !isWorthStoring(this.#storedCursor, cursor, ageMs, logStarts)) return;
+    const deliveries = [...this.#deliveries.values()];
+    const session = { ...this.#session, cursor, deliveries, lastPacketId: this.#lastPacketId };
+    const result = await store.write(offlineChange(this.key, session, this.version)).catch(failureOf);
+    if (!("version" in result)) return;
+    this.version = result.version;
+    this.#storedCursor = cursor;
+    this.#storedAtMs = nowMs;
+    this.#storedCount = deliveries.length;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#reader.close();
+  }
+}

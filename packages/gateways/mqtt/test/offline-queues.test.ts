@@ -1,0 +1,113 @@
+// The memory of the readers for absent sessions, with a budget that the test controls.
+
+import type { BusCaller, Gateway } from "@varve/gateway";
+import type { MemorySource } from "@varve/runtime";
+import { allPermissions, gatewayNodePrincipal } from "@varve/security";
+import { expect, test } from "vitest";
+import { OfflineQueues } from "../src/store/offline-queues.ts";
+import type { SessionStore } from "../src/store/session-store.ts";
+import { emptyState, encodeSession, sessionKey } from "../src/store/stored-session.ts";
+
+const mebibyte = 1_048_576;
+const limitBytes = 4 * mebibyte;
+
+/** Sessions are named by their index, and each has that many filters. */
+function setUp(filterCounts: readonly number[]) {
+  const budget = { isFull: false, source: undefined as unknown as MemorySource };
+  const followed = new Set<string>();
+  const clock = {
+    nowMs: 0,
+    monotonicMs: () => clock.nowMs,
+    setTimer: () => ({ cancel() {} }),
+    defer: queueMicrotask,
+  };
+  const gateway = {
+    nodeId: 1,
+    ports: { clock },
+    permissionsOf: () => allPermissions,
+    memory: {
+      add: (_, source) => Object.assign(budget, { source }),
+      gate: () => ({ wouldReject: () => budget.isFull }),
+      sheddableBytes: () => limitBytes,
+    },
+    bus: {
+      open({ clientId }: BusCaller) {
+        followed.add(clientId);
+        return { add() {}, cursor: () => [], close: () => followed.delete(clientId) };
+      },
+    },
+  };
+  const entries = new Map(
+    filterCounts.map((count, index) => {
+      const options = { qos: 1, noLocal: false, retainAsPublished: false, identifier: undefined } as const;
+      const subscriptions = Array.from({ length: count }, (_, at) => ({
+        ...options,
+        text: `a/${at}/+`,
+        start: [],
+        owesRetained: false,
+      }));
+      const value = encodeSession({
+        ...emptyState,
+        principal: gatewayNodePrincipal("mqtt"),
+        expiryMs: 1,
+        subscriptions,
+      });
+      const key = sessionKey("ann", `${index}`);
+      return [key, { key, value, version: 1 }];
+    }),
+  );
+  const store = { mirror: entries, servingNodes: async () => [1] };
+  const queues = new OfflineQueues(gateway as unknown as Gateway, store as unknown as SessionStore, true);
+  const { signal } = new AbortController();
+  async function adopt() {
+    for (const key of entries.keys()) queues.review(key);
+    await queues.adopt(signal);
+    await queues.adopt(signal);
+  }
+  async function pass(afterMs: number) {
+    clock.nowMs += afterMs;
+    await queues.pass([], signal);
+  }
+  return { budget, followed, queues, adopt, pass, bytes: () => budget.source.use().heapBytes };
+}
+
+const fleet = Array<number>(40).fill(100);
+
+test("sessions that exceed the memory for readers take turns, and all are followed", async () => {
+  const { followed, queues, adopt, pass, bytes } = setUp(fleet);
+  await adopt();
+  expect(bytes()).toBeGreaterThan(limitBytes / 2);
+  expect(bytes()).toBeLessThan(limitBytes);
+  const first = [...followed];
+  expect(first.length).toBeLessThan(fleet.length);
+  await pass(600_000);
+  await pass(30_000);
+  expect(new Set([...first, ...followed]).size).toBe(fleet.length);
+  queues.close();
+  expect(bytes()).toBe(0);
+});
+
+test("a full budget leaves the readers a mebibyte", async () => {
+  const { budget, followed, adopt, bytes } = setUp(fleet);
+  budget.isFull = true;
+  await adopt();
+  expect(followed.size).toBeGreaterThan(0);
+  expect(bytes()).toBeLessThanOrEqual(mebibyte);
+});
+
+test("readers yield their memory under pressure, and regain it gradually", async () => {
+  const { budget, adopt, pass, bytes } = setUp(fleet);
+  await adopt();
+  const before = bytes();
+  for (let second = 0; second < 3; second += 1) budget.source.shed!();
+  await pass(30_000);
+  expect(bytes()).toBeLessThan(before / 2);
+  for (let count = 0; count < 15; count += 1) await pass(30_000);
+  expect(bytes()).toBe(before);
+});
+
+test("a session that exceeds the memory for readers by itself does not hold up the others", async () => {
+  const { followed, adopt } = setUp([3_000, 1]);
+  await adopt();
+  expect([...followed]).toEqual(["1"]);
+});
