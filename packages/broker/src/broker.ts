@@ -234,6 +234,7 @@ export function createBroker(
     segmentMemory: new SegmentMemory(clock, partitions, memory.budget),
     restores: restoreApi({ nodeId, metadata, archive, clock, logger, closed: lifetime.signal }),
     health: new HealthSources(nodeId, clock),
+    remoteHealth: new HealthSources(nodeId, clock),
     memory: memory.budget,
     limits,
     shardLoads: memory.loads,
@@ -259,7 +260,7 @@ export function createBroker(
   if (connect !== undefined) {
     const known = () => ({ nodeId, clock, link, metadata, view, connect, controllers: controllers.endpoints });
     context.health.add((signal) => waitingFindings(known(), signal));
-    context.health.add((signal) => controllerBudgetFindings(known(), signal));
+    context.remoteHealth.add((signal) => controllerBudgetFindings(known(), signal));
   }
   context.health.add(() => corruptionFindings(context));
   context.health.add(() => replication.findings());

@@ -80,6 +80,8 @@ export interface BrokerContext {
   readonly commitHolds: Pick<BackupApi, "holdCommits" | "releaseCommits">;
   readonly mirrors: MirrorApi;
   readonly health: HealthSources;
+  /** Sources that ask another node for its findings. They run only for a client, or nodes could ask each other without end. */
+  readonly remoteHealth: HealthSources;
   readonly memory: StateMemory & Pick<MemoryBudget, "current">;
   readonly limits: LimitWatcher;
   readonly shardLoads: Pick<ShardLoads, "begin">;

@@ -45,5 +45,7 @@ export async function controllerBudgetFindings(
   const active = controllers.find(({ nodeId }) => nodeId === link.likelyId);
   if (active === undefined || metadata.image.brokers.has(active.nodeId)) return [];
   const connection = connect(active.address, active.nodeId);
-  return connection.node.healthFindings(signal).finally(() => void connection.close());
+  const findings = await connection.node.healthFindings(signal).finally(() => void connection.close());
+  // A node whose broker is not registered responds with all of that broker's findings.
+  return findings.filter(({ kind }) => kind === "memory-budget" || kind === "largest-holders");
 }

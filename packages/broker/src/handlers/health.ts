@@ -98,6 +98,7 @@ async function clusterFindings(context: BrokerContext, signal: AbortSignal): Pro
   const live = [...metadata.image.brokers.values()].filter(({ id, isFenced }) => id === nodeId || !isFenced);
   const found = await Promise.all([
     nodeFindings(context, signal),
+    context.remoteHealth.findings(signal),
     gather(
       clock,
       findingsWaitMsMax,
@@ -119,7 +120,7 @@ async function clusterFindings(context: BrokerContext, signal: AbortSignal): Pro
 }
 
 /**
- * Each node finds the same shared names, cluster limits, waiting brokers and blocked or full controller. Both the
+ * Each node finds the same shared names, cluster limits, waiting brokers and blocked controller. Both the
  * controller and a broker report its disk.
  */
 function subjectOf(finding: HealthFinding): unknown {
