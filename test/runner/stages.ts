@@ -313,7 +313,7 @@ export const parts: readonly Part[] = [
     name: "full-memory",
     tier: "system",
     load: "processes",
-    budgetSeconds: 3000,
+    budgetSeconds: 3900,
     files: /^test\/system\/ageing\/memory\//,
     paths: [
       "packages/base/runtime/src/node/memory-capacity.ts",

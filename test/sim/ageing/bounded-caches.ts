@@ -15,6 +15,7 @@ export const boundedCaches: Readonly<Record<string, string>> = {
   "entries of #retired in client/src/connection/metadata/topic-id-vote.ts": "the oldest go above `topicsMax`",
   "entries of #newest in client/src/connection/metadata/topic-ids.ts": "the oldest go above `topicsMax`",
   "entries of #lookups in client/src/log/job-records/job-checks.ts": "cleared at `topicsMax`",
+  "entries of #entries in gateways/core/src/fairness/sized-cache.ts": "the least recently used go above its allowance",
   "entries of #destinations in gateways/core/src/named-queues/writes.ts":
     "drops deleted topics whenever its size has doubled",
   "entries of #writers in gateways/core/src/publishing/publisher.ts": perRoute,

@@ -4,6 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { grpcConnections, grpcStreams, httpConnections, kafkaConnections } from "./client-kinds.ts";
 import { groups, producers, transactionalIds } from "./coordinator-kinds.ts";
+import { absentSessions, headerBindings, queueGroups, redisPatterns, topicBindings } from "./gateway-kinds.ts";
 import { fill, type Kind } from "./kind.ts";
 import { acls, partitions, schedules, segments, topicSettings, topics, users } from "./metadata-kinds.ts";
 import { connections, retainedMessages, subscriptions } from "./mqtt-kinds.ts";
@@ -27,6 +28,11 @@ const samples: [Kind, number, number?][] = [
   [acls, 150, 80],
   [connections, 1_000],
   [subscriptions, 100, 100],
+  [absentSessions, 2_000, 100],
+  [queueGroups, 10, 4],
+  [redisPatterns, 10, 2],
+  [topicBindings, 60, 20],
+  [headerBindings, 60, 6],
   [grpcConnections, 500],
   [grpcStreams, 40],
   [kafkaConnections, 1_000],
@@ -39,12 +45,16 @@ const cases = samples.flatMap(([kind, small, large]) => [
 
 test.for(cases)("the estimate covers the heap of $title", async ({ kind, title, count, isLarge }) => {
   // V8 would drop about 5 MB of the code that ran at the start, and so hide as much growth.
-  await using cluster = await startSmallCluster({ nodes: 1, extraNodeFlags: ["--no-flush-bytecode"] });
+  await using cluster = await startSmallCluster({
+    nodes: 1,
+    protocols: kind.protocols,
+    extraNodeFlags: ["--no-flush-bytecode"],
+  });
   const state = await kind.open(cluster, isLarge);
   async function measureAfter(additions: number) {
     expect(await fill(cluster, state, [], additions)).toBeUndefined();
     // The budget hears of some state once a second.
-    await delay(2_000);
+    await delay(2_000 + (state.settleMs ?? 0));
     const { heapUsed, arrayBuffers } = await cluster.memory(1);
     return { heapUsed, arrayBuffers, estimate: await cluster.metric(1, "varve_memory_state_bytes") };
   }

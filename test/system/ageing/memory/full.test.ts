@@ -4,6 +4,7 @@
 import { expect, test } from "vitest";
 import { grpcConnections } from "./client-kinds.ts";
 import { groups, producers, transactionalIds } from "./coordinator-kinds.ts";
+import { absentSessions, queueGroups, topicBindings } from "./gateway-kinds.ts";
 import { fill, type Kind, type State } from "./kind.ts";
 import { acls, partitions, schedules, topicSettings, users } from "./metadata-kinds.ts";
 import { retainedMessages, subscriptions } from "./mqtt-kinds.ts";
@@ -36,6 +37,9 @@ const plans: Record<string, readonly Step[]> = {
   "users, ACLs and partitions": [[users, part(100)], [acls, part(60)], [partitions]],
   "topic settings": [[topicSettings]],
   "MQTT subscriptions": [[subscriptions]],
+  // The readers for this many sessions would exceed the heap. They take turns, and yield their memory to the bindings.
+  "absent MQTT sessions and AMQP bindings": [[absentSessions, part(2_000)], [topicBindings]],
+  "NATS queue groups": [[queueGroups]],
   "gRPC connections": [[grpcConnections]],
   "all kinds": [
     [transactionalIds, part(12_000)],
@@ -60,8 +64,9 @@ interface Filled {
 }
 
 test.for(Object.keys(plans))("nodes that are full of %s survive a kill", { timeout: testMsMax }, async (title) => {
-  await using cluster = await startSmallCluster({ heapMebibytes });
   const steps = plans[title]!;
+  const protocols = steps.flatMap(([kind]) => kind.protocols ?? []);
+  await using cluster = await startSmallCluster({ heapMebibytes, protocols });
   const filled: Filled[] = [];
   for (const [kind] of steps) filled.push({ kind, state: await kind.open(cluster, true), names: [] });
   for (const [at, { state, names }] of filled.entries()) {

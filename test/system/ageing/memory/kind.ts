@@ -2,13 +2,15 @@
 
 import { randomUUID } from "node:crypto";
 import type { Outcome } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import { ClusterError, type ProtocolName } from "@varve/model";
 import type { SmallCluster } from "./small-cluster.ts";
 
 export interface Kind {
   readonly name: string;
   /** Part of the remedy that health names. */
   readonly remedy: string;
+  /** The protocols that it needs besides MQTT. */
+  readonly protocols?: readonly ProtocolName[];
   /** @param isLarge makes each addition as large as it can be, which fills a node with the least work. */
   open(cluster: SmallCluster, isLarge: boolean): Promise<State>;
 }
@@ -18,6 +20,8 @@ export interface State {
   readonly entities: number;
   /** How many additions may be in flight. */
   readonly depth: number;
+  /** How long after an addition a node has built all that it derives from it. */
+  readonly settleMs?: number;
   /** Repeating it with the same name is harmless. @throws the node's error. */
   add(name: string): Promise<unknown>;
   /** Fails unless the cluster has all of these. */
@@ -34,7 +38,9 @@ export interface State {
 
 /** Whether the budget or a limit has rejected the call, in any protocol. */
 export function isRejection({ message }: Error): boolean {
-  return /there is no memory for|is full|SUBACK 0x97|PUBACK 0x97|CONNACK 0x(89|97)/.test(message);
+  return /there is no memory for|is full|maximum subscriptions exceeded|SUBACK 0x97|PUBACK 0x97|CONNACK 0x(89|97)/.test(
+    message,
+  );
 }
 
 /** Calls `call` for each item, with `depth` calls in flight. */

@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import type { ProtocolName } from "@varve/model";
 import { nodeClock, nodeEntropy, nodeHashing } from "@varve/runtime/node";
 import { environmentName } from "@varve/server";
 import { type GrpcCaller, grpcCaller, loadGrpcNetwork, secureNetwork } from "@varve/transport-grpc";
@@ -15,7 +16,7 @@ export const patiently = { timeout: 240_000, interval: 500 };
 
 export type SmallCluster = Awaited<ReturnType<typeof startSmallCluster>>;
 
-const auth = { username: "admin", password: "a password for tests" };
+export const auth = { username: "admin", password: "a password for tests" };
 const settings = {
   "access.control": "permissive",
   "super.users": "User:admin",
@@ -35,6 +36,7 @@ export async function startSmallCluster({
   areRolesApart = false,
   controllerMebibytes = 0,
   extraNodeFlags = [] as string[],
+  protocols = [] as readonly ProtocolName[],
 } = {}) {
   await using stack = new AsyncDisposableStack();
   const directory = mkdtempSync(join(tmpdir(), "varve-memory-"));
@@ -63,7 +65,7 @@ export async function startSmallCluster({
     hasKafka: true,
     hasHttp: true,
   };
-  const cluster = stack.use(await startProtocolCluster({ ...options, enable: ["mqtt"] }));
+  const cluster = stack.use(await startProtocolCluster({ ...options, enable: ["mqtt", ...protocols] }));
   const network = await loadGrpcNetwork();
   const callers = new Map<number, GrpcCaller>();
   stack.defer(async () => void (await Promise.all(Array.from(callers.values(), (caller) => caller.close()))));
