@@ -216,7 +216,7 @@ ${header}
 | Unacknowledged messages per connection | ${size(publishing.publishWindowBytes)}; ${size(publishing.publishWindowUnderPressureBytes)} while the node has ${size(publishing.publishBacklogBytes)} for that topic | The connection is paused |
 | Unacknowledged messages per node † | ${size(publishing.publishBytesMax)} | THROTTLING_QUOTA_EXCEEDED |
 | Time to ack a message | ${time(gateway.gatewayDeliveryMs)} | It fails, with the later ones for its partition |
-| Subscriptions of all protocols on a node † | ${size(gateway.subscriptionBytesMax)}, at 0.5 kB each and about as much per level | An error for the subscription; ZeroMQ closes the connection |
+| Subscriptions of all protocols on a node † | ${size(gateway.subscriptionBytesMax)}, at 0.5 kB each, about as much per level, and 0.2 kB per character of a selector | An error for the subscription; ZeroMQ closes the connection |
 | MQTT sessions in the cluster | \`mqtt.sessions.bytes\` | Rejected |
 | Retained MQTT messages in the cluster † | \`mqtt.retained.messages\`, \`mqtt.retained.bytes\` | Rejected |
 | Shared subscriptions that one user has created | ${count(queues.temporaryQueuesPerUserMax)}, each with about ${count(queues.queueIdentityLengthMax)} bytes of name and filter | Rejected |
@@ -277,7 +277,7 @@ ${header}
 | A decoded Avro or Protobuf value as JSON | About ${size(values.decodedLengthBase)} plus ${count(values.decodedLengthPerByte)} times its bytes, and at most ${size(values.decodedLengthMax)} | It is not decoded |
 | Steps to encode or validate one value | ${count(values.encodeStepsMax)} | It is rejected |
 | Patterns of a JSON Schema per HTTP request, with repeats written out | ${count(gateway.schemaPatternsSizeMax)} characters | The request is rejected |
-| Schema text that a client or a node's gateway caches | ${size(schemaCacheLimits.charactersMax)} | The oldest is fetched again |
+| Schema text that a client or a node's gateway caches | ${size(schemaCacheLimits.charactersMax)}; at most ${size(gateway.decoderCacheBytesMax / gateway.parsedSchemaBytesPerCharacter)} in a gateway, and [less on a small node](memory.md#what-gateways-derive) | The oldest is fetched again |
 
 ## Exchanges and bindings
 
