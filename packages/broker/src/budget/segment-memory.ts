@@ -33,9 +33,11 @@ export class SegmentMemory {
   rejectionOf(partition: Partition, batchBytes: number): Failure | undefined {
     const { log, topicName, id } = partition;
     if (log.segmentCount <= freeSegmentsMax || !log.wouldRoll(batchBytes)) return undefined;
-    return this.#gate.rejectionOfGrowth(
-      `another segment of ${topicName}-${id.partition}, which has ${log.segmentCount}`,
-    );
+    const what = `another segment of ${topicName}-${id.partition}, which has ${log.segmentCount}`;
+    const rejection = this.#gate.rejectionOfGrowth(what);
+    // A burst must not get past the budget before the next count.
+    if (rejection === undefined) this.#count += 1;
+    return rejection;
   }
 
   #recentCount(): number {
