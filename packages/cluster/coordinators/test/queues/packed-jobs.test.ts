@@ -125,6 +125,37 @@ test.each(["loaded", "unloaded"])("packed retries hold their keys once a %s queu
   expect(queue.acquire("a", 600)).toEqual(range(300));
 });
 
+test("turning on order by key unpacks retries in steps, and no job overtakes them meanwhile", () => {
+  packAllRetries();
+  const count = 2 * stepJobs;
+  const queue = new StoredQueue({}, { isPacked: true });
+  queue.append(...range(count).map((at) => ({ keyHash: 1 + at })));
+  const release = (offset, delayMs) => queue.acknowledge("a", offset, { kind: "release", cause: "", delayMs });
+  for (let left = count; left > 0; left -= 512) for (const offset of queue.acquire("a", 512)) release(offset, 60_000);
+  queue.store();
+  // The last key gets a later retry that stays in the index, and the one before it a ready job.
+  queue.append({ keyHash: count }, { keyHash: count - 1 });
+  expect(queue.acquire("a", 1)).toEqual([count]);
+  release(count, 1_000);
+  expect(queue.jobs.counts.indexed).toBe(2);
+
+  queue.jobs.configure(settingsOf({ "share.order": "key" }));
+  expect(queue.jobs.counts.indexed).toBeLessThanOrEqual(stepJobs);
+  expect(queue.jobs.next(queue.now)).toBeUndefined();
+  expect(queue.jobs.idleMs(queue.now)).toBe(0);
+  queue.nowMs += 1_000;
+  expect(queue.acquire("a", 10)).toEqual([]);
+  expect(queue.jobs.counts.indexed).toBe(count + 2);
+
+  queue.nowMs += 60_000;
+  const delivered = [];
+  for (let offsets = queue.acquire("a", 512); offsets.length > 0; offsets = queue.acquire("a", 512)) {
+    for (const offset of offsets) queue.acknowledge("a", offset, { kind: "accept" });
+    delivered.push(...offsets);
+  }
+  expect(delivered).toEqual(range(count + 2));
+});
+
 test("a clock that steps back does not prolong the backoff of packed retries", () => {
   const queue = retrying();
   queue.wallErrorMs = -600_000;

@@ -144,7 +144,7 @@ export class JobIndex {
     this.earlyAccepts.add(job);
   }
 
-  /** Adds a job. Jobs that were delivered must come in offset order, and the caller adds their locks. */
+  /** Adds a job. If it is locked, the caller adds its lock. */
   add(job: Job, failure?: JobFailure): void {
     this.#place(job, failure);
     this.#watchExpiry(job);

@@ -27,6 +27,8 @@ export class JobPacking {
   readonly #store: JobStore;
   readonly #observer: JobQueueObserver;
   #added: PackedJob[] = [];
+  /** The block from which keyed retries must still be unpacked, after order by key was turned on. */
+  #keyedRetriesFrom: number | undefined;
 
   constructor(store: JobStore, observer: JobQueueObserver) {
     this.#store = store;
@@ -35,6 +37,7 @@ export class JobPacking {
 
   /** The Unix time from which `unpackDue` may have work; Infinity if it has none, or must wait for capacity. */
   get nextDueMs(): number {
+    if (this.#keyedRetriesFrom !== undefined) return 0;
     return this.#hasCapacity ? this.#store.packed.nextDueMs : Number.POSITIVE_INFINITY;
   }
 
@@ -119,13 +122,17 @@ export class JobPacking {
     }
   }
 
-  /** Moves the retries that have a key to the index. Call before the queue is ordered by key. */
+  /**
+   * Starts to move the retries that have a key to the index, where they hold their keys. Call when order by key is
+   * turned on. `unpackDue` continues the work, and `nextDueMs` is 0 until it is done, so no job overtakes a retry.
+   */
   unpackKeyedRetries(): void {
-    for (const retry of this.#store.packed.takeKeyedRetries()) this.#index(retry);
+    this.#unpackKeyedRetriesFrom(0);
   }
 
   /** Makes a bounded number of packed jobs that are due ready. */
   unpackDue(nowMs: number): void {
+    if (this.#keyedRetriesFrom !== undefined) return this.#unpackKeyedRetriesFrom(this.#keyedRetriesFrom);
     if (this.nextDueMs > nowMs) return;
     for (const packed of this.#store.packed.takeDue(nowMs, Math.min(stepJobs, this.dueJobsMax))) {
       const { job, rules } = packed;
@@ -157,6 +164,13 @@ export class JobPacking {
   get #hasCapacity(): boolean {
     const { table, delayedCount, blockedCount } = this.#store.index;
     return table.size - delayedCount - (this.isOutOfMemory ? 0 : blockedCount) < this.dueJobsMax;
+  }
+
+  #unpackKeyedRetriesFrom(block: number): void {
+    const { index, packed } = this.#store;
+    const step = index.keys.order === undefined ? undefined : packed.takeKeyedRetries(block, stepJobs);
+    for (const retry of step?.jobs ?? []) this.#index(retry);
+    this.#keyedRetriesFrom = step?.nextBlock;
   }
 
   #index({ job, rules, isUnregistered }: PackedJob): void {

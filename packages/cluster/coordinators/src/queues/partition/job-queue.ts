@@ -198,8 +198,9 @@ export class JobQueue {
 
   configure(settings: QueueSettings): void {
     this.#settings = settings;
-    if (settings["share.order"] === "key" && this.#index.keys.order === undefined) this.packing.unpackKeyedRetries();
+    const wasOrdered = this.#index.keys.order !== undefined;
     this.#index.configure(settings);
+    if (!wasOrdered) this.packing.unpackKeyedRetries();
     this.#store.finished.configure(settings["share.history.jobs"]);
   }
 
@@ -319,7 +320,7 @@ export class JobQueue {
    * read the record and call again.
    */
   next(now: Instant, selection: Selection = anyJob): Job | undefined {
-    // A due job that is still packed may precede the ready jobs of its key.
+    // A due job or a retry that is still packed may precede the ready jobs of its key.
     if (this.#index.keys.order !== undefined && this.packing.nextDueMs <= now.wallMs) return undefined;
     return this.canLock && !this.#isDropping ? this.#index.next(now.wallMs, selection) : undefined;
   }

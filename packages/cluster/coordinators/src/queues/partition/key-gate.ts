@@ -85,10 +85,7 @@ export class KeyGate {
     if (this.#window.log.size > 0) this.#window.advance(nowMs, (keyHash) => this.limits?.wake(keyHash));
   }
 
-  /**
-   * Includes a new or loaded job in the ordering and the concurrency count of its key. Call in offset
-   * order.
-   */
+  /** Includes a new or loaded job in the ordering and the concurrency count of its key. */
   adopt(job: Job): void {
     this.order?.adopt(job);
     if (job.state === "locked") this.limits?.started(job);

@@ -90,12 +90,17 @@ export class KeyOrder {
     return offset === undefined ? undefined : this.#jobs.get(offset);
   }
 
-  /** Registers a job that was loaded, or that existed before ordering by key was enabled. Call in offset order. */
+  /**
+   * Registers a job that was loaded, or that existed before ordering by key was enabled. Of a key's delivered
+   * jobs, the one with the lowest offset holds the key.
+   */
   adopt(job: Job): void {
     if (job.keyHash === 0 || !hasPlace(job)) return;
     if (job.state === "locked") addCount(this.#lockCounts, job.keyHash, 1);
-    if (this.#holders.has(job.keyHash)) this.#wait(job);
-    else this.#holders.set(job.keyHash, job.offset);
+    const holder = this.holderOf(job.keyHash);
+    if (holder !== undefined && holder.offset < job.offset) return this.#wait(job);
+    if (holder !== undefined) this.#wait(holder);
+    this.#holders.set(job.keyHash, job.offset);
   }
 
   /**

@@ -16,6 +16,8 @@ interface Block {
 }
 
 const stepBlocks = 4_096;
+/** Rewriting a block costs about as much as indexing this many jobs. */
+const rewriteCostJobs = 64;
 
 export class PackedJobs {
   size = 0;
@@ -125,17 +127,24 @@ export class PackedJobs {
       const block = this.#waiting.pop()!;
       if ((this.#blocks.get(block)?.firstUnpackMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#due.set(block, true);
     }
-    // Rewriting a block costs about as much as indexing 64 jobs.
-    for (let step = 0; this.#due.size > 0 && jobs.length + 64 * step < limit; step += 1)
+    for (let step = 0; this.#due.size > 0 && jobs.length + rewriteCostJobs * step < limit; step += 1)
       this.#take(this.#due.ceiling(0), (packed, row) => packed.unpackMs(row) <= nowMs, jobs);
     return jobs;
   }
 
-  /** Removes and returns the retries that have a key, ascending. */
-  takeKeyedRetries(): PackedJob[] {
+  /**
+   * Removes up to about `limit` retries that have a key, from `firstBlock` on.
+   * @returns them in ascending order, and the block at which to continue, or undefined after the last.
+   */
+  takeKeyedRetries(firstBlock: number, limit: number): { jobs: PackedJob[]; nextBlock: number | undefined } {
     const jobs: PackedJob[] = [];
-    for (const block of this.#blocksWithRetries()) this.#take(block, (packed, row) => packed.isKeyedRetry(row), jobs);
-    return jobs;
+    let block = this.nextBlock(firstBlock);
+    for (let cost = 0; block < Infinity && jobs.length + cost < limit; block = this.nextBlock(block + 1)) {
+      const { hasRetries } = this.#blocks.get(block)!;
+      if (hasRetries) this.#take(block, (packed, row) => packed.isKeyedRetry(row), jobs);
+      cost += hasRetries ? rewriteCostJobs : 1;
+    }
+    return { jobs, nextBlock: block < Infinity ? block : undefined };
   }
 
   /** Moves the due time of each retry `byMs` earlier. @returns an offset in each block that has changed. */
