@@ -11,5 +11,5 @@ export { addedReplicas } from "./coordinators/state-topic.ts";
 export type { LocalFinding } from "./health/health-sources.ts";
 export type { LogCopy } from "./log-copy.ts";
 export type { MirrorHost, MirrorService } from "./mirror/mirror-host.ts";
-export { recordCacheBytesMax, taggedReadBytesMax } from "./queues/limits.ts";
+export { recordCacheBytesMax, recordCacheBytesMin } from "./queues/limits.ts";
 export type { NextTick } from "./schedules/ticks.ts";

@@ -1,6 +1,6 @@
 // Adds up all that a broker with every protocol may hold by default, and compares it with its container.
 
-import { exhaustedRatio, recordCacheBytesMax, taggedReadBytesMax } from "@varve/broker";
+import { exhaustedRatio, recordCacheBytesMax, recordCacheBytesMin } from "@varve/broker";
 import { deferredBytesMax, indexCacheBytesMax } from "@varve/log";
 import { defaults, type ProtocolName, protocols, serverConfigTable } from "@varve/model";
 import { cacheScale, overdraftFactor, RequestMemory } from "@varve/runtime";
@@ -40,7 +40,8 @@ test.for([768, 1_024, 1_536, 2_048, 4_096, 16_384])("every limit can be reached 
     tail: config["tail.bytes"],
     cleaner: config["log.cleaner.dedupe.buffer.size"],
     caches: cacheScale(capacity) * sum([...caches, indexCacheBytesMax, deferredBytesMax]),
-    queueCaches: recordCacheBytesMax + taggedReadBytesMax,
+    // The record cache is among `caches`, but stops shrinking at its minimum.
+    recordCacheFloor: Math.max(0, recordCacheBytesMin - memory.cacheBytes(recordCacheBytesMax)),
   };
   expect(sum(Object.values(parts))).toBeLessThanOrEqual(container * mebibyte);
 });

@@ -17,6 +17,7 @@ import { queueApi } from "./api/queue-api.ts";
 import { queuePeerApi } from "./api/queue-peer-api.ts";
 import { reportCoordinators } from "./capacity/coordinator-capacity.ts";
 import { LeaderCapacity } from "./capacity/leader-capacity.ts";
+import { recordCacheBytesMax, recordCacheBytesMin, taggedReadBytesMax } from "./limits.ts";
 import { queueMetrics } from "./monitoring/queue-metrics.ts";
 import { QueueMonitor } from "./monitoring/queue-monitor.ts";
 import type { QueueContext } from "./queue-context.ts";
@@ -91,8 +92,8 @@ export function createQueues(
     retention: new RetentionGates(broker, router, catalog, signal),
     writes,
     capacity: new LeaderCapacity(broker),
-    cacheBudget: new RecordCacheBudget(),
-    taggedReads: new TaggedReads(broker, signal),
+    cacheBudget: new RecordCacheBudget(Math.max(recordCacheBytesMin, broker.memory.cacheBytes(recordCacheBytesMax))),
+    taggedReads: new TaggedReads(broker, broker.memory.cacheBytes(taggedReadBytesMax), signal),
     isDraining: false,
     signal,
   };

@@ -7,7 +7,6 @@
 import { OffsetMap } from "@varve/coordinators";
 import { invariant } from "@varve/model";
 import { isLeased, releaseAll } from "@varve/runtime";
-import { recordCacheBytesMax } from "../limits.ts";
 import type { RecordRun } from "./record-run.ts";
 
 /**
@@ -74,16 +73,21 @@ export class RecordCacheBudget {
   readonly #pages = new Set<Page>();
   /** How many pages each cache has, by its entries. */
   readonly #pageCounts = new Map<object, number>();
+  readonly #bytesMax: number;
   #bytes = 0;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
 
   /** How much memory one cache can fill without evicting the records of the others. */
   get shareBytes(): number {
-    return recordCacheBytesMax / Math.max(1, this.#pageCounts.size);
+    return this.#bytesMax / Math.max(1, this.#pageCounts.size);
   }
 
   /** Whether a queue may read further ahead than it must, since few queues compete for the cache. */
   get allowsBulkReads(): boolean {
-    if (this.#bytes < recordCacheBytesMax / 4) return true;
+    if (this.#bytes < this.#bytesMax / 4) return true;
     return this.#pages.size <= bulkPagesMax && this.#pageCounts.size <= bulkReadersMax;
   }
 
@@ -93,7 +97,7 @@ export class RecordCacheBudget {
    */
   add(page: Page): void {
     this.#bytes += page.bytes;
-    while (this.#bytes > recordCacheBytesMax && this.#pages.size > 0) this.evict(this.#pages.values().next().value!);
+    while (this.#bytes > this.#bytesMax && this.#pages.size > 0) this.evict(this.#pages.values().next().value!);
     this.#pages.add(page);
     this.#pageCounts.set(page.entries, (this.#pageCounts.get(page.entries) ?? 0) + 1);
   }

@@ -5,7 +5,6 @@ import { comparedTextOf, invariant, type JobTag, listedItemsOf, queueHeaders } f
 import type { Leadership, Partition } from "@varve/partition";
 import type { Timer } from "@varve/runtime";
 import type { BrokerContext } from "../../context.ts";
-import { taggedReadBytesMax } from "../limits.ts";
 import {
   type CommittedRecords,
   headerOverheadBytes,
@@ -80,12 +79,14 @@ export class TaggedReads {
    * from which eviction must remove it too. Invariant: that list contains the read.
    */
   readonly #pages = new Map<Page, Page[]>();
+  readonly #bytesMax: number;
   #bytes = 0;
   #sweep: Timer | undefined;
 
   /** @param signal aborts when the broker shuts down, which stops the eviction timer. */
-  constructor(broker: Pick<BrokerContext, "clock" | "compression">, signal: AbortSignal) {
+  constructor(broker: Pick<BrokerContext, "clock" | "compression">, bytesMax: number, signal: AbortSignal) {
     this.#broker = broker;
+    this.#bytesMax = bytesMax;
     signal.addEventListener("abort", () => this.#sweep?.cancel());
   }
 
@@ -140,7 +141,7 @@ export class TaggedReads {
     this.#pages.set(page, pages);
     this.#bytes += page.bytes;
     for (const oldest of this.#pages.keys()) {
-      if (oldest === page || (this.#bytes <= taggedReadBytesMax && this.#pages.size <= pagesMax)) break;
+      if (oldest === page || (this.#bytes <= this.#bytesMax && this.#pages.size <= pagesMax)) break;
       this.#evict(oldest);
     }
     this.#sweepLater();
