@@ -298,3 +298,16 @@ test("a queue object's finished jobs, flows and errors are shown, and it is empt
   expect(await queue.counts()).toMatchObject({ depth: 0, deadLetters: 0 });
   expect((await cli("job flow flows --at flows:0:1")).err).toEqual(has("is in no flow"));
 });
+
+test("purge and empty do not count the job of an open transaction as dropped", async () => {
+  const queue = client.queue("held");
+  await queue.add("a", 1);
+  await client.transaction(async (tx) => {
+    await queue.add("a", 2, { tx });
+    const err = has("keeps the jobs of an open transaction");
+    await vi.waitFor(async () => expect(await queue.counts()).toMatchObject({ depth: 2 }), patience);
+    expect(await cli("queue purge held --yes")).toMatchObject({ code: 0, out: "held: dropped 1 job\n", err });
+    const out = "held: dropped 0 unfinished jobs, 0 dead letters and all committed records of held\n";
+    expect(await cli("queue empty held --yes")).toMatchObject({ code: 0, out, err });
+  });
+});

@@ -49,6 +49,42 @@ test.each(["id", "handle"])("cancel() by %s waits for the transaction", async (f
   expect(await run(job.cancel())).toEqual({ changed: true, outcome: "cancelled" });
 });
 
+test.each([
+  ["purge()", (queue) => queue.purge()],
+  ["a purge by state", (queue) => queue.purge({ states: ["delayed"] })],
+  ["empty()", (queue) => queue.empty()],
+])("%s waits for the transaction, and drops the jobs behind it", async (_, drop) => {
+  await using world = await heldWorld();
+  const { queue, run } = world;
+  await world.hold(5_000);
+  await run(queue.add("a", "", { delayMs: 60_000 }));
+  await run(drop(queue));
+  await world.cluster.pass(10_000);
+  expect(await run(queue.counts())).toMatchObject({ delayed: 0 });
+});
+
+test("a transaction that begins during a purge does not prolong its wait", async () => {
+  await using world = await heldWorld();
+  const { queue, run } = world;
+  await world.hold(5_000);
+  await run(queue.add("a", "", { delayMs: 60_000 }));
+  const purged = queue.purge();
+  await world.cluster.pass(1_000);
+  await world.hold(100_000);
+  await run(queue.add("a", ""));
+  await run(purged);
+  expect(await run(queue.counts())).toMatchObject({ delayed: 0 });
+});
+
+test("a purge fails if the transaction outlasts it, and does not wait for the transaction's own jobs", async () => {
+  await using world = await heldWorld();
+  const { queue, run } = world;
+  await world.hold(100_000);
+  await run(queue.purge());
+  await run(queue.add("a", ""));
+  await expect(run(queue.purge())).rejects.toMatchObject({ code: "UNSTABLE_OFFSET_COMMIT" });
+});
+
 test.each([undefined, "f"])("the handle of a job with the id %s follows its unread redrive", async (id) => {
   await using world = await heldWorld();
   const job = await world.run(world.queue.add("flaky", "", { id }));

@@ -148,8 +148,8 @@ export interface PurgeRequest extends QueuePartitionRef {
   /** The states of the jobs to purge, at least one. "ready" includes the blocked jobs. */
   readonly states: readonly JobState[];
   /**
-   * The offset below which jobs are purged. Pass undefined in the first call, and then the value that the
-   * previous call returned.
+   * The offset below which jobs are purged. In the first call, undefined stands for the log's end. In
+   * further calls, pass the value that the previous call returned.
    */
   readonly beforeOffset: Offset | undefined;
 }
@@ -404,7 +404,11 @@ export interface QueueApi extends ForwardedQueueApi {
    *   reached.
    */
   changeJobs(request: JobChangeRequest, signal: AbortSignal): Promise<readonly JobChangeResult[]>;
-  /** Removes the jobs in some states, a bounded number per call. @throws as `changeJobs` */
+  /**
+   * Removes the jobs in some states, a bounded number per call.
+   * @throws {ClusterError} UNSTABLE_OFFSET_COMMIT while a committed job that it may cover is behind an open
+   *   transaction; otherwise as `changeJobs`.
+   */
   purgeJobs(request: PurgeRequest, signal: AbortSignal): Promise<PurgeProgress>;
   /**
    * Stores the group's start offset in the partition, unless it has one. From then on retention keeps the

@@ -85,6 +85,15 @@ export function recordsAt(offsets: readonly number[]): WantedRecords {
   };
 }
 
+/** Describes a search for all records below `end`, or else in the log, for `awaitStableJobs`. */
+export function recordsBelow(end: number | undefined): WantedRecords {
+  return {
+    subject: `offsets below ${end}`,
+    end: end ?? Number.POSITIVE_INFINITY,
+    matches: (run) => end === undefined || run.offset < end,
+  };
+}
+
 /** Whether the producer's record at `offset` is in a transaction that has no marker yet. */
 function isOpen({ partition }: LedPartition, producerId: number, offset: number): boolean {
   const start = partition.log.producer(producerId)?.transactionStart ?? -1;

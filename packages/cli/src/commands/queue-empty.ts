@@ -2,6 +2,7 @@
 
 import type { Invocation } from "../definition/command.ts";
 import type { changeFlags } from "../group/flags.ts";
+import { countDropped, uncommittedWarning } from "../queue/dropped-jobs.ts";
 import type { emptyFlags, QueueFlags } from "../queue/flags.ts";
 import { withQueue } from "../queue/with-queue.ts";
 import { exitOfPlan, isApproved } from "../terminal/plan.ts";
@@ -12,14 +13,17 @@ export async function run(
 ): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const emptied = isApproved(flags);
-  const { counts, partitions } = await withQueue(invocation, async (queues, groupId) => {
+  const { counts, partitions, done } = await withQueue(invocation, async (queues, groupId) => {
     const before = await queues.describe(groupId, { signal });
     if (emptied) await queues.empty(groupId, { force: flags.force, signal });
-    return before;
+    const describe = () => queues.describe(groupId, { signal });
+    return { ...before, done: emptied ? await countDropped(before, describe) : undefined };
   });
   const { depth, deadLetters = 0 } = counts;
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
-  const what = `${counted(depth, "unfinished job")}, ${counted(deadLetters, "dead letter")} and all records of ${topics.join(", ") || "no topic"}`;
+  if (done?.hasUncommitted) invocation.say(uncommittedWarning(args[0]!));
+  const records = done?.hasUncommitted ? "all committed records" : "all records";
+  const what = `${counted(done?.dropped ?? depth, "unfinished job")}, ${counted(deadLetters, "dead letter")} and ${records} of ${topics.join(", ") || "no topic"}`;
   if (flags.format === "json") output.json({ groupId: args[0], emptied, depth, deadLetters, topics });
   else output.print(printable(`${args[0]}: ${emptied ? "dropped" : "would drop"} ${what}`));
   return exitOfPlan(invocation, "nothing was deleted; add --yes to empty the queue");

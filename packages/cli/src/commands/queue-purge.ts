@@ -3,6 +3,7 @@
 import type { JobState } from "@varve/client";
 import type { Invocation } from "../definition/command.ts";
 import type { changeFlags } from "../group/flags.ts";
+import { countDropped, uncommittedWarning } from "../queue/dropped-jobs.ts";
 import { type QueueFlags, type scopeFlags, scopeOf, type stateFlags, statesOf } from "../queue/flags.ts";
 import { withQueue } from "../queue/with-queue.ts";
 import { exitOfPlan, isApproved } from "../terminal/plan.ts";
@@ -20,14 +21,15 @@ async function purgeAll(invocation: Invocation<Flags>): Promise<void> {
   const { args, flags, output, signal } = invocation;
   const scope = { ...scopeOf(flags), signal };
   const purged = isApproved(flags);
-  const { partitions, counts } = await withQueue(invocation, async (queues, groupId) => {
+  const { partitions, counts, done } = await withQueue(invocation, async (queues, groupId) => {
     const before = await queues.describe(groupId, scope);
     if (purged) await queues.purge(groupId, scope);
-    return before;
+    return { ...before, done: purged ? await countDropped(before, () => queues.describe(groupId, scope)) : undefined };
   });
   const { depth } = counts;
+  if (done?.hasUncommitted) invocation.say(uncommittedWarning(args[0]!));
   const uncounted = partitions.filter(({ status }) => status === undefined).length;
-  const jobs = `${counted(depth, "job")}${uncounted === 0 ? "" : ` and the uncounted jobs of ${counted(uncounted, "partition")}`}`;
+  const jobs = `${counted(done?.dropped ?? depth, "job")}${uncounted === 0 ? "" : ` and the uncounted jobs of ${counted(uncounted, "partition")}`}`;
   if (flags.format === "json") output.json({ groupId: args[0], purged, depth, partitions });
   else output.print(printable(`${args[0]}: ${purged ? "dropped" : "would drop"} ${jobs}`));
 }

@@ -32,7 +32,7 @@ import {
 } from "@varve/model";
 import type { ShardHost } from "../../coordinators/shard-host.ts";
 import { jobApi } from "../../jobs/job-api.ts";
-import { awaitStableJobs, recordsAt } from "../../jobs/unstable-jobs.ts";
+import { awaitStableJobs, recordsAt, recordsBelow } from "../../jobs/unstable-jobs.ts";
 import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
 import { acknowledge, lockFailure } from "../delivery/acknowledge.ts";
 import { type CreditSource, Dispatch } from "../delivery/dispatch.ts";
@@ -198,6 +198,9 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
     async purgeJobs(request, signal) {
       requireFeature("a purge by state", featureLevels.jobs, broker.metadata.image.featureLevel);
       await requireTopic(request.groupId, signal);
+      const led = broker.partitions.led(request.id, undefined);
+      if (led.kind !== "failed" && request.states.some((state) => state === "ready" || state === "delayed"))
+        await awaitStableJobs(context, led, recordsBelow(request.beforeOffset));
       return registry
         .use(request.groupId, request.id, undefined, (queue) => purgeJobs(queue, request, broker.clock))
         .finally(() => revocations.notify(request.groupId));

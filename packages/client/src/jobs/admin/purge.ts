@@ -5,6 +5,7 @@ import type { Offset } from "@varve/model";
 import { inParallel } from "../../base/async/in-parallel.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
+import { listPositions } from "../../connection/routing/list-positions.ts";
 import { ignoreMissingGroup } from "../../log/group-admin/queries.ts";
 import { describeQueue, partitionsIn, type QueuePartition, type QueueScope } from "../queue-state/describe.ts";
 import { callQueueLeader } from "../queue-state/leader-call.ts";
@@ -34,7 +35,13 @@ export async function purge(
   const { states, signal } = options;
   const describe = async () => partitionsIn(await describeQueue(context, groupId, signal), options);
   const partitions = await describe();
-  if (states === undefined) return reset(context, groupId, partitions, signal);
+  if (states === undefined) {
+    // A reset ends at an open transaction, but a purge by states waits for the committed jobs behind it.
+    await inParallel(partitions.filter(isHeldBack), (each) =>
+      purgeStates(context, groupId, each, ["ready", "delayed"], signal).catch(ignoreMissingGroup),
+    );
+    return reset(context, groupId, partitions, signal);
+  }
   const counts = new Map(
     await inParallel(partitions, async (each) => {
       const purged = await purgeStates(context, groupId, each, states, signal).catch(ignoreMissingGroup);
@@ -47,6 +54,10 @@ export async function purge(
     startOffset: status?.startOffset ?? (0 as Offset),
     purged: counts.get(`${topic} ${partition}`) ?? 0,
   }));
+}
+
+function isHeldBack({ status }: QueuePartition): boolean {
+  return status !== undefined && status.heldBack > 0;
 }
 
 async function reset(
@@ -72,12 +83,15 @@ async function reset(
 async function purgeStates(
   context: ClientContext,
   groupId: string,
-  partition: TopicPartition,
+  partition: QueuePartition,
   states: readonly JobState[],
   signal: AbortSignal | undefined,
 ): Promise<number> {
   let purged = 0;
-  let beforeOffset: Offset | undefined;
+  // With a fixed end, transactions that begin later cannot prolong the wait.
+  let beforeOffset = isHeldBack(partition)
+    ? (await listPositions(context, [{ ...partition, position: "latest" }], signal))[0]!.offset
+    : undefined;
   for (;;) {
     const step = await callQueueLeader(context, partition, `purging queue ${groupId}`, signal, (queues, id, within) =>
       queues.purgeJobs({ groupId, id, states, beforeOffset }, within),

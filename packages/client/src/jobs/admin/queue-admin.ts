@@ -328,7 +328,8 @@ export class QueueAdmin {
 
   /**
    * Drops the unfinished jobs in `states`, or all, including locked and delayed ones. The records stay in
-   * their topics. After an error, some jobs may be purged.
+   * their topics. Waits for an open transaction that has committed jobs behind it, and keeps the jobs of one
+   * that has none. After an error, some jobs may be purged.
    */
   async purge(groupId: string, options: WithTopicRefs<PurgeOptions> = {}): Promise<readonly PurgedPartition[]> {
     rejectUnknown("purge", options, ["topics", "partitions", "states"]);
