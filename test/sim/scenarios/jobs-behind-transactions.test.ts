@@ -116,22 +116,50 @@ test("a job is found right after its commit, beside a pipeline that adds jobs", 
 test("a transaction's own lookups do not wait for uncommitted or aborted records, or for other lookups", async () => {
   await using world = await heldWorld({ brokers: 3 });
   const { queue, varve } = world;
+  // These lookups start outside the transaction, so they wait for it.
+  const held = Promise.withResolvers<void>();
+  void held.promise.then(() => Promise.allSettled(Array.from({ length: 40 }, () => queue.job("held").status())));
   const body = async (tx) => {
     await queue.add("a", "own", { tx, id: "x" });
     const own = await tx.send("q", { value: "" }, { jobId: "own" });
     const abort = (other) => queue.add("a", "", { tx: other, id: "x" }).then(() => Promise.reject(new Error("no")));
     await varve.transaction(abort).catch(() => {});
     await varve.send("q", { value: "" }, { jobId: "held" });
-    for (let at = 0; at < 40; at += 1)
-      queue
-        .job("held")
-        .status()
-        .catch(() => {});
+    held.resolve();
+    await held.promise;
     expect(await queue.job("x").result()).toBe("old");
     expect(await queue.job("own").status()).toMatchObject({ state: "unknown" });
     await expect(queue.job(own).cancel()).rejects.toMatchObject({ code: "OFFSET_OUT_OF_RANGE" });
   };
   await world.run(varve.transaction(body, { timeoutMs: 10_000 }));
+});
+
+test.each([
+  ["status()", (queue) => queue.job("j").status()],
+  ["cancel() by id", (queue) => queue.job("j").cancel()],
+  ["cancel() by handle", (_, job) => job.cancel()],
+  ["purge()", (queue) => queue.purge()],
+])("%s fails at once inside the transaction that holds the job back", async (_, call) => {
+  await using world = await heldWorld({ brokers: 3 });
+  const { queue, varve, run } = world;
+  const other = await world.connect();
+  const body = async (tx) => {
+    await queue.add("a", "", { tx });
+    const job = queue.job(await other.send("q", { value: "" }, { jobId: "j", delayMs: 60_000 }));
+    const message = expect.stringContaining("the caller's own");
+    await expect(call(queue, job)).rejects.toMatchObject({ code: "UNSTABLE_OFFSET_COMMIT", message });
+  };
+  await run(varve.transaction(body, { timeoutMs: 2_000 }));
+  expect(await run(queue.job("j").status())).toMatchObject({ state: "delayed" });
+});
+
+test("a transaction's lookup waits for another transaction, if the job is before its own records", async () => {
+  await using world = await heldWorld();
+  const { queue, varve, run } = world;
+  await world.hold(5_000);
+  await run(queue.add("a", "", { id: "j", delayMs: 60_000 }));
+  const body = (tx) => queue.add("a", "", { tx }).then(() => queue.job("j").status());
+  expect(await run(varve.transaction(body))).toMatchObject({ state: "delayed" });
 });
 
 test("a job is unknown before its commit and known right after it, whichever broker coordinates it", async () => {

@@ -126,6 +126,17 @@ export function revocationText(ending: Revocation): string {
   return `the job was ${ending}`;
 }
 
+/** The part of an UNSTABLE_OFFSET_COMMIT message by which a client learns where the job is. */
+export function heldBackJobText(topic: string, partition: number, offset: number): string {
+  return `the job at ${topic}-${partition} offset ${offset} is stored behind an open transaction`;
+}
+
+/** Reads `heldBackJobText` from an error message. */
+export function parseHeldBackJob(message: string): { topic: string; partition: number; offset: number } | undefined {
+  const match = /the job at (\S+)-(\d+) offset (\d+) is stored behind an open transaction/.exec(message);
+  return match === null ? undefined : { topic: match[1]!, partition: Number(match[2]), offset: Number(match[3]) };
+}
+
 /** Whether an ack failed because its job was cancelled or purged, and so will not run again. */
 export function isRevocation({ code, message }: { readonly code: string; readonly message: string }): boolean {
   return (

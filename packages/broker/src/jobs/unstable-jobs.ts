@@ -2,7 +2,7 @@
 // No other record makes it wait, because the caller may be inside the transaction that holds the queue back.
 
 import { stateTopicOf } from "@varve/metadata";
-import { ClusterError, coordinatorPartitionOf, type Offset, transactionTopicName } from "@varve/model";
+import { ClusterError, coordinatorPartitionOf, heldBackJobText, type Offset, transactionTopicName } from "@varve/model";
 import { producerIdOf } from "@varve/record";
 import { anySignal, turn } from "@varve/runtime";
 import { callLeader } from "../coordinators/call-leader.ts";
@@ -65,7 +65,7 @@ export async function awaitStableJobs(context: QueueContext, led: LedPartition, 
         await awaitCommitMarker(context, led, producerId);
       }
       if (isOpen(led, producerId, run.offset) || (await becomesStable(context, led, run.offset))) continue;
-      const problem = `the job at ${name} offset ${run.offset} is stored behind an open transaction`;
+      const problem = heldBackJobText(partition.topicName, partition.id.partition, run.offset);
       throw new ClusterError("UNSTABLE_OFFSET_COMMIT", `${problem}; retry when that has ended, and see varve txn ls`);
     }
     const readEnd = Math.max(nextOffset, leadership.lastStableOffset);

@@ -16,11 +16,28 @@ export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compres
   /** Returns what the application has registered through `@opentelemetry/api`. Needed for tracing. */
   readonly openTelemetry?: (() => object | undefined) | undefined;
   /**
+   * Tells a call which transaction's function has made it. Each client needs its own.
+   * @internal
+   */
+  readonly transactionScope?: TransactionScope | undefined;
+  /**
    * For a client inside a broker's process.
    * @internal
    */
   readonly localCalls?: BrokersOptions["localCalls"];
 };
+
+/** Carries a transaction through the asynchronous calls that its function starts. */
+export interface TransactionScope {
+  run<Result>(tx: ScopedTransaction, work: () => Result): Result;
+  getStore(): ScopedTransaction | undefined;
+}
+
+/** What a call may ask of the transaction whose function has made it. */
+export interface ScopedTransaction {
+  /** Whether its function is still running, and has sent a record to the partition below this offset. */
+  holdsBack(topic: string, partition: number, offset: number): boolean;
+}
 
 export interface Heap {
   /** Learns the size of each consumed batch and of all fetched ones, so that it can help the garbage collector. */

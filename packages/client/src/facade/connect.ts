@@ -143,6 +143,7 @@ function withPortHint({ message, details }: Pick<Failure, "message" | "details">
 async function nodePorts(): Promise<ClientPorts> {
   // Destructured, so that a bundler can drop the server-only exports.
   const {
+    nodeAsyncScope,
     nodeClock,
     nodeCompression,
     nodeEntropy,
@@ -161,6 +162,7 @@ async function nodePorts(): Promise<ClientPorts> {
     hashing: nodeHashing,
     heap: nodeHeap,
     openTelemetry: registeredOpenTelemetry,
+    transactionScope: nodeAsyncScope(),
     network: await loadGrpcNetwork(),
   };
 }

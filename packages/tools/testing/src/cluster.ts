@@ -14,7 +14,13 @@ import {
   uuidToText,
 } from "@varve/model";
 import type { MessageNetwork } from "@varve/runtime";
-import { blockingHashing, nodeCompression, nodeTcp, registeredOpenTelemetry } from "@varve/runtime/node";
+import {
+  blockingHashing,
+  nodeAsyncScope,
+  nodeCompression,
+  nodeTcp,
+  registeredOpenTelemetry,
+} from "@varve/runtime/node";
 import { loadProtocolModules, type ProtocolModules, routeProblems } from "@varve/server";
 import {
   createWorld,
@@ -263,7 +269,13 @@ class ClusterInProcess implements TestCluster {
           auth: this.#options.superUser,
           metadataMaxAgeMs,
           ...options,
-          ports: { ...ports, clock, hashing: blockingHashing, openTelemetry: registeredOpenTelemetry },
+          ports: {
+            ...ports,
+            clock,
+            hashing: blockingHashing,
+            openTelemetry: registeredOpenTelemetry,
+            transactionScope: nodeAsyncScope(),
+          },
         },
       ),
     );

@@ -1,5 +1,6 @@
 // The Node implementations of the ports. Optional libraries load on first use.
 
+export { nodeAsyncScope } from "./async-scope.ts";
 export { startBufferCollector } from "./buffer-collector.ts";
 export { nodeClock } from "./clock.ts";
 export { nodeCompression } from "./compression.ts";

@@ -7,6 +7,7 @@ import { onAbort } from "../../base/retries/on-abort.ts";
 import type { BrokerCall } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { describeQueue } from "../queue-state/describe.ts";
+import { finalIfHeldBackBy } from "../queue-state/own-transaction.ts";
 import { explainUnsupported, isUnfinished, type JobPosition } from "./job-status.ts";
 import { JobWatcher } from "./job-watcher.ts";
 
@@ -48,6 +49,7 @@ export class JobLookups {
    * @throws {ClusterError} UNSUPPORTED_VERSION if the cluster is too old for job lookups.
    */
   async describe(lookup: JobLookup, signal: AbortSignal | undefined): Promise<JobDescription> {
+    const tx = this.context.ports.transactionScope?.getStore();
     await this.#acquireSlot(signal);
     let hasSlot = true;
     const releaseSlot = () => {
@@ -67,7 +69,11 @@ export class JobLookups {
     const attempt = async (within: AbortSignal) => {
       if (!hasSlot) await this.#acquireSlot(within);
       hasSlot = true;
-      return (await brokers.callAny(call, within)).value;
+      try {
+        return (await brokers.callAny(call, within)).value;
+      } catch (error) {
+        throw finalIfHeldBackBy(tx, error);
+      }
     };
     try {
       return await brokers.retry(`looking up a job of queue ${lookup.groupId}`, attempt, signal);

@@ -4,6 +4,7 @@ import type { QueueApi } from "@varve/api";
 import type { PartitionId } from "@varve/model";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { callLeaders, type LeaderCall, type TopicPartition } from "../../connection/routing/leader-calls.ts";
+import { finalIfHeldBackBy } from "./own-transaction.ts";
 
 /**
  * Runs a queue operation at a partition's current leader.
@@ -16,10 +17,17 @@ export async function callQueueLeader<Value>(
   signal: AbortSignal | undefined,
   call: (queues: QueueApi, id: PartitionId, signal: AbortSignal) => Promise<Value>,
 ): Promise<Value> {
+  const tx = context.ports.transactionScope?.getStore();
   const operation: LeaderCall<TopicPartition, PartitionId, Value> = {
     what,
     entryOf: (_, id) => id,
-    call: async ({ queues }, [id], within) => [{ kind: "ok", value: await call(queues, id!, within) }],
+    call: async ({ queues }, [id], within) => {
+      try {
+        return [{ kind: "ok", value: await call(queues, id!, within) }];
+      } catch (error) {
+        throw finalIfHeldBackBy(tx, error);
+      }
+    },
   };
   return (await callLeaders(context, operation, [partition], signal))[0]!;
 }

@@ -17,6 +17,8 @@ export class OpenTransaction implements Transaction {
   readonly #id: TransactionalId;
   readonly #producer: Producer;
   readonly #failed = new AbortController();
+  /** By topic and partition, the offset of the first record that `send` has stored. */
+  readonly #firstOffsets = new Map<string, (number | undefined)[]>();
   #state: "open" | "ended" | "failed" = "open";
   #unsettledSends = 0;
   #onSendsSettled: (() => void) | undefined;
@@ -62,7 +64,7 @@ export class OpenTransaction implements Transaction {
         : producer.sendAll(topic, records, options)
       : producer.send(topic, records as ProducerRecord, options);
     // The transaction reports a failure, so the caller may ignore the promise.
-    sent.then(this.#sendSettled, this.#sendFailed);
+    sent.then(this.#sendStored, this.#sendFailed);
     return sent;
   }
 
@@ -82,6 +84,11 @@ export class OpenTransaction implements Transaction {
     const ready = this.#producer.ready({ signal: this.signal });
     ready.catch(() => {});
     return ready;
+  }
+
+  /** See `ScopedTransaction`. */
+  holdsBack(topic: string, partition: number, offset: number): boolean {
+    return this.isOpen && (this.#firstOffsets.get(topic)?.[partition] ?? offset) < offset;
   }
 
   /** The first cause counts. */
@@ -107,10 +114,18 @@ export class OpenTransaction implements Transaction {
     this.signal.throwIfAborted();
   }
 
-  readonly #sendSettled = (): void => {
+  readonly #sendStored = (stored: Receipt | readonly Receipt[]): void => {
+    for (const { topic, partition, offset } of "topic" in stored ? [stored] : stored) {
+      if (!this.#firstOffsets.has(topic)) this.#firstOffsets.set(topic, []);
+      this.#firstOffsets.get(topic)![partition] ??= offset;
+    }
+    this.#sendSettled();
+  };
+
+  #sendSettled(): void {
     this.#unsettledSends -= 1;
     if (this.#unsettledSends === 0) this.#onSendsSettled?.();
-  };
+  }
 
   readonly #sendFailed = (error: unknown): void => {
     this.fail(error);

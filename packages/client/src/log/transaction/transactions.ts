@@ -63,7 +63,13 @@ export class Transactions {
       options.signal === undefined ? [this.#abandoned.signal] : [this.#abandoned.signal, options.signal],
     );
     signal.throwIfAborted();
-    const plan = { timeoutMs, compression, signal, body };
+    const scope = this.#context.ports.transactionScope;
+    const plan: TransactionPlan<T> = {
+      timeoutMs,
+      compression,
+      signal,
+      body: scope === undefined ? body : (tx) => scope.run(tx, () => body(tx)),
+    };
     const run = () => (id === undefined ? this.#runPooled(plan) : this.#runNamed(id, plan));
     return this.#track(this.#context.tracing.transaction(run));
   }
