@@ -53,7 +53,7 @@ async function addFlows(varve: Varve, count: number, childBytes = 0): Promise<vo
 function workOnCopy(varve: Varve): number[][] {
   const parents: number[][] = [];
   const flowOf = (job: { data: unknown }) => (job.data as { flow: number }).flow;
-  varve.queue("copy").work({
+  void varve.queue("copy").work({
     child: flowOf,
     async parent(job) {
       const children = await job.children();
