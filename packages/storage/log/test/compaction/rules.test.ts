@@ -194,12 +194,13 @@ test("turning compaction on drops keyless records and keeps unparsable batches; 
   }));
 
 test("with compact,delete, merging does not keep old records past retention.ms", () =>
-  withLog({ "cleanup.policy": ["compact", "delete"], "retention.ms": 10_000 }, async ({ log, ports, clean }) => {
+  withLog({ "cleanup.policy": ["compact", "delete"], "retention.ms": 10_000 }, async ({ log, nowMs, clean }) => {
+    // The times are fixed, since a pass can take seconds on Windows.
     for (let step = 0; step < 6; step++) {
-      await fill(log, 1, 100, ports.clock.wallMs());
+      await fill(log, 1, 100, nowMs + step * 4000);
       await clean(4000);
     }
-    await log.retain(ports.clock.wallMs());
+    await log.retain(nowMs + 24_000);
     expect(await offsetsOf(log)).toEqual([3, 4, 5]);
   }));
 
