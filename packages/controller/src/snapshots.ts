@@ -22,7 +22,7 @@ export class Snapshots {
   private readonly recordsMin: number;
   private running: Promise<void> | undefined;
   private isClosed = false;
-  /** Of the last snapshot that this process took. */
+  /** The size of the last snapshot that this process took. */
   private snapshotBytes = 0;
 
   /** @param recordsMin minimum number of records between snapshots. */

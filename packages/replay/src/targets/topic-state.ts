@@ -7,7 +7,7 @@ interface PartitionState {
   readonly start: number;
   /** Follows an acknowledged batch; no pending batch can lie below it. */
   end: number;
-  /** Of the next batch to be built. */
+  /** The base sequence of the next batch to be built. */
   sequence: number;
 }
 

@@ -25,7 +25,7 @@ export interface GateHost {
   readonly directory: UserDirectory;
   readonly tokens: SessionTokens;
   readonly quotas: Quotas;
-  /** Of the connections that are not a gateway's, which has its own. Undefined without a memory budget. */
+  /** The users' shares of the connections outside the gateways, which count their own. Undefined without a memory budget. */
   shares?: ConnectionShares<ManagedGate>;
   /** The gate has gained or lost its authentication, or has closed. */
   changed(gate: ManagedGate): void;

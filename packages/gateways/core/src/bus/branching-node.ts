@@ -29,7 +29,7 @@ export class BranchingNode<Level, Child extends BranchingNode<Level, Child>> {
     return child;
   }
 
-  /** It must be one of this node's children. */
+  /** The given node must be one of this node's children. */
   removeChild({ level }: Child): void {
     const children = this.#children;
     if (!(children instanceof Map)) this.#children = undefined;

@@ -11,7 +11,7 @@ export interface TrackOwner {
   readonly subscriber: BusSubscriber<unknown>;
   /** Where a restored session continues. */
   readonly from: BusCursor | undefined;
-  /** Its tracks may remain for a few turns, while their subscriptions are removed. */
+  /** A closed reader's tracks may remain for a few turns, while their subscriptions are removed. */
   readonly isClosed: boolean;
   /** False while it is paused, over its quota, or stops before this record. It must then call `BusTopic.resume` later. */
   isReady(message: BusMessage): boolean;

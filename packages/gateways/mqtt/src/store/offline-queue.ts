@@ -48,7 +48,7 @@ export interface Followable {
     filter: SubjectFilter,
     ReturnType<typeof queueingSubscriptions>[number],
   ])[];
-  /** Of its filters, and one more for each. */
+  /** The number of levels in the session's filters, plus one for each filter. */
   readonly levels: number;
   /** An estimate of its queue's heap. */
   readonly bytes: number;
@@ -76,9 +76,9 @@ export class OfflineQueue implements BusSubscriber<Match> {
   readonly levels: number;
   /** An estimate of its heap. */
   bytes: number;
-  /** It has stopped reading for lack of memory. */
+  /** Whether this queue has stopped reading for lack of memory. */
   isStarved = false;
-  /** Of the entry that it continues. */
+  /** The version of the session's catalog entry that this queue continues. */
   version: number;
   readonly key: string;
   /** Monotonic. */

@@ -10,7 +10,7 @@ import { type Followable, followableOf, OfflineQueue, type QueueHost, queuedMax 
 import type { SessionStore } from "./session-store.ts";
 import { decodeSession, hashOf } from "./stored-session.ts";
 
-/** Of the filters that one node follows at a time. Beyond that, or its memory, sessions take turns of `turnMs`. */
+/** The most filter levels that one node follows at a time. Beyond these, or its memory, sessions take turns of `turnMs`. */
 const followedLevelsMax = 250_000;
 /** The heap of the running queues on a large node, and what they may take even if the budget is full. */
 const followedBytesMax = 335_544_320;

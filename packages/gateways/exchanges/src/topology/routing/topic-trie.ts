@@ -2,7 +2,7 @@
 
 import { BranchingNode } from "@varve/gateway";
 
-/** Its level is a word. */
+/** A node of the trie, whose level is one word of a binding's pattern. */
 class TrieNode<Value> extends BranchingNode<string, TrieNode<Value>> {
   /** Most patterns have one value, which then needs no Set. */
   values: Value | Set<Value> | undefined;
