@@ -140,6 +140,8 @@ export class Store {
     return {
       isAtomic: true,
       reset: () => {
+        // The memory budget has space for one index. Readers wait for the new one.
+        this.#index = new RegistryIndex(this.#options.catalog);
         index = new RegistryIndex(this.#options.catalog);
         return [];
       },
