@@ -42,6 +42,11 @@ export const queueLimits = {
    * queue may also grow by this much after its leader or its coordinator has run out of space.
    */
   smallQueueBytesMax: 2_097_152,
+  /**
+   * The memory of the delayed jobs that a leader accepts before it has loaded and counted a partition's queues. It is
+   * below `smallQueueBytesMax`, so that even a full queue can read them.
+   */
+  uncountedBytesMax: 1_048_576,
 } as const;
 
 export const queuesPerShardMax = 10_000;
@@ -80,6 +85,8 @@ export const reservationLeaseMs = 2_000;
 
 /** The most jobs that one call moves between indexes, so that no call blocks the event loop for long. */
 export const stepJobs = 4_096;
+/** Searching a block for a few of its jobs costs about as much as moving this many. */
+export const blockScanJobs = 8;
 /** The most jobs that one call drops. Ending a job costs several times as much as moving it. */
 export const droppedJobsPerStep = 1_024;
 

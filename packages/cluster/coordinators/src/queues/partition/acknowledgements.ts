@@ -248,12 +248,14 @@ export class Acknowledgements {
    */
   #acceptEarly(owner: number, job: Job, now: Instant): boolean {
     const { store } = this.#options;
-    const first = job.keepsKeyPlace ? store.index.firstOfKey(job.keyHash) : undefined;
-    if (first === undefined || first.offset === job.offset) return false;
+    if (!job.keepsKeyPlace) return false;
+    // While the key's first job is not known, the accept waits for `resolveEarlyAccepts`.
+    const first = store.index.isRebuildingKeys ? "unknown" : store.index.firstOfKey(job.keyHash);
+    if (first === undefined || (first !== "unknown" && first.offset === job.offset)) return false;
     store.touch(job.offset);
     if (job.state !== "locked") {
       // It is in the queue again, where it belongs if the earlier job is too.
-      if (!isAwaited(store.index, first, owner)) return true;
+      if (first !== "unknown" && !isAwaited(store.index, first, owner)) return true;
       this.#relock(owner, job, now);
     }
     store.index.acceptEarly(job, owner);
@@ -309,11 +311,12 @@ export class Acknowledgements {
   }
 
   #retry(job: Job, delayMs: number | undefined, now: Instant): void {
-    const { store } = this.#options;
+    const { store, times } = this.#options;
     const waitMs = delayMs ?? backoffMsOf(job, this.#settingsOf(job));
-    if (waitMs > 0) this.#options.times.noteBackoff(now);
     store.index.unlock(
-      waitMs > 0 ? { ...job, state: "delayed", dueMs: now.wallMs + waitMs } : { ...job, state: "ready" },
+      waitMs > 0
+        ? { ...job, state: "delayed", dueMs: times.startBackoff(job, waitMs, now) }
+        : { ...job, state: "ready" },
     );
     if (store.index.rules.hasDeduplication) this.#options.retried(job.offset);
   }

@@ -2,7 +2,7 @@
 // job to deliver, expire or dead-letter never scans the backlog.
 
 import { invariant, type QueueSettings } from "@varve/model";
-import { hotKeysMax, queueLimits, stepJobs } from "../limits.ts";
+import { blockScanJobs, hotKeysMax, queueLimits, stepJobs } from "../limits.ts";
 import { EarlyAccepts } from "./early-accepts.ts";
 import { type JobFailure, JobFailures } from "./job-failures.ts";
 import { RuleIndex } from "./job-rules.ts";
@@ -73,8 +73,8 @@ export class JobIndex {
   readonly #refill: Refill;
   #delayedCount = 0;
   #blockedCount = 0;
-  /** The offset from which blocked jobs must still be made ready, after the rules per key have changed. */
-  #unblockFrom: number | undefined;
+  /** The block at which `#rebuildKeys` continues, after the rules per key have changed. */
+  #rebuildFrom: number | undefined;
 
   constructor(keyWindow: KeyWindow, refill: Refill) {
     this.#refill = refill;
@@ -101,9 +101,14 @@ export class JobIndex {
     return this.#ready.size > 0;
   }
 
+  /** Whether the order per key is still being rebuilt. Until then no job is delivered, and `firstOfKey` is unreliable. */
+  get isRebuildingKeys(): boolean {
+    return this.#rebuildFrom !== undefined;
+  }
+
   /** The Unix time from which `promote` may make a job ready; Infinity if it has no job to wait for. */
   get nextDueMs(): number {
-    return this.#unblockFrom === undefined ? this.#delayed.firstRank : 0;
+    return this.isRebuildingKeys ? 0 : this.#delayed.firstRank;
   }
 
   /** The Unix time at which the next job may expire; Infinity if no job has an expiry. */
@@ -113,18 +118,19 @@ export class JobIndex {
 
   /**
    * Applies the settings for order and limits per key. Locked jobs stay locked, even if they exceed the
-   * new limits.
+   * new limits. In a large queue, `promote` continues the work.
    */
   configure(settings: QueueSettings): void {
     if (!this.keys.configure(settings)) return;
-    if (this.hasBlocked) this.#unblockFrom = 0;
-    this.#unblockSome();
-    for (const job of this.table.started()) {
-      this.keys.adopt(job);
+    for (const offset of this.locks.ownedBy(undefined)) {
+      const job = this.table.get(offset)!;
+      this.keys.relocked(job);
       this.earlyAccepts.changed(job);
     }
     for (const block of this.revoked.blockNumbers())
       for (const { job } of this.revoked.inBlock(block)) this.keys.revoked(job);
+    this.#rebuildFrom = 0;
+    this.#rebuildKeys();
   }
 
   /**
@@ -173,7 +179,7 @@ export class JobIndex {
 
   /** Makes a bounded number of jobs ready: those that are due, or blocked by rules that no longer apply. */
   promote(nowMs: number): void {
-    this.#unblockSome();
+    this.#rebuildKeys();
     for (let step = 0; step < stepJobs && this.#delayed.firstRank <= nowMs; step += 1) {
       const job = this.table.get(this.#delayed.pop()!);
       if (job?.state !== "delayed" || job.dueMs > nowMs) continue;
@@ -224,7 +230,7 @@ export class JobIndex {
   next(nowMs: number, { view, keyBatching, ignoresLaterLocks = false, follows }: Selection): Job | undefined {
     // A due job that is still to be promoted may precede the ready jobs of its key.
     if (this.keys.order !== undefined && this.nextDueMs <= nowMs) return undefined;
-    if (this.nextExpiryMs <= nowMs || this.#unblockFrom !== undefined) return undefined;
+    if (this.nextExpiryMs <= nowMs || this.isRebuildingKeys) return undefined;
     if (follows !== undefined) return nextFollower(this, follows);
     const ready = view?.candidates ?? this.#ready;
     for (let step = 0; step < stepJobs; step += 1) {
@@ -325,17 +331,15 @@ export class JobIndex {
     this.#changed(job, false);
   }
 
-  /** Moves the due time of each job in backoff `byMs` earlier. @returns their offsets. */
-  hastenRetries(byMs: number): number[] {
-    const offsets: number[] = [];
-    for (const job of this.table.started()) {
-      if (job.state !== "delayed" || job.deliveryCount === 0) continue;
+  /** Moves the due time of a block's jobs in backoff `byMs` earlier. @returns their number. */
+  hastenRetries(block: number, byMs: number): number {
+    const retries = this.table.startedIn(block).filter((job) => job.state === "delayed" && job.deliveryCount > 0);
+    for (const job of retries) {
       job.dueMs -= byMs;
       this.table.put(job);
-      offsets.push(job.offset);
       this.#delayed.push(job.offset, job.dueMs);
     }
-    return offsets;
+    return retries.length;
   }
 
   /**
@@ -379,16 +383,22 @@ export class JobIndex {
     this.#delayed.trim(this.#delayedCount);
   }
 
-  #unblockSome(): void {
-    if (this.#unblockFrom === undefined) return;
-    let seen = 0;
-    for (const job of this.table.from(this.#unblockFrom)) {
-      if (!this.hasBlocked) break;
-      this.#unblockFrom = job.offset;
-      if (seen++ === stepJobs) return;
-      if (job.state === "blocked") this.#makeReady(job);
+  /** Makes a bounded number of blocked jobs ready, and gives the delivered jobs among them their keys back. */
+  #rebuildKeys(): void {
+    if (this.#rebuildFrom === undefined) return;
+    const { table, keys } = this;
+    let block = table.nextBlock(this.#rebuildFrom);
+    for (let cost = 0; block < Infinity && (this.hasBlocked || keys.order); block = table.nextBlock(block + 1)) {
+      this.#rebuildFrom = block;
+      if (cost >= stepJobs) return;
+      const jobs = this.hasBlocked ? table.inBlock(block) : table.startedIn(block);
+      for (const job of jobs) {
+        if (job.state === "blocked") this.#makeReady(job);
+        keys.order?.place(job);
+      }
+      cost += Math.max(jobs.length, blockScanJobs);
     }
-    this.#unblockFrom = undefined;
+    this.#rebuildFrom = undefined;
   }
 
   /** A worker's filter has rejected the front of a backlog, but may accept the packed jobs behind it. */

@@ -191,7 +191,7 @@ export class JobQueue {
    */
   idleMs(now: Instant): number {
     const { locks, revoked, earlyAccepts } = this.#index;
-    if (earlyAccepts.hasChanges || this.#isDropping) return 0;
+    if (earlyAccepts.hasChanges || this.#isDropping || this.times.isCorrecting) return 0;
     const nextScanMs = Math.min(locks.nextScanMs, revoked.locks.nextScanMs);
     return Math.max(0, Math.min(this.nextWaitEndMs - now.wallMs, nextScanMs - now.monotonicMs));
   }
@@ -443,7 +443,9 @@ export class JobQueue {
   }
 
   #resolveEarlyAccepts(now: Instant): void {
-    if (this.#index.earlyAccepts.hasChanges) this.#endings.count("accepted", this.#acks.resolveEarlyAccepts(now));
+    const { earlyAccepts, isRebuildingKeys } = this.#index;
+    if (earlyAccepts.hasChanges && !isRebuildingKeys)
+      this.#endings.count("accepted", this.#acks.resolveEarlyAccepts(now));
   }
 
   get #nextDueMs(): number {

@@ -304,12 +304,15 @@ export class JobTable {
       for (const job of this.inBlock(block)) if (job.offset >= start) yield job;
   }
 
-  /**
-   * Yields copies of the jobs that have been delivered or have `keepsKeyPlace`, ascending. It skips the
-   * other jobs without decoding them. The caller may update jobs meanwhile, but not add or delete any.
-   */
-  *started(): Iterable<Job> {
-    for (const block of this.#blocks.ascending()) yield* startedIn(block);
+  /** Copies of a block's jobs that have been delivered or have `keepsKeyPlace`, ascending. It decodes no others. */
+  startedIn(block: number): Job[] {
+    const { entries = [], end = 0 } = this.#blocks.get(block) ?? {};
+    const jobs: Job[] = [];
+    for (let at = 0; at < end; at += stride) {
+      const isStarted = entries[at]! >> countShift > 0 || (Math.floor(entries[at + 2]! / traitsFactor) & 2) !== 0;
+      if (isStarted && stateCode(entries[at]!) !== finished) jobs.push(read(block, entries, at));
+    }
+    return jobs;
   }
 
   /** The first ready jobs with a priority above 0. */
@@ -364,15 +367,6 @@ export class JobTable {
     if (this.#lastUsed?.number !== number) this.#lastUsed = this.#blocks.get(number);
     return this.#lastUsed;
   }
-}
-
-function startedIn({ number, entries, end }: Block): Job[] {
-  const jobs: Job[] = [];
-  for (let at = 0; at < end; at += stride) {
-    const isStarted = entries[at]! >> countShift > 0 || (Math.floor(entries[at + 2]! / traitsFactor) & 2) !== 0;
-    if (isStarted && stateCode(entries[at]!) !== finished) jobs.push(read(number, entries, at));
-  }
-  return jobs;
 }
 
 function positionOf(packed: number): number {

@@ -55,7 +55,7 @@ export class KeyGate {
   /**
    * Applies the settings for order, limits and pauses per key.
    * @returns true if the change has cleared the bookkeeping per key. The caller must then rebuild it, by
-   *   unblocking every job and passing it to `adopt`.
+   *   passing each locked job to `relocked`, and by unblocking every job and passing it to `KeyOrder.place`.
    */
   configure(settings: QueueSettings): boolean {
     const isOrdered = settings["share.order"] === "key";

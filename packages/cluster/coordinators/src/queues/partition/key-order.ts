@@ -90,14 +90,17 @@ export class KeyOrder {
     return offset === undefined ? undefined : this.#jobs.get(offset);
   }
 
-  /**
-   * Registers a job that was loaded, or that existed before ordering by key was enabled. Of a key's delivered
-   * jobs, the one with the lowest offset holds the key.
-   */
+  /** Registers a job that was added or loaded, with its lock. */
   adopt(job: Job): void {
+    if (job.keyHash !== 0 && job.state === "locked") addCount(this.#lockCounts, job.keyHash, 1);
+    this.place(job);
+  }
+
+  /** Gives a job its place in its key's order. Of a key's delivered jobs, the one with the lowest offset holds the key. */
+  place(job: Job): void {
     if (job.keyHash === 0 || !hasPlace(job)) return;
-    if (job.state === "locked") addCount(this.#lockCounts, job.keyHash, 1);
     const holder = this.holderOf(job.keyHash);
+    if (holder?.offset === job.offset) return;
     if (holder !== undefined && holder.offset < job.offset) return this.#wait(job);
     if (holder !== undefined) this.#wait(holder);
     this.#holders.set(job.keyHash, job.offset);

@@ -147,23 +147,18 @@ export class PackedJobs {
     return { jobs, nextBlock: block < Infinity ? block : undefined };
   }
 
-  /** Moves the due time of each retry `byMs` earlier. @returns an offset in each block that has changed. */
-  hastenRetries(byMs: number): number[] {
-    return this.#blocksWithRetries().map((block) => {
-      const jobs = this.inBlock(block);
-      for (const { job } of jobs) if (job.deliveryCount > 0) job.dueMs = Math.max(0, job.dueMs - Math.floor(byMs));
-      this.set(block, packJobs(jobs));
-      return block * blockOffsets;
-    });
+  /** Moves the due time of a block's retries `byMs` earlier. @returns the number of jobs that it has packed again. */
+  hastenRetries(block: number, byMs: number): number {
+    if (!this.#blocks.get(block)?.hasRetries) return 0;
+    const jobs = this.inBlock(block);
+    for (const { job } of jobs) if (job.deliveryCount > 0) job.dueMs = Math.max(0, job.dueMs - Math.floor(byMs));
+    this.set(block, packJobs(jobs));
+    return jobs.length;
   }
 
   /** Frees a bounded number of obsolete index entries. */
   trim(): void {
     this.#waiting.trim(this.#blocks.size);
-  }
-
-  #blocksWithRetries(): number[] {
-    return [...this.#blocks.keysFrom(0)].filter((block) => this.#blocks.get(block)!.hasRetries);
   }
 
   #take(block: number, isTaken: (packed: PackedBlock, row: number) => boolean, into: PackedJob[]): void {

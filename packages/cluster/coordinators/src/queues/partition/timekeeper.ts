@@ -1,13 +1,21 @@
 // The times that a queue partition stores about itself: since when no worker has used it, and what
 // keeps a backoff from growing when the wall clock steps back. Neither costs a write while workers poll.
 
+import { blockScanJobs, stepJobs } from "../limits.ts";
 import type { Instant } from "./instant.ts";
 import type { JobStore } from "./job-store.ts";
+import { blockOf, blockOffsets, type Job } from "./job-table.ts";
 
 /** How long no worker must have asked for jobs before a queue partition is recorded as idle. */
 const idleAfterMs = 60_000;
 /** The smallest backward jump of the wall clock for which the due times of retries are corrected. */
 const clockStepMsMin = 1_000;
+
+/** A pass that moves the due times of all retries earlier, because the wall clock has stepped back. */
+interface Correction {
+  readonly byMs: number;
+  nextBlock: number;
+}
 
 export class Timekeeper {
   readonly #store: JobStore;
@@ -18,9 +26,15 @@ export class Timekeeper {
   #usedAt: Instant | undefined;
   /** Wall time minus monotonic time at the last `advance`. A drop reveals that the wall clock was set back. */
   #wallOffsetMs: number | undefined;
+  readonly #corrections: Correction[] = [];
 
   constructor(store: JobStore) {
     this.#store = store;
+  }
+
+  /** Whether `advance` has more due times to correct. */
+  get isCorrecting(): boolean {
+    return this.#corrections.length > 0;
   }
 
   /**
@@ -40,9 +54,14 @@ export class Timekeeper {
   /**
    * Stores when a retry backoff began, so that a new leader whose clock is behind does not prolong the
    * backoff.
+   * @returns the due time to give the job. It includes what the corrections that have yet to reach the job will subtract.
    */
-  noteBackoff({ wallMs }: Instant): void {
+  startBackoff({ offset, deliveryCount }: Job, waitMs: number, { wallMs }: Instant): number {
     if (wallMs - this.#store.bookkeeping.backoffAtMs >= clockStepMsMin) this.#store.record({ backoffAtMs: wallMs });
+    let dueMs = wallMs + waitMs;
+    for (const { byMs, nextBlock } of this.#corrections)
+      if (deliveryCount > 0 && nextBlock <= blockOf(offset)) dueMs += byMs;
+    return dueMs;
   }
 
   advance(now: Instant): void {
@@ -54,9 +73,24 @@ export class Timekeeper {
     // After a load, the last backoff shows a clock that is behind the previous leader's.
     const stepMs = (this.#wallOffsetMs === undefined ? backoffAtMs : now.monotonicMs + this.#wallOffsetMs) - now.wallMs;
     this.#wallOffsetMs = now.wallMs - now.monotonicMs;
-    if (stepMs < clockStepMsMin) return;
-    for (const offset of store.index.hastenRetries(stepMs)) store.touch(offset);
-    for (const offset of store.packed.hastenRetries(stepMs)) store.touch(offset);
-    store.record({ backoffAtMs: Math.max(0, backoffAtMs - stepMs) });
+    if (stepMs >= clockStepMsMin) {
+      this.#corrections.push({ byMs: stepMs, nextBlock: 0 });
+      store.record({ backoffAtMs: Math.max(0, backoffAtMs - stepMs) });
+    }
+    if (this.isCorrecting) this.#correct(this.#corrections[0]!);
+  }
+
+  /** Corrects a bounded number of retries. */
+  #correct(correction: Correction): void {
+    const { index, packed } = this.#store;
+    const { byMs } = correction;
+    for (let cost = 0; cost < stepJobs; ) {
+      const block = Math.min(index.table.nextBlock(correction.nextBlock), packed.nextBlock(correction.nextBlock));
+      if (block === Infinity) return void this.#corrections.shift();
+      const changed = index.hastenRetries(block, byMs) + packed.hastenRetries(block, byMs);
+      if (changed > 0) this.#store.touch(block * blockOffsets);
+      correction.nextBlock = block + 1;
+      cost += Math.max(changed, blockScanJobs);
+    }
   }
 }
