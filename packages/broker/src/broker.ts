@@ -229,8 +229,7 @@ export function createBroker(
     get mirrors() {
       return mirrors.api;
     },
-    backlogRejection: (partition, batch) =>
-      queues.backlogs.rejectionOf(partition) ?? (batch && queues.capacity.rejectionOf(partition, batch)),
+    backlogRejection: (partition, batch) => queues.rejectionOf(partition, batch),
     segmentMemory: new SegmentMemory(clock, partitions, memory.budget),
     restores: restoreApi({ nodeId, metadata, archive, clock, logger, closed: lifetime.signal }),
     health: new HealthSources(nodeId, clock),

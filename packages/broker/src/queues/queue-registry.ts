@@ -17,6 +17,7 @@ import {
 import { type Timer, TimeSlicer } from "@varve/runtime";
 import { attempt } from "../attempt.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
+import { UncountedDelays } from "./capacity/uncounted-delays.ts";
 import { Holds } from "./delivery/holds.ts";
 import { queueLoadWaitMsMax, queueTickMs } from "./limits.ts";
 import { LoadedQueue } from "./loaded-queue.ts";
@@ -60,6 +61,7 @@ export function isStale(error: unknown): boolean {
  */
 export class QueueRegistry {
   readonly holds: Holds;
+  readonly uncounted: UncountedDelays;
   readonly #context: QueueContext;
   readonly #catalog: CatalogApi;
   /**
@@ -79,6 +81,7 @@ export class QueueRegistry {
 
   constructor(context: QueueContext, catalog: CatalogApi) {
     this.holds = new Holds(context.broker, () => this.all());
+    this.uncounted = new UncountedDelays(context, (groupId, { id }) => this.get(groupId, id, undefined));
     this.#context = context;
     this.#catalog = catalog;
     context.signal.addEventListener("abort", () => {
@@ -185,6 +188,7 @@ export class QueueRegistry {
       group.delete(entry);
       if (group.size === 0) this.#byGroup.delete(groupId);
       lifetime.abort(this.#unloadError(place, failureOf(reason), entry.queue !== undefined));
+      this.uncounted.unloaded(leadership);
       if (entry.queue !== undefined) this.holds.unloaded(entry.queue);
     };
     const ended = () =>

@@ -4,7 +4,8 @@
 import type { CatalogApi, LocalQueueApi, QueuePeerApi } from "@varve/api";
 import { QueueShard } from "@varve/coordinators";
 import type { ExpiryGate } from "@varve/log";
-import { ClusterError, failureOf, type PartitionId, queueTopicName, type TopicId } from "@varve/model";
+import { ClusterError, type Failure, failureOf, type PartitionId, queueTopicName, type TopicId } from "@varve/model";
+import type { Partition } from "@varve/partition";
 import type { Logger, Metrics } from "@varve/runtime";
 import { attempt } from "../attempt.ts";
 import type { BrokerContext } from "../context.ts";
@@ -25,7 +26,6 @@ import { QueueRegistry } from "./queue-registry.ts";
 import { groupsOn, QueueRouter } from "./queue-router.ts";
 import { RecordCacheBudget } from "./reading/record-cache.ts";
 import { TaggedReads } from "./reading/tagged-reads.ts";
-import type { BacklogGuard } from "./retention/backlog-guard.ts";
 import { RetentionGates } from "./retention/retention-gates.ts";
 import { StateWrites } from "./state/state-writes.ts";
 
@@ -33,14 +33,14 @@ const drainMsMax = 1_000;
 
 export interface Queues {
   readonly api: LocalQueueApi;
-  readonly backlogs: BacklogGuard;
-  readonly capacity: LeaderCapacity;
   readonly peerApi: QueuePeerApi;
   /**
    * Returns the check that keeps retention from deleting a partition's unfinished jobs, if the partition
    * needs one.
    */
   readonly expiryGateOf: (id: PartitionId) => ExpiryGate | undefined;
+  /** See `BrokerContext.backlogRejection`. */
+  rejectionOf(partition: Partition, batch?: Uint8Array): Failure | undefined;
   groupsOn(topicId: TopicId, signal: AbortSignal): Promise<string[]>;
   start(metadata: AppliedMetadata): void;
   /**
@@ -107,8 +107,9 @@ export function createQueues(
   broker.health.add(() => context.retention.delays.findings());
   broker.health.add(() => context.retention.backlogs.findings());
   return {
-    backlogs: context.retention.backlogs,
-    capacity: context.capacity,
+    rejectionOf: (partition, batch) =>
+      context.retention.backlogs.rejectionOf(partition) ??
+      (batch && (context.capacity.rejectionOf(partition, batch) ?? registry.uncounted.rejectionOf(partition, batch))),
     api: queueApi(context, host, registry),
     peerApi,
     expiryGateOf,

@@ -1,7 +1,7 @@
 // A queue on a broker whose memory budget is full.
 
 import { queueLimits } from "@varve/coordinators";
-import { featureLevels } from "@varve/model";
+import { featureLevels, queueHeaders } from "@varve/model";
 import { afterEach, expect, test, vi } from "vitest";
 import { orders, signal } from "../broker-rig.ts";
 import { controllerWith, newEpoch, withQueues } from "./queue-rig.ts";
@@ -145,3 +145,60 @@ test("a deleted queue frees its leader's memory at once", () =>
     await rig.sleep(100);
     expect(rig.broker.memory.use("queues").heapBytes).toBe(0);
   }));
+
+/** Sends batches of 50 delayed jobs until the queue is full, and retries the throttled ones. Returns how many jobs it took. */
+async function fillWithDelayed(rig) {
+  const headers = { "varve.deliver.at": Math.ceil(rig.clock.wallMs()) + 3_600_000 };
+  for (let accepted = 0; accepted < 5_000; ) {
+    const job = (_, at) => ({ headers: { ...headers, [queueHeaders.deduplicationId]: `${rig.clock.wallMs()}-${at}` } });
+    const error = await rig.send(Array.from({ length: 50 }, job)).catch((error) => error);
+    if (error?.message.includes("is full")) return accepted;
+    if (error === undefined) accepted += 50;
+    else {
+      expect(error.message).toBe("orders-0 accepts more delayed jobs once it has loaded its queues");
+      await rig.sleep(10);
+    }
+  }
+  return Number.POSITIVE_INFINITY;
+}
+
+function scaleDown() {
+  vi.spyOn(queueLimits, "trackedJobsMax", "get").mockReturnValue(1_000);
+  vi.spyOn(queueLimits, "uncountedRecordsMax", "get").mockReturnValue(50);
+  vi.spyOn(queueLimits, "uncountedBytesMax", "get").mockReturnValue(8_000);
+}
+
+test("a new leader accepts only a few more delayed jobs for a full queue that it has not loaded", () =>
+  withQueues(
+    async (rig) => {
+      scaleDown();
+      await rig.acquire();
+      expect(await fillWithDelayed(rig)).toBeLessThan(1_200);
+      await rig.commit(newEpoch(orders, 1));
+      expect(await fillWithDelayed(rig)).toBeLessThanOrEqual(100);
+      await rig.send(["due"]);
+      expect(await rig.values({ maxWaitMs: 1_000 })).toEqual(["due"]);
+    },
+    { controller: controllerWith(1, featureLevels.packedJobs) },
+  ));
+
+test("a queue that was unloaded while idle does not accept more delayed jobs than its limit", () =>
+  withQueues(
+    async (rig) => {
+      scaleDown();
+      await rig.acquire();
+      await rig.sleep(120_000);
+      expect(rig.broker.memory.use("queues").heapBytes).toBeLessThan(20_000);
+      expect(await fillWithDelayed(rig)).toBeLessThan(1_200);
+    },
+    { controller: controllerWith(1, featureLevels.packedJobs) },
+  ));
+
+test("a topic that no queue reads takes any number of delayed jobs", () =>
+  withQueues(
+    async (rig) => {
+      scaleDown();
+      expect(await fillWithDelayed(rig)).toBe(Number.POSITIVE_INFINITY);
+    },
+    { controller: controllerWith(1, featureLevels.packedJobs) },
+  ));

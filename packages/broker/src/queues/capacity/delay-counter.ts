@@ -29,12 +29,17 @@ export class DelayCounter {
 
   /** Whether so many records are uncounted that `step` should be called. */
   get isBehind(): boolean {
-    const { lastStableOffset, delaysEnd, epochStart } = this.#place.leadership;
+    const { highWatermark, delaysEnd, epochStart } = this.#place.leadership;
     const { readOffset } = this.#jobs.head;
     // A failover must not cost a read of a whole backlog in which nothing suggests delays.
     const isSuggested = this.#hasFoundAny || delaysEnd > epochStart;
-    const end = Math.min(lastStableOffset, delaysEnd, isSuggested ? Infinity : readOffset + queueLimits.trackedJobsMax);
+    const end = Math.min(highWatermark, delaysEnd, isSuggested ? Infinity : readOffset + queueLimits.trackedJobsMax);
     return end - Math.max(this.#position, readOffset) >= queueLimits.uncountedRecordsMax;
+  }
+
+  /** Whether the count includes the records below the offset `end`, or lacks only a few records. */
+  hasCounted(end: number): boolean {
+    return this.#position >= end || !this.isBehind;
   }
 
   /** Call after a reset of the queue, or a change of its filter. */
@@ -61,7 +66,9 @@ export class DelayCounter {
       delays.add(job, rules, packsJobs);
       this.#hasFoundAny = true;
     };
-    const next = await scanHeaders(this.#context, this.#place, from, matches && tagOfJobFilter(filter), count);
+    // An open transaction must not hide the jobs behind it.
+    const range = { from, below: this.#place.leadership.highWatermark };
+    const next = await scanHeaders(this.#context, this.#place, range, matches && tagOfJobFilter(filter), count);
     if (delays === this.#delays) this.#position = next;
   }
 }

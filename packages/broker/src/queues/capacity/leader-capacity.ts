@@ -1,13 +1,12 @@
 // Sums the memory of the queues that a broker has loaded, and rejects the writes that a full one could not take.
 
 import { hashBytes, keyWindowDeliveriesMax, queueFills, queueLimits, toJob } from "@varve/coordinators";
-import { compileJobFilter, type Failure, failureOf } from "@varve/model";
+import { compileJobFilter, type Failure } from "@varve/model";
 import type { Partition } from "@varve/partition";
-import { RecordReader } from "@varve/record";
 import type { LimitUse, MemoryUse } from "@varve/runtime";
 import type { BrokerContext } from "../../context.ts";
-import { jobHeadersMax } from "../limits.ts";
 import { queueHolder } from "./coordinator-capacity.ts";
+import { someRecord } from "./produced-records.ts";
 import type { QueueCapacity } from "./queue-capacity.ts";
 
 const nothing = { heapBytes: 0, bufferBytes: 0 };
@@ -68,24 +67,14 @@ export class LeaderCapacity {
     const filter = jobs.settings["share.filter"];
     const matches = filter === "" ? undefined : compileJobFilter(filter);
     const nowMs = this.#broker.clock.wallMs();
-    const reader = new RecordReader(this.#broker.compression);
-    try {
-      for (reader.open(batch, 0, { verify: false }); reader.next(); ) {
-        if (reader.headerCount > jobHeadersMax) continue;
-        const { offset, timestamp, key, value } = reader;
-        const headers = reader.headers();
-        const { isDelayed } = toJob({ offset, count: 1, timestamp, keyHash: 0, rules: headers }, Infinity, nowMs);
-        const record = { offset, timestamp, key, value, headers };
-        const isStalled = key !== null && queue.isStalled(hashBytes(key));
-        if ((isDelayed || isStalled || rejected === "all") && matches?.(record) !== false) return true;
-      }
-    } catch (error) {
-      // A record that cannot be read is dead-lettered, and never waits.
-      failureOf(error);
-    } finally {
-      reader.close();
-    }
-    return false;
+    return someRecord(this.#broker.compression, batch, (reader) => {
+      const { offset, timestamp, key, value } = reader;
+      const headers = reader.headers();
+      const { isDelayed } = toJob({ offset, count: 1, timestamp, keyHash: 0, rules: headers }, Infinity, nowMs);
+      const isStalled = key !== null && queue.isStalled(hashBytes(key));
+      const record = { offset, timestamp, key, value, headers };
+      return (isDelayed || isStalled || rejected === "all") && matches?.(record) !== false;
+    });
   }
 
   *#limitUses(count: (queue: QueueCapacity) => number, max: number): Iterable<LimitUse> {

@@ -90,7 +90,8 @@ export class BacklogScanner {
     const from = Math.max(this.#position, this.#readOffset());
     this.#position = from;
     if (this.#expiries.end <= this.#readOffset()) this.#expiries = { end: 0, firstMs: Number.POSITIVE_INFINITY };
-    const next = await scanHeaders(this.#context, this.#place, from, this.#tag(), this.#note.bind(this));
+    const range = { from, below: this.#place.leadership.lastStableOffset };
+    const next = await scanHeaders(this.#context, this.#place, range, this.#tag(), this.#note.bind(this));
     if (this.#position === from) this.#position = next;
   }
 

@@ -22,7 +22,7 @@ export type HeaderVisitor = (
 ) => void;
 
 /**
- * Visits the records of one log read from the offset `from`. It may also visit some before that offset.
+ * Visits the records of one log read between the offsets `from` and `below`. It may also visit some before `from`.
  * @param tag the header value that the group's filter selects, if any. Such groups share their reads.
  * @returns the offset at which to continue.
  * @throws {ClusterError} if the object store is unavailable.
@@ -30,7 +30,7 @@ export type HeaderVisitor = (
 export async function scanHeaders(
   context: QueueContext,
   place: QueuePlace,
-  from: number,
+  { from, below }: { readonly from: number; readonly below: Offset },
   tag: JobTag | undefined,
   visit: HeaderVisitor,
 ): Promise<number> {
@@ -40,15 +40,15 @@ export async function scanHeaders(
       if (run.rules.length > 0) visit(run.offset, run.rules, run.keyHash !== 0, () => run.record());
     return tagged.nextOffset;
   }
-  const { partition, leadership } = place;
-  const reading = partition.readCommitted(leadership, from as Offset, readBytes, "pooled");
+  const { partition } = place;
+  const reading = partition.history.readCommitted(from as Offset, readBytes, below, "pooled");
   const read = await Promise.resolve(reading).catch(unreadable);
   // An outage of the object store must not make the scan skip the backlog.
   if ("code" in read && read.code === "KAFKA_STORAGE_ERROR" && from < partition.log.logStart)
     throw new ClusterError(read.code, read.message);
   // The queue itself reports what cannot be read, when it gets there.
   if ("kind" in read && read.kind === "damaged") return read.resumeAt;
-  if (!("chunks" in read) || read.chunks.length === 0) return leadership.lastStableOffset;
+  if (!("chunks" in read) || read.chunks.length === 0) return below;
   return runInSteps(context.broker.clock, search(new RecordReader(context.broker.compression), read.chunks, visit));
 }
 
