@@ -11,7 +11,7 @@ import { drawKafkaConfiguration } from "./kafka/configuration.ts";
 import { allEvents } from "./product/events/index.ts";
 import { type Chances, drawPlan, planOf } from "./product/plan.ts";
 import { productSeed } from "./product/run.ts";
-import { ageingWorkloads, allWorkloads } from "./product/workloads/index.ts";
+import { ageingWorkloads, operatingWorkloads, portableWorkloads } from "./product/workloads/index.ts";
 import { statefulPipelines } from "./product/workloads/state.ts";
 import { drawSecureConfiguration } from "./security/configuration.ts";
 import type { SeedPlan } from "./seed-plan.ts";
@@ -32,7 +32,12 @@ const copied: Chances = {
 };
 
 /** Faults meet every other event, which matters more than any other pair of events. */
-const product: Chances = { ...each(allWorkloads, 0.1), ...each(allEvents, 0.22), faults: 0.45 };
+const product: Chances = {
+  ...each(portableWorkloads, 0.1),
+  ...each(operatingWorkloads, 0.07),
+  ...each(allEvents, 0.22),
+  faults: 0.45,
+};
 
 /** A mixed preset draws workloads and events. A feature without a chance is never drawn. */
 export const mixedPresets = {
@@ -42,9 +47,9 @@ export const mixedPresets = {
   backups: { ...copied, restore: 1, "heavy-load": 1, faults: 0.6 },
   mirrors: { ...copied, "long-transaction": 0.3, return: 1, "heavy-load": 0.5, faults: 0.7 },
   state: { ...each(statefulPipelines, 0.15), table: 0.3, faults: 1, "heavy-load": 1, "changed-settings": 0.7 },
-  gray: { ...each(allWorkloads, 0.04), ...each(statefulPipelines, 0.005), "gray-failure": 1, "rising-level": 0.1 },
+  gray: { ...each(portableWorkloads, 0.04), ...each(statefulPipelines, 0.005), "gray-failure": 1, "rising-level": 0.1 },
   ageing: {
-    ...each(allWorkloads, 0.08),
+    ...each(portableWorkloads, 0.08),
     ...each(statefulPipelines, 0.01),
     ...each(ageingWorkloads, 0.15),
     "access-control": 1,

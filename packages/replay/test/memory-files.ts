@@ -24,6 +24,11 @@ export class MemoryFiles implements ReplayPorts {
     if (!keepsWrites) for (const inode of this.files.values()) inode.bytes = inode.synced;
   }
 
+  /** Releases the locks of a killed process. */
+  endProcess(): void {
+    this.#locks.clear();
+  }
+
   findDirectory(path: string): Directory | undefined {
     return this.directories.has(path) ? this.makeDirectory(path) : undefined;
   }

@@ -60,7 +60,7 @@ async function runYear(product: Product, resident: SimNode, tracker: CollectionT
   site.stopInvariants();
   if (product.superUser !== undefined) await world.run(admitResident(product));
   const { signal } = new AbortController();
-  const connect = () => product.connect(resident.ports, world.random.stream("resident"), signal);
+  const connect = () => product.connect(resident, world.random.stream("resident"), signal);
   const client = await world.run(product.persist("the resident connects", connect));
   const censuses: Census[] = [];
   const estimates = new Estimates(site.servers);
@@ -108,7 +108,7 @@ async function runGeneration(
     await forEach(({ name, run }) => product.persist(`the resident writes as ${name}`, () => run.write(pinned)));
   }
   // A check may leave a worker running, so it gets a client of its own.
-  const connect = () => product.connect(product.operator.ports, resident.random, resident.signal);
+  const connect = () => product.connect(product.operator, resident.random, resident.signal);
   const auditor = await product.persist("the auditor connects", connect);
   await forEach((application) => checkWorkload(product, application, auditor));
   await auditor.varve.close();

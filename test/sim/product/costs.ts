@@ -37,6 +37,11 @@ export class Costs {
     return this.#switches.some((change) => change.isTorn === true && covers(change, timeMs));
   }
 
+  /** Whether a switch since this time may have undone anything. */
+  hasLostSince(timeMs: number): boolean {
+    return this.#switches.some(({ atMs, lossFromMs }) => atMs >= timeMs && lossFromMs !== undefined);
+  }
+
   hasSwitchedSince(timeMs: number): boolean {
     return this.#switches.some(({ atMs }) => atMs >= timeMs);
   }

@@ -174,12 +174,13 @@ export class Product implements ApplicationHost {
   }
 
   /** Connects as the applications do. */
-  async connect(ports: SimPorts, random: Random, signal: AbortSignal): Promise<Client> {
+  async connect({ ports, objectStore }: SimNode, random: Random, signal: AbortSignal): Promise<Client> {
     const { site, login } = this;
     // With the default age, a producer would not use an added partition before the seed ends.
     const varve = await this.connectAs(login, site, ports, random.pick([2_000, undefined]));
     const address: Client["address"] = (protocol) => listenerOf(random.pick(site.servers), protocol);
-    return { varve, ports, random, signal, login, address };
+    const operator = { ports: { ...ports, objectStore }, connect: () => this.connectAs(this.superUser, site, ports) };
+    return { varve, ports, random, signal, login, operator, address };
   }
 
   /** The topics of the workloads that this event may change. */

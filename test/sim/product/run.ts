@@ -79,7 +79,7 @@ async function runPhases(product: Product, plan: Plan): Promise<void> {
   product.note("the checks begin");
   const { signal } = new AbortController();
   const auditor = await product.persist("the auditor connects", () =>
-    product.connect(product.operator.ports, world.random.stream("auditor"), signal),
+    product.connect(product.operator, world.random.stream("auditor"), signal),
   );
   await Promise.all(applications.map((application) => checkWorkload(product, application, auditor)));
   for (const { event, running } of events)

@@ -1,5 +1,6 @@
 // The contract of a workload. It uses one feature through a public client, and knows of events only their costs.
 
+import type { Repository } from "@varve/backup";
 import type { ClientPorts, Varve } from "@varve/client";
 import type { ProtocolName, ServerConfig } from "@varve/model";
 import type { TcpNetwork } from "@varve/runtime";
@@ -16,6 +17,8 @@ export interface Client {
   readonly signal: AbortSignal;
   /** Undefined without access control. */
   readonly login: (Login & { readonly accessKey: { readonly id: string; readonly secret: string } }) | undefined;
+  /** The operator's login and object store, on the client's machine. Only simulated clients have them. */
+  readonly operator?: { readonly ports: Repository["ports"]; connect(): Promise<Varve> };
   /** The listener of a random node. "varve" is the client listener. */
   address(protocol: ProtocolName | "gateway" | "kafka" | "varve"): string;
 }

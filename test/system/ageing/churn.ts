@@ -7,7 +7,7 @@ import { join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect } from "@varve/client";
 import { Random } from "@varve/sim";
-import { allWorkloads } from "../../sim/product/workloads/index.ts";
+import { portableWorkloads } from "../../sim/product/workloads/index.ts";
 import { statefulPipelines } from "../../sim/product/workloads/state.ts";
 import { superUser } from "../../sim/security/plan.ts";
 import { countOf, parseFlags, usageError } from "../../support/flags.ts";
@@ -30,7 +30,10 @@ const { values } = parseFlags(usage, {
 const durationMs = countOf("minutes", values.minutes) * 60_000;
 const coreShare = countOf("cpu-percent", values["cpu-percent"]) / 100;
 // The prefix keeps a workload's topic apart from its protocol's default topic.
-const known = [...allWorkloads, ...realWorkloads].map((workload) => ({ ...workload, name: `churn-${workload.name}` }));
+const known = [...portableWorkloads, ...realWorkloads].map((workload) => ({
+  ...workload,
+  name: `churn-${workload.name}`,
+}));
 const named = (name: string) =>
   known.find((workload) => workload.name === `churn-${name}`) ?? usageError(`there is no workload ${name}`);
 const workloads = values.with?.split(",").map(named) ?? known;

@@ -11,7 +11,7 @@ import { Random } from "@varve/sim";
 import { expect, onTestFinished, test } from "vitest";
 import { Costs } from "../../sim/product/costs.ts";
 import type { Client, Workload } from "../../sim/product/workload.ts";
-import { allWorkloads } from "../../sim/product/workloads/index.ts";
+import { portableWorkloads } from "../../sim/product/workloads/index.ts";
 import { varve as currentCli } from "../../support/processes/server-process.ts";
 import { VersionedNode } from "../../support/processes/versioned-node.ts";
 import { addressesOf, type NodeSettings, settingsOf } from "../workload-settings.ts";
@@ -59,7 +59,7 @@ test.for([
   async ([level, commit], { skip }) => {
     skip(!hasRelease(commit), `commit ${commit} is not in this clone; run git fetch --unshallow`);
     const directory = mkdtempSync(join(tmpdir(), "varve-workloads-"));
-    const workloads = allWorkloads.filter(({ featureLevel }) => featureLevel <= level);
+    const workloads = portableWorkloads.filter(({ featureLevel }) => featureLevel <= level);
     const settings = await settingsOf(workloads);
     const nodes = settings.map((own, at) => {
       const flags = Object.entries(own).map(([key, value]) => [key.replaceAll(".", "-"), value]);

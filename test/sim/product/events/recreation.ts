@@ -12,9 +12,7 @@ export const recreation: ProductEvent = {
       await product.until("the feature level has risen", () => product.featureLevelMax === supportedFeatureLevels.max);
       await product.operate(async () => {
         const { signal } = new AbortController();
-        const owner = await product.persist("connecting", () =>
-          product.connect(product.operator.ports, random, signal),
-        );
+        const owner = await product.persist("connecting", () => product.connect(product.operator, random, signal));
         await Promise.all(
           product.applications.map(async (application) => {
             await application.stop();

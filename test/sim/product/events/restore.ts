@@ -22,11 +22,13 @@ export const restore: ProductEvent = {
           return (...args: unknown[]) => product.sleep(random.below(100)).then(() => member.apply(target, args));
         },
       });
+    /** Workloads put partial backups into the same store, so the restore must name its own. */
+    let id: string | undefined;
     /** @returns when the attempt that succeeded began. */
     const backUp = () =>
       product.administer("taking a backup", async ({ backupCalls }) => {
         const startMs = product.nowMs();
-        await createBackup(delayed(backupCalls), repository, { signal });
+        id = (await createBackup(delayed(backupCalls), repository, { signal })).manifest.id;
         return startMs;
       });
     async function loseAndRestore(): Promise<void> {
@@ -37,7 +39,7 @@ export const restore: ProductEvent = {
       const target = await product.addSite();
       await product.administer(
         "restoring the backup",
-        async ({ backupCalls }) => (await Restore.prepare(backupCalls, repository, { signal })).run(),
+        async ({ backupCalls }) => (await Restore.prepare(backupCalls, repository, { id, signal })).run(),
         target,
       );
       product.resumeOn(target);

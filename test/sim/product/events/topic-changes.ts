@@ -12,13 +12,14 @@ export const addedPartitions: ProductEvent = {
   start: (product) => ({
     run: () =>
       product.operate(async () => {
-        const sizeOf = (topic: string) => topicByName(product.site.image, topic)!.partitions.size;
+        const sizeOf = (topic: string) => topicByName(product.site.image, topic)?.partitions.size;
         // A pipeline sizes its own topics.
         const topics = product.topicsFor(addedPartitions).filter((topic) => !/\.(changelog|repartition)$/.test(topic));
         for (const topic of topics) {
-          const count = sizeOf(topic) + 1;
+          const count = (sizeOf(topic) ?? 0) + 1;
           await product.administer(`adding a partition to ${topic}`, async (admin) => {
-            if (sizeOf(topic) < count) await admin.createPartitions(topic, count);
+            // A workload may have deleted its topic meanwhile.
+            if ((sizeOf(topic) ?? count) < count) await admin.createPartitions(topic, count);
           });
         }
       }),
@@ -84,5 +85,8 @@ async function configure(
   set: Readonly<Record<string, string | number | boolean>>,
 ): Promise<void> {
   for (const topic of topics)
-    await product.administer(`configuring ${topic}`, (admin) => admin.alterConfigs(topic, { set }));
+    await product.administer(`configuring ${topic}`, async (admin) => {
+      // A workload may have deleted its topic meanwhile.
+      if (product.site.image.topicIds.has(topic)) await admin.alterConfigs(topic, { set });
+    });
 }

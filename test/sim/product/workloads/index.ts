@@ -2,16 +2,21 @@
 
 import type { Workload } from "../workload.ts";
 import { compaction, table } from "./compaction.ts";
+import { replayedFlows, restoredFlows } from "./copied-flows.ts";
+import { replayedTable, restoredTable } from "./copied-table.ts";
 import { deadLetters } from "./dead-letters.ts";
 import { flows } from "./flows.ts";
 import { groups } from "./groups.ts";
 import { kafka, kafkaTransactions } from "./kafka.ts";
 import { log } from "./log.ts";
+import { orderedSends } from "./ordered-sends.ts";
 import { piledJobs } from "./piled-jobs.ts";
 import { pipeline } from "./pipeline.ts";
+import { purges } from "./purges.ts";
 import { queueGateways } from "./queue-gateways.ts";
 import { queueObject } from "./queue-object.ts";
 import { records } from "./records.ts";
+import { recreatedTopic } from "./recreated-topic.ts";
 import { registry } from "./registry.ts";
 import { schedules } from "./schedules.ts";
 import { snsFifo } from "./sns-fifo.ts";
@@ -23,7 +28,8 @@ import { longTransaction, transactions } from "./transactions.ts";
 import { longestWait, pausedKeys } from "./waiting-jobs.ts";
 import { work } from "./work.ts";
 
-export const allWorkloads: readonly Workload[] = [
+/** The workloads that also run on real nodes, and in ageing seeds. */
+export const portableWorkloads: readonly Workload[] = [
   log,
   groups,
   compaction,
@@ -51,6 +57,19 @@ export const allWorkloads: readonly Workload[] = [
   longestWait,
   snsFifo,
 ];
+
+/** The workloads that copy, move or drop their own data as they go. Some need the simulated object store. */
+export const operatingWorkloads: readonly Workload[] = [
+  replayedTable,
+  replayedFlows,
+  restoredTable,
+  restoredFlows,
+  orderedSends,
+  purges,
+  recreatedTopic,
+];
+
+export const allWorkloads: readonly Workload[] = [...portableWorkloads, ...operatingWorkloads];
 
 /** The workloads that need the scaled-down limits of an ageing seed. */
 export const ageingWorkloads: readonly Workload[] = [piledJobs];

@@ -49,3 +49,13 @@ export async function closeAtShutdown(
     if (!signal.aborted) throw error;
   }
 }
+
+/** Closes `running` once `work` has ended. @param ended settles when `running` has ended. @throws if either fails. */
+export async function runFor(
+  running: { close(): unknown },
+  ended: PromiseLike<unknown>,
+  work: () => Promise<unknown>,
+): Promise<void> {
+  const results = await Promise.allSettled([ended, work().finally(() => running.close())]);
+  for (const result of results) if (result.status === "rejected") throw result.reason;
+}
