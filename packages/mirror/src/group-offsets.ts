@@ -1,4 +1,4 @@
-// Carries the offsets of the source's groups from the supervisor to their coordinators here.
+// Carries the offsets and histories of the source's groups from the supervisor to their coordinators here.
 
 import type { MirroredOffsets, NamedOffset, Outcome, SourceGroup, SourceOffset } from "@varve/api";
 import type { MirrorHost } from "@varve/broker";
@@ -49,13 +49,15 @@ export async function sendOffsets(
   const { host, mirror, signal } = context;
   const byCoordinator = new Map<NodeId, SourceGroup[]>();
   const weigh = ({ metadata }: SourceOffset) => 1 + metadata.length / 256;
-  for (const { groupId, offsets: all } of groups) {
+  for (const { groupId, offsets: all, history } of groups) {
     const coordinator = await host.coordinatorOf(groupId);
     if (!byCoordinator.has(coordinator)) byCoordinator.set(coordinator, []);
-    for (const offsets of slices(all, Math.min(requestOffsetsMax, commitOffsetsMax), weigh))
-      byCoordinator.get(coordinator)!.push({ groupId, offsets });
+    const [first = [], ...rest] = slices(all, Math.min(requestOffsetsMax, commitOffsetsMax), weigh);
+    const parts = [{ groupId, offsets: first, history }, ...rest.map((offsets) => ({ groupId, offsets }))];
+    byCoordinator.get(coordinator)!.push(...parts);
   }
-  const weighGroup = ({ offsets }: SourceGroup) => offsets.reduce((sum, offset) => sum + weigh(offset), groupWeight);
+  const weighGroup = ({ offsets, history }: SourceGroup) =>
+    offsets.reduce((sum, offset) => sum + weigh(offset), groupWeight + (history?.topics.length ?? 0));
   const allActive: string[] = [];
   const send = async (coordinator: NodeId, some: readonly SourceGroup[]) => {
     const request = {
@@ -125,10 +127,17 @@ export class OffsetReceiver {
   /** Applies one group's mirrored offsets. @returns false if the group has members. */
   async #storeGroup(
     request: MirroredOffsets,
-    { groupId, offsets }: SourceGroup,
+    { groupId, offsets, history }: SourceGroup,
     signal: AbortSignal,
   ): Promise<boolean> {
     const group = await this.#host.group(groupId, signal);
+    if (history !== undefined) {
+      this.#requireCurrent(request);
+      // Consumers that have moved here may have changed their pattern since.
+      const isOwnPattern = hasMoved(this.#host, request.name, groupId);
+      await group.addHistory(isOwnPattern ? { ...history, topicPattern: undefined } : history);
+    }
+    if (offsets.length === 0) return true;
     const present = new Map((await group.offsets()).map((one) => [`${one.id.partition} ${one.topicName}`, one]));
     this.#requireCurrent(request);
     const { image } = this.#host.metadata;

@@ -99,6 +99,7 @@ test("a seek to the end stops before an open transaction, so the group gets all 
 
 test("a copy of a group reads the partitions that were added after the group's last commit", () =>
   withGroup(async (varve) => {
+    await Array.fromAsync(varve.consume("orders", { group: "billing", until: { offset: 4 } }));
     await varve.admin.createPartitions("orders", 3);
     await varve.send(
       "orders",

@@ -135,6 +135,8 @@ export interface CommitOffsetsRequest {
    * single offset, of a redrive's progress group. Ignored below feature level 7.
    */
   readonly redriveTargets?: readonly RedriveTarget[] | undefined;
+  /** For an administrative commit that copies another group: that group's history, which is added to this one's. */
+  readonly history?: GroupHistory | undefined;
   /** The caller, for the memory budget. The broker that receives the request sets it. */
   readonly user?: string | undefined;
 }
@@ -151,6 +153,21 @@ export interface RedriveTarget {
 export interface CommittedOffset extends OffsetCommit {
   readonly topicName: string;
   readonly commitTimeMs: number;
+}
+
+/** What a group has subscribed to, which decides where it starts in a partition without an offset. */
+export interface GroupHistory {
+  /** A deleted topic is listed too, so that its name identifies a recreated one. */
+  readonly topics: readonly Omit<AssignedTopic, "partitions">[];
+  /** A topic that matches this pattern and is not listed is newer than the subscription. */
+  readonly topicPattern: string | undefined;
+}
+
+/** Everything that decides which records a group reads next. */
+export interface ExportedGroup {
+  readonly offsets: readonly CommittedOffset[];
+  /** Undefined if the coordinator's release cannot export it. */
+  readonly history: GroupHistory | undefined;
 }
 
 export interface GroupSummary {
@@ -270,6 +287,8 @@ export interface GroupApi {
     topics: readonly TopicPartitions[] | undefined,
     signal: AbortSignal,
   ): Promise<readonly CommittedOffset[]>;
+  /** What a copy of the group needs. It ignores pending offsets, and is empty for an unknown group. */
+  exportGroup(groupId: string, signal: AbortSignal): Promise<ExportedGroup>;
   /** @throws {ClusterError} GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC. */
   deleteOffsets(groupId: string, topics: readonly TopicPartitions[], signal: AbortSignal): Promise<void>;
   /**

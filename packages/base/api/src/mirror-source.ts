@@ -2,6 +2,7 @@
 
 import type { Acl, NodeId, Offset, PartitionId, PrincipalMap, SaslMechanism, TopicId } from "@varve/model";
 import type { EpochEndOffset } from "./data.ts";
+import type { GroupHistory } from "./groups.ts";
 import type { Outcome } from "./outcome.ts";
 import type { ImportedVersion, VersionedSchema } from "./schemas.ts";
 
@@ -90,8 +91,12 @@ export interface SourceOffset {
 
 export interface SourceGroup {
   readonly groupId: string;
-  /** Committed, so never those of an open transaction. Not empty. */
+  /** Committed, so never those of an open transaction. Empty only if the group has a history. */
   readonly offsets: readonly SourceOffset[];
+  /** Absent for a Kafka source, whose groups have none. */
+  readonly history?: GroupHistory | undefined;
+  /** Whether the source's release cannot export histories, so that `history` comes from `inferHistory`. */
+  readonly isHistoryInferred?: boolean | undefined;
 }
 
 /** A source's ACLs in Varve's terms. They never allow more than the source does. */

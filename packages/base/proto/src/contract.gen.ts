@@ -4087,11 +4087,19 @@ export interface MirrorPause {
 export interface MirroredGroupInput {
   groupId?: string | undefined;
   offsets?: readonly MirroredOffsetInput[] | undefined;
+  /**
+   * Releases up to 0.4 ignore it.
+   */
+  history?: GroupHistoryInput | null | undefined;
 }
 
 export interface MirroredGroup {
   groupId: string;
   offsets: readonly MirroredOffset[];
+  /**
+   * Releases up to 0.4 ignore it.
+   */
+  history: GroupHistory | null;
 }
 
 export interface MirroredOffsetInput {
@@ -7044,6 +7052,10 @@ export interface CommitOffsetsRequestInput {
    * and only with a single offset of a group `ID.redrive`. Ignored below feature level 7.
    */
   redriveTargets?: readonly RedriveTargetInput[] | undefined;
+  /**
+   * For an administrative commit that copies another group. Releases up to 0.4 ignore it.
+   */
+  history?: GroupHistoryInput | null | undefined;
   _sequence?: "sequence" | undefined;
 }
 
@@ -7067,6 +7079,10 @@ export interface CommitOffsetsRequest {
    * and only with a single offset of a group `ID.redrive`. Ignored below feature level 7.
    */
   redriveTargets: readonly RedriveTarget[];
+  /**
+   * For an administrative commit that copies another group. Releases up to 0.4 ignore it.
+   */
+  history: GroupHistory | null;
   _sequence?: "sequence" | undefined;
 }
 
@@ -7206,6 +7222,24 @@ export interface DescribeGroupResponse {
   _writeProblem?: "writeProblem" | undefined;
 }
 
+export interface ExportGroupRequestInput {
+  groupId?: string | undefined;
+}
+
+export interface ExportGroupRequest {
+  groupId: string;
+}
+
+export interface ExportGroupResponseInput {
+  offsets?: readonly CommittedOffsetInput[] | undefined;
+  history?: GroupHistoryInput | null | undefined;
+}
+
+export interface ExportGroupResponse {
+  offsets: readonly CommittedOffset[];
+  history: GroupHistory | null;
+}
+
 export interface FetchOffsetsRequestInput {
   groupId?: string | undefined;
   /**
@@ -7282,6 +7316,36 @@ export interface GroupHeartbeatResponse {
   results: readonly MemberHeartbeatResult[];
 }
 
+/**
+ * What a group has subscribed to, which decides where it starts in a partition without an offset.
+ */
+export interface GroupHistoryInput {
+  /**
+   * At most 5,000.
+   */
+  topics?: readonly KnownTopicInput[] | undefined;
+  /**
+   * A topic that matches it and is not listed is newer than the subscription.
+   */
+  topicPattern?: string | undefined;
+  _topicPattern?: "topicPattern" | undefined;
+}
+
+/**
+ * What a group has subscribed to, which decides where it starts in a partition without an offset.
+ */
+export interface GroupHistory {
+  /**
+   * At most 5,000.
+   */
+  topics: readonly KnownTopic[];
+  /**
+   * A topic that matches it and is not listed is newer than the subscription.
+   */
+  topicPattern?: string | undefined;
+  _topicPattern?: "topicPattern" | undefined;
+}
+
 export interface GroupSummaryInput {
   groupId?: string | undefined;
   /**
@@ -7306,6 +7370,24 @@ export interface GroupSummary {
    * Set for a pipeline with state.
    */
   pipeline: PipelineSummary | null;
+}
+
+export interface KnownTopicInput {
+  topicId?: Uint8Array | undefined;
+  topicName?: string | undefined;
+  /**
+   * As in `AssignedTopic`.
+   */
+  firstAddedPartition?: number | undefined;
+}
+
+export interface KnownTopic {
+  topicId: Uint8Array;
+  topicName: string;
+  /**
+   * As in `AssignedTopic`.
+   */
+  firstAddedPartition: number;
 }
 
 export interface ListGroupsRequestInput {

@@ -24179,6 +24179,7 @@ this[ks[i]] = p[ks[i]];
 }
 MirroredGroup.prototype.groupId = "";
 MirroredGroup.prototype.offsets = $util.emptyArray;
+MirroredGroup.prototype.history = null;
 MirroredGroup.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -24192,6 +24193,8 @@ if (m.offsets != null && m.offsets.length) {
 for (var i = 0; i < m.offsets.length; ++i)
 $root.varve.v1.MirroredOffset.encode(m.offsets[i], w.uint32(18).fork(), q + 1).ldelim();
 }
+if (m.history != null && Object.hasOwnProperty.call(m, "history"))
+$root.varve.v1.GroupHistory.encode(m.history, w.uint32(26).fork(), q + 1).ldelim();
 return w;
 };
 MirroredGroup.decode = function decode(r, l, e, n) {
@@ -24217,6 +24220,10 @@ m.offsets = [];
 m.offsets.push($root.varve.v1.MirroredOffset.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
+case 3: {
+m.history = $root.varve.v1.GroupHistory.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -24237,6 +24244,7 @@ d.offsets = [];
 }
 if (o.defaults) {
 d.groupId = "";
+d.history = null;
 }
 if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
 d.groupId = m.groupId;
@@ -24246,6 +24254,9 @@ d.offsets = [];
 for (var j = 0; j < m.offsets.length; ++j) {
 d.offsets[j] = $root.varve.v1.MirroredOffset.toObject(m.offsets[j], o, q + 1);
 }
+}
+if (m.history != null && Object.hasOwnProperty.call(m, "history")) {
+d.history = $root.varve.v1.GroupHistory.toObject(m.history, o, q + 1);
 }
 return d;
 };
@@ -24873,6 +24884,4047 @@ d.redriveGroups[j] = m.redriveGroups[j];
 return d;
 };
 return RewindGroupsResponse;
+})();
+v1.FindCoordinatorRequest = (function() {
+function FindCoordinatorRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+FindCoordinatorRequest.prototype.groupId = "";
+FindCoordinatorRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+return w;
+};
+FindCoordinatorRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FindCoordinatorRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+FindCoordinatorRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+return d;
+};
+return FindCoordinatorRequest;
+})();
+v1.FindCoordinatorResponse = (function() {
+function FindCoordinatorResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+FindCoordinatorResponse.prototype.nodeId = 0;
+FindCoordinatorResponse.prototype.address = "";
+FindCoordinatorResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId"))
+w.uint32(8).int32(m.nodeId);
+if (m.address != null && Object.hasOwnProperty.call(m, "address"))
+w.uint32(18).string(m.address);
+return w;
+};
+FindCoordinatorResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FindCoordinatorResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.nodeId = r.int32();
+break;
+}
+case 2: {
+m.address = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+FindCoordinatorResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.nodeId = 0;
+d.address = "";
+}
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId")) {
+d.nodeId = m.nodeId;
+}
+if (m.address != null && Object.hasOwnProperty.call(m, "address")) {
+d.address = m.address;
+}
+return d;
+};
+return FindCoordinatorResponse;
+})();
+v1.TopicPartitions = (function() {
+function TopicPartitions(p) {
+this.partitions = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+TopicPartitions.prototype.topicId = $util.newBuffer([]);
+TopicPartitions.prototype.partitions = $util.emptyArray;
+TopicPartitions.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partitions != null && m.partitions.length) {
+w.uint32(18).fork();
+for (var i = 0; i < m.partitions.length; ++i)
+w.int32(m.partitions[i]);
+w.ldelim();
+}
+return w;
+};
+TopicPartitions.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TopicPartitions();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+if (!(m.partitions && m.partitions.length))
+m.partitions = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.partitions.push(r.int32());
+} else
+m.partitions.push(r.int32());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+TopicPartitions.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.partitions = [];
+}
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partitions && m.partitions.length) {
+d.partitions = [];
+for (var j = 0; j < m.partitions.length; ++j) {
+d.partitions[j] = m.partitions[j];
+}
+}
+return d;
+};
+return TopicPartitions;
+})();
+v1.PartitionSet = (function() {
+function PartitionSet(p) {
+this.topics = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PartitionSet.prototype.topics = $util.emptyArray;
+PartitionSet.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topics != null && m.topics.length) {
+for (var i = 0; i < m.topics.length; ++i)
+$root.varve.v1.TopicPartitions.encode(m.topics[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+PartitionSet.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PartitionSet();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.topics && m.topics.length))
+m.topics = [];
+m.topics.push($root.varve.v1.TopicPartitions.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PartitionSet.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.topics = [];
+}
+if (m.topics && m.topics.length) {
+d.topics = [];
+for (var j = 0; j < m.topics.length; ++j) {
+d.topics[j] = $root.varve.v1.TopicPartitions.toObject(m.topics[j], o, q + 1);
+}
+}
+return d;
+};
+return PartitionSet;
+})();
+v1.AssignedTopic = (function() {
+function AssignedTopic(p) {
+this.partitions = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AssignedTopic.prototype.topicId = $util.newBuffer([]);
+AssignedTopic.prototype.partitions = $util.emptyArray;
+AssignedTopic.prototype.topicName = "";
+AssignedTopic.prototype.firstAddedPartition = 0;
+AssignedTopic.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partitions != null && m.partitions.length) {
+w.uint32(18).fork();
+for (var i = 0; i < m.partitions.length; ++i)
+w.int32(m.partitions[i]);
+w.ldelim();
+}
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName"))
+w.uint32(26).string(m.topicName);
+if (m.firstAddedPartition != null && Object.hasOwnProperty.call(m, "firstAddedPartition"))
+w.uint32(32).int32(m.firstAddedPartition);
+return w;
+};
+AssignedTopic.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AssignedTopic();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+if (!(m.partitions && m.partitions.length))
+m.partitions = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.partitions.push(r.int32());
+} else
+m.partitions.push(r.int32());
+break;
+}
+case 3: {
+m.topicName = r.string();
+break;
+}
+case 4: {
+m.firstAddedPartition = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AssignedTopic.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.partitions = [];
+}
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.topicName = "";
+d.firstAddedPartition = 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partitions && m.partitions.length) {
+d.partitions = [];
+for (var j = 0; j < m.partitions.length; ++j) {
+d.partitions[j] = m.partitions[j];
+}
+}
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName")) {
+d.topicName = m.topicName;
+}
+if (m.firstAddedPartition != null && Object.hasOwnProperty.call(m, "firstAddedPartition")) {
+d.firstAddedPartition = m.firstAddedPartition;
+}
+return d;
+};
+return AssignedTopic;
+})();
+v1.MemberAssignment = (function() {
+function MemberAssignment(p) {
+this.topics = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+MemberAssignment.prototype.topics = $util.emptyArray;
+MemberAssignment.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topics != null && m.topics.length) {
+for (var i = 0; i < m.topics.length; ++i)
+$root.varve.v1.AssignedTopic.encode(m.topics[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+MemberAssignment.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemberAssignment();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.topics && m.topics.length))
+m.topics = [];
+m.topics.push($root.varve.v1.AssignedTopic.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+MemberAssignment.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.topics = [];
+}
+if (m.topics && m.topics.length) {
+d.topics = [];
+for (var j = 0; j < m.topics.length; ++j) {
+d.topics[j] = $root.varve.v1.AssignedTopic.toObject(m.topics[j], o, q + 1);
+}
+}
+return d;
+};
+return MemberAssignment;
+})();
+v1.MemberSettings = (function() {
+function MemberSettings(p) {
+this.topicNames = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+MemberSettings.prototype.topicNames = $util.emptyArray;
+MemberSettings.prototype.topicPattern = null;
+MemberSettings.prototype.assignor = null;
+MemberSettings.prototype.instanceId = null;
+MemberSettings.prototype.clientId = "";
+MemberSettings.prototype.sessionTimeoutMs = 0;
+MemberSettings.prototype.rebalanceTimeoutMs = 0;
+MemberSettings.prototype.disconnectTimeoutMs = 0;
+MemberSettings.prototype.clientHost = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(MemberSettings.prototype, "_topicPattern", {
+get: $util.oneOfGetter($oneOfFields = ["topicPattern"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(MemberSettings.prototype, "_assignor", {
+get: $util.oneOfGetter($oneOfFields = ["assignor"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(MemberSettings.prototype, "_instanceId", {
+get: $util.oneOfGetter($oneOfFields = ["instanceId"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(MemberSettings.prototype, "_clientHost", {
+get: $util.oneOfGetter($oneOfFields = ["clientHost"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+MemberSettings.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicNames != null && m.topicNames.length) {
+for (var i = 0; i < m.topicNames.length; ++i)
+w.uint32(10).string(m.topicNames[i]);
+}
+if (m.topicPattern != null && Object.hasOwnProperty.call(m, "topicPattern"))
+w.uint32(18).string(m.topicPattern);
+if (m.assignor != null && Object.hasOwnProperty.call(m, "assignor"))
+w.uint32(26).string(m.assignor);
+if (m.instanceId != null && Object.hasOwnProperty.call(m, "instanceId"))
+w.uint32(34).string(m.instanceId);
+if (m.clientId != null && Object.hasOwnProperty.call(m, "clientId"))
+w.uint32(42).string(m.clientId);
+if (m.sessionTimeoutMs != null && Object.hasOwnProperty.call(m, "sessionTimeoutMs"))
+w.uint32(48).int32(m.sessionTimeoutMs);
+if (m.rebalanceTimeoutMs != null && Object.hasOwnProperty.call(m, "rebalanceTimeoutMs"))
+w.uint32(56).int32(m.rebalanceTimeoutMs);
+if (m.disconnectTimeoutMs != null && Object.hasOwnProperty.call(m, "disconnectTimeoutMs"))
+w.uint32(64).int32(m.disconnectTimeoutMs);
+if (m.clientHost != null && Object.hasOwnProperty.call(m, "clientHost"))
+w.uint32(74).string(m.clientHost);
+return w;
+};
+MemberSettings.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemberSettings();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.topicNames && m.topicNames.length))
+m.topicNames = [];
+m.topicNames.push(r.string());
+break;
+}
+case 2: {
+m.topicPattern = r.string();
+break;
+}
+case 3: {
+m.assignor = r.string();
+break;
+}
+case 4: {
+m.instanceId = r.string();
+break;
+}
+case 5: {
+m.clientId = r.string();
+break;
+}
+case 6: {
+m.sessionTimeoutMs = r.int32();
+break;
+}
+case 7: {
+m.rebalanceTimeoutMs = r.int32();
+break;
+}
+case 8: {
+m.disconnectTimeoutMs = r.int32();
+break;
+}
+case 9: {
+m.clientHost = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+MemberSettings.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.topicNames = [];
+}
+if (o.defaults) {
+d.clientId = "";
+d.sessionTimeoutMs = 0;
+d.rebalanceTimeoutMs = 0;
+d.disconnectTimeoutMs = 0;
+}
+if (m.topicNames && m.topicNames.length) {
+d.topicNames = [];
+for (var j = 0; j < m.topicNames.length; ++j) {
+d.topicNames[j] = m.topicNames[j];
+}
+}
+if (m.topicPattern != null && Object.hasOwnProperty.call(m, "topicPattern")) {
+d.topicPattern = m.topicPattern;
+if (o.oneofs)
+d._topicPattern = "topicPattern";
+}
+if (m.assignor != null && Object.hasOwnProperty.call(m, "assignor")) {
+d.assignor = m.assignor;
+if (o.oneofs)
+d._assignor = "assignor";
+}
+if (m.instanceId != null && Object.hasOwnProperty.call(m, "instanceId")) {
+d.instanceId = m.instanceId;
+if (o.oneofs)
+d._instanceId = "instanceId";
+}
+if (m.clientId != null && Object.hasOwnProperty.call(m, "clientId")) {
+d.clientId = m.clientId;
+}
+if (m.sessionTimeoutMs != null && Object.hasOwnProperty.call(m, "sessionTimeoutMs")) {
+d.sessionTimeoutMs = m.sessionTimeoutMs;
+}
+if (m.rebalanceTimeoutMs != null && Object.hasOwnProperty.call(m, "rebalanceTimeoutMs")) {
+d.rebalanceTimeoutMs = m.rebalanceTimeoutMs;
+}
+if (m.disconnectTimeoutMs != null && Object.hasOwnProperty.call(m, "disconnectTimeoutMs")) {
+d.disconnectTimeoutMs = m.disconnectTimeoutMs;
+}
+if (m.clientHost != null && Object.hasOwnProperty.call(m, "clientHost")) {
+d.clientHost = m.clientHost;
+if (o.oneofs)
+d._clientHost = "clientHost";
+}
+return d;
+};
+return MemberSettings;
+})();
+v1.GroupHeartbeatRequest = (function() {
+function GroupHeartbeatRequest(p) {
+this.heartbeats = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+GroupHeartbeatRequest.prototype.heartbeats = $util.emptyArray;
+GroupHeartbeatRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.heartbeats != null && m.heartbeats.length) {
+for (var i = 0; i < m.heartbeats.length; ++i)
+$root.varve.v1.MemberHeartbeat.encode(m.heartbeats[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+GroupHeartbeatRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GroupHeartbeatRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.heartbeats && m.heartbeats.length))
+m.heartbeats = [];
+m.heartbeats.push($root.varve.v1.MemberHeartbeat.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+GroupHeartbeatRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.heartbeats = [];
+}
+if (m.heartbeats && m.heartbeats.length) {
+d.heartbeats = [];
+for (var j = 0; j < m.heartbeats.length; ++j) {
+d.heartbeats[j] = $root.varve.v1.MemberHeartbeat.toObject(m.heartbeats[j], o, q + 1);
+}
+}
+return d;
+};
+return GroupHeartbeatRequest;
+})();
+v1.MemberHeartbeat = (function() {
+function MemberHeartbeat(p) {
+this.restores = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+MemberHeartbeat.prototype.correlation = 0;
+MemberHeartbeat.prototype.groupId = "";
+MemberHeartbeat.prototype.memberId = "";
+MemberHeartbeat.prototype.memberEpoch = 0;
+MemberHeartbeat.prototype.assignmentVersion = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+MemberHeartbeat.prototype.settings = null;
+MemberHeartbeat.prototype.owned = null;
+MemberHeartbeat.prototype.waitMs = 0;
+MemberHeartbeat.prototype.reason = null;
+MemberHeartbeat.prototype.restores = $util.emptyArray;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(MemberHeartbeat.prototype, "_reason", {
+get: $util.oneOfGetter($oneOfFields = ["reason"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+MemberHeartbeat.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.correlation != null && Object.hasOwnProperty.call(m, "correlation"))
+w.uint32(8).uint32(m.correlation);
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(18).string(m.groupId);
+if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId"))
+w.uint32(26).string(m.memberId);
+if (m.memberEpoch != null && Object.hasOwnProperty.call(m, "memberEpoch"))
+w.uint32(32).int32(m.memberEpoch);
+if (m.assignmentVersion != null && Object.hasOwnProperty.call(m, "assignmentVersion"))
+w.uint32(40).int64(m.assignmentVersion);
+if (m.settings != null && Object.hasOwnProperty.call(m, "settings"))
+$root.varve.v1.MemberSettings.encode(m.settings, w.uint32(50).fork(), q + 1).ldelim();
+if (m.owned != null && Object.hasOwnProperty.call(m, "owned"))
+$root.varve.v1.PartitionSet.encode(m.owned, w.uint32(58).fork(), q + 1).ldelim();
+if (m.waitMs != null && Object.hasOwnProperty.call(m, "waitMs"))
+w.uint32(64).int32(m.waitMs);
+if (m.reason != null && Object.hasOwnProperty.call(m, "reason"))
+w.uint32(74).string(m.reason);
+if (m.restores != null && m.restores.length) {
+for (var i = 0; i < m.restores.length; ++i)
+$root.varve.v1.PartitionRestore.encode(m.restores[i], w.uint32(82).fork(), q + 1).ldelim();
+}
+return w;
+};
+MemberHeartbeat.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemberHeartbeat();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.correlation = r.uint32();
+break;
+}
+case 2: {
+m.groupId = r.string();
+break;
+}
+case 3: {
+m.memberId = r.string();
+break;
+}
+case 4: {
+m.memberEpoch = r.int32();
+break;
+}
+case 5: {
+m.assignmentVersion = r.int64();
+break;
+}
+case 6: {
+m.settings = $root.varve.v1.MemberSettings.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 7: {
+m.owned = $root.varve.v1.PartitionSet.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 8: {
+m.waitMs = r.int32();
+break;
+}
+case 9: {
+m.reason = r.string();
+break;
+}
+case 10: {
+if (!(m.restores && m.restores.length))
+m.restores = [];
+m.restores.push($root.varve.v1.PartitionRestore.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+MemberHeartbeat.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.restores = [];
+}
+if (o.defaults) {
+d.correlation = 0;
+d.groupId = "";
+d.memberId = "";
+d.memberEpoch = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.assignmentVersion = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.assignmentVersion = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.settings = null;
+d.owned = null;
+d.waitMs = 0;
+}
+if (m.correlation != null && Object.hasOwnProperty.call(m, "correlation")) {
+d.correlation = m.correlation;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId")) {
+d.memberId = m.memberId;
+}
+if (m.memberEpoch != null && Object.hasOwnProperty.call(m, "memberEpoch")) {
+d.memberEpoch = m.memberEpoch;
+}
+if (m.assignmentVersion != null && Object.hasOwnProperty.call(m, "assignmentVersion")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.assignmentVersion = typeof m.assignmentVersion === "number" ? BigInt(m.assignmentVersion) : $util.Long.fromBits(m.assignmentVersion.low >>> 0, m.assignmentVersion.high >>> 0, false).toBigInt();
+else if (typeof m.assignmentVersion === "number")
+d.assignmentVersion = o.longs === String ? String(m.assignmentVersion) : m.assignmentVersion;
+else
+d.assignmentVersion = o.longs === String ? $util.Long.prototype.toString.call(m.assignmentVersion) : o.longs === Number ? new $util.LongBits(m.assignmentVersion.low >>> 0, m.assignmentVersion.high >>> 0).toNumber() : m.assignmentVersion;
+}
+if (m.settings != null && Object.hasOwnProperty.call(m, "settings")) {
+d.settings = $root.varve.v1.MemberSettings.toObject(m.settings, o, q + 1);
+}
+if (m.owned != null && Object.hasOwnProperty.call(m, "owned")) {
+d.owned = $root.varve.v1.PartitionSet.toObject(m.owned, o, q + 1);
+}
+if (m.waitMs != null && Object.hasOwnProperty.call(m, "waitMs")) {
+d.waitMs = m.waitMs;
+}
+if (m.reason != null && Object.hasOwnProperty.call(m, "reason")) {
+d.reason = m.reason;
+if (o.oneofs)
+d._reason = "reason";
+}
+if (m.restores && m.restores.length) {
+d.restores = [];
+for (var j = 0; j < m.restores.length; ++j) {
+d.restores[j] = $root.varve.v1.PartitionRestore.toObject(m.restores[j], o, q + 1);
+}
+}
+return d;
+};
+return MemberHeartbeat;
+})();
+v1.PartitionRestore = (function() {
+function PartitionRestore(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PartitionRestore.prototype.partition = 0;
+PartitionRestore.prototype.done = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+PartitionRestore.prototype.total = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+PartitionRestore.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(8).int32(m.partition);
+if (m.done != null && Object.hasOwnProperty.call(m, "done"))
+w.uint32(16).int64(m.done);
+if (m.total != null && Object.hasOwnProperty.call(m, "total"))
+w.uint32(24).int64(m.total);
+return w;
+};
+PartitionRestore.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PartitionRestore();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.partition = r.int32();
+break;
+}
+case 2: {
+m.done = r.int64();
+break;
+}
+case 3: {
+m.total = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PartitionRestore.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.done = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.done = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.total = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.total = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.done != null && Object.hasOwnProperty.call(m, "done")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.done = typeof m.done === "number" ? BigInt(m.done) : $util.Long.fromBits(m.done.low >>> 0, m.done.high >>> 0, false).toBigInt();
+else if (typeof m.done === "number")
+d.done = o.longs === String ? String(m.done) : m.done;
+else
+d.done = o.longs === String ? $util.Long.prototype.toString.call(m.done) : o.longs === Number ? new $util.LongBits(m.done.low >>> 0, m.done.high >>> 0).toNumber() : m.done;
+}
+if (m.total != null && Object.hasOwnProperty.call(m, "total")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.total = typeof m.total === "number" ? BigInt(m.total) : $util.Long.fromBits(m.total.low >>> 0, m.total.high >>> 0, false).toBigInt();
+else if (typeof m.total === "number")
+d.total = o.longs === String ? String(m.total) : m.total;
+else
+d.total = o.longs === String ? $util.Long.prototype.toString.call(m.total) : o.longs === Number ? new $util.LongBits(m.total.low >>> 0, m.total.high >>> 0).toNumber() : m.total;
+}
+return d;
+};
+return PartitionRestore;
+})();
+v1.GroupHeartbeatResponse = (function() {
+function GroupHeartbeatResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+GroupHeartbeatResponse.prototype.results = $util.emptyArray;
+GroupHeartbeatResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.MemberHeartbeatResult.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+GroupHeartbeatResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GroupHeartbeatResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.MemberHeartbeatResult.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+GroupHeartbeatResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.MemberHeartbeatResult.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+return GroupHeartbeatResponse;
+})();
+v1.MemberHeartbeatResult = (function() {
+function MemberHeartbeatResult(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+MemberHeartbeatResult.prototype.correlation = 0;
+MemberHeartbeatResult.prototype.error = null;
+MemberHeartbeatResult.prototype.memberEpoch = 0;
+MemberHeartbeatResult.prototype.assignmentVersion = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+MemberHeartbeatResult.prototype.assignment = null;
+MemberHeartbeatResult.prototype.errorReason = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(MemberHeartbeatResult.prototype, "_errorReason", {
+get: $util.oneOfGetter($oneOfFields = ["errorReason"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+MemberHeartbeatResult.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.correlation != null && Object.hasOwnProperty.call(m, "correlation"))
+w.uint32(8).uint32(m.correlation);
+if (m.error != null && Object.hasOwnProperty.call(m, "error"))
+$root.varve.v1.Error.encode(m.error, w.uint32(18).fork(), q + 1).ldelim();
+if (m.memberEpoch != null && Object.hasOwnProperty.call(m, "memberEpoch"))
+w.uint32(24).int32(m.memberEpoch);
+if (m.assignmentVersion != null && Object.hasOwnProperty.call(m, "assignmentVersion"))
+w.uint32(32).int64(m.assignmentVersion);
+if (m.assignment != null && Object.hasOwnProperty.call(m, "assignment"))
+$root.varve.v1.MemberAssignment.encode(m.assignment, w.uint32(42).fork(), q + 1).ldelim();
+if (m.errorReason != null && Object.hasOwnProperty.call(m, "errorReason"))
+w.uint32(50).string(m.errorReason);
+return w;
+};
+MemberHeartbeatResult.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemberHeartbeatResult();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.correlation = r.uint32();
+break;
+}
+case 2: {
+m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 3: {
+m.memberEpoch = r.int32();
+break;
+}
+case 4: {
+m.assignmentVersion = r.int64();
+break;
+}
+case 5: {
+m.assignment = $root.varve.v1.MemberAssignment.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 6: {
+m.errorReason = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+MemberHeartbeatResult.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.correlation = 0;
+d.error = null;
+d.memberEpoch = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.assignmentVersion = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.assignmentVersion = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.assignment = null;
+}
+if (m.correlation != null && Object.hasOwnProperty.call(m, "correlation")) {
+d.correlation = m.correlation;
+}
+if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
+d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
+}
+if (m.memberEpoch != null && Object.hasOwnProperty.call(m, "memberEpoch")) {
+d.memberEpoch = m.memberEpoch;
+}
+if (m.assignmentVersion != null && Object.hasOwnProperty.call(m, "assignmentVersion")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.assignmentVersion = typeof m.assignmentVersion === "number" ? BigInt(m.assignmentVersion) : $util.Long.fromBits(m.assignmentVersion.low >>> 0, m.assignmentVersion.high >>> 0, false).toBigInt();
+else if (typeof m.assignmentVersion === "number")
+d.assignmentVersion = o.longs === String ? String(m.assignmentVersion) : m.assignmentVersion;
+else
+d.assignmentVersion = o.longs === String ? $util.Long.prototype.toString.call(m.assignmentVersion) : o.longs === Number ? new $util.LongBits(m.assignmentVersion.low >>> 0, m.assignmentVersion.high >>> 0).toNumber() : m.assignmentVersion;
+}
+if (m.assignment != null && Object.hasOwnProperty.call(m, "assignment")) {
+d.assignment = $root.varve.v1.MemberAssignment.toObject(m.assignment, o, q + 1);
+}
+if (m.errorReason != null && Object.hasOwnProperty.call(m, "errorReason")) {
+d.errorReason = m.errorReason;
+if (o.oneofs)
+d._errorReason = "errorReason";
+}
+return d;
+};
+return MemberHeartbeatResult;
+})();
+v1.CommitOffsetsRequest = (function() {
+function CommitOffsetsRequest(p) {
+this.offsets = [];
+this.redriveTargets = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CommitOffsetsRequest.prototype.groupId = "";
+CommitOffsetsRequest.prototype.member = null;
+CommitOffsetsRequest.prototype.offsets = $util.emptyArray;
+CommitOffsetsRequest.prototype.sequence = null;
+CommitOffsetsRequest.prototype.redriveTargets = $util.emptyArray;
+CommitOffsetsRequest.prototype.history = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(CommitOffsetsRequest.prototype, "_sequence", {
+get: $util.oneOfGetter($oneOfFields = ["sequence"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+CommitOffsetsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.member != null && Object.hasOwnProperty.call(m, "member"))
+$root.varve.v1.CommittingMember.encode(m.member, w.uint32(18).fork(), q + 1).ldelim();
+if (m.offsets != null && m.offsets.length) {
+for (var i = 0; i < m.offsets.length; ++i)
+$root.varve.v1.OffsetCommit.encode(m.offsets[i], w.uint32(26).fork(), q + 1).ldelim();
+}
+if (m.sequence != null && Object.hasOwnProperty.call(m, "sequence"))
+w.uint32(32).int64(m.sequence);
+if (m.redriveTargets != null && m.redriveTargets.length) {
+for (var i = 0; i < m.redriveTargets.length; ++i)
+$root.varve.v1.RedriveTarget.encode(m.redriveTargets[i], w.uint32(42).fork(), q + 1).ldelim();
+}
+if (m.history != null && Object.hasOwnProperty.call(m, "history"))
+$root.varve.v1.GroupHistory.encode(m.history, w.uint32(50).fork(), q + 1).ldelim();
+return w;
+};
+CommitOffsetsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommitOffsetsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.member = $root.varve.v1.CommittingMember.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 3: {
+if (!(m.offsets && m.offsets.length))
+m.offsets = [];
+m.offsets.push($root.varve.v1.OffsetCommit.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 4: {
+m.sequence = r.int64();
+break;
+}
+case 5: {
+if (!(m.redriveTargets && m.redriveTargets.length))
+m.redriveTargets = [];
+m.redriveTargets.push($root.varve.v1.RedriveTarget.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 6: {
+m.history = $root.varve.v1.GroupHistory.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CommitOffsetsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.offsets = [];
+d.redriveTargets = [];
+}
+if (o.defaults) {
+d.groupId = "";
+d.member = null;
+d.history = null;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.member != null && Object.hasOwnProperty.call(m, "member")) {
+d.member = $root.varve.v1.CommittingMember.toObject(m.member, o, q + 1);
+}
+if (m.offsets && m.offsets.length) {
+d.offsets = [];
+for (var j = 0; j < m.offsets.length; ++j) {
+d.offsets[j] = $root.varve.v1.OffsetCommit.toObject(m.offsets[j], o, q + 1);
+}
+}
+if (m.sequence != null && Object.hasOwnProperty.call(m, "sequence")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.sequence = typeof m.sequence === "number" ? BigInt(m.sequence) : $util.Long.fromBits(m.sequence.low >>> 0, m.sequence.high >>> 0, false).toBigInt();
+else if (typeof m.sequence === "number")
+d.sequence = o.longs === String ? String(m.sequence) : m.sequence;
+else
+d.sequence = o.longs === String ? $util.Long.prototype.toString.call(m.sequence) : o.longs === Number ? new $util.LongBits(m.sequence.low >>> 0, m.sequence.high >>> 0).toNumber() : m.sequence;
+if (o.oneofs)
+d._sequence = "sequence";
+}
+if (m.redriveTargets && m.redriveTargets.length) {
+d.redriveTargets = [];
+for (var j = 0; j < m.redriveTargets.length; ++j) {
+d.redriveTargets[j] = $root.varve.v1.RedriveTarget.toObject(m.redriveTargets[j], o, q + 1);
+}
+}
+if (m.history != null && Object.hasOwnProperty.call(m, "history")) {
+d.history = $root.varve.v1.GroupHistory.toObject(m.history, o, q + 1);
+}
+return d;
+};
+return CommitOffsetsRequest;
+})();
+v1.RedriveTarget = (function() {
+function RedriveTarget(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RedriveTarget.prototype.topicId = $util.newBuffer([]);
+RedriveTarget.prototype.partition = 0;
+RedriveTarget.prototype.leaderEpoch = 0;
+RedriveTarget.prototype.endOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+RedriveTarget.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
+w.uint32(24).int32(m.leaderEpoch);
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset"))
+w.uint32(32).int64(m.endOffset);
+return w;
+};
+RedriveTarget.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RedriveTarget();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.leaderEpoch = r.int32();
+break;
+}
+case 4: {
+m.endOffset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RedriveTarget.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.leaderEpoch = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.endOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.endOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
+d.leaderEpoch = m.leaderEpoch;
+}
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.endOffset = typeof m.endOffset === "number" ? BigInt(m.endOffset) : $util.Long.fromBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0, false).toBigInt();
+else if (typeof m.endOffset === "number")
+d.endOffset = o.longs === String ? String(m.endOffset) : m.endOffset;
+else
+d.endOffset = o.longs === String ? $util.Long.prototype.toString.call(m.endOffset) : o.longs === Number ? new $util.LongBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0).toNumber() : m.endOffset;
+}
+return d;
+};
+return RedriveTarget;
+})();
+v1.CommittingMember = (function() {
+function CommittingMember(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CommittingMember.prototype.memberId = "";
+CommittingMember.prototype.memberEpoch = 0;
+CommittingMember.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId"))
+w.uint32(10).string(m.memberId);
+if (m.memberEpoch != null && Object.hasOwnProperty.call(m, "memberEpoch"))
+w.uint32(16).int32(m.memberEpoch);
+return w;
+};
+CommittingMember.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommittingMember();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.memberId = r.string();
+break;
+}
+case 2: {
+m.memberEpoch = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CommittingMember.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.memberId = "";
+d.memberEpoch = 0;
+}
+if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId")) {
+d.memberId = m.memberId;
+}
+if (m.memberEpoch != null && Object.hasOwnProperty.call(m, "memberEpoch")) {
+d.memberEpoch = m.memberEpoch;
+}
+return d;
+};
+return CommittingMember;
+})();
+v1.OffsetCommit = (function() {
+function OffsetCommit(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+OffsetCommit.prototype.topicId = $util.newBuffer([]);
+OffsetCommit.prototype.partition = 0;
+OffsetCommit.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+OffsetCommit.prototype.leaderEpoch = null;
+OffsetCommit.prototype.metadata = "";
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(OffsetCommit.prototype, "_leaderEpoch", {
+get: $util.oneOfGetter($oneOfFields = ["leaderEpoch"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+OffsetCommit.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
+w.uint32(24).int64(m.offset);
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
+w.uint32(32).int32(m.leaderEpoch);
+if (m.metadata != null && Object.hasOwnProperty.call(m, "metadata"))
+w.uint32(42).string(m.metadata);
+return w;
+};
+OffsetCommit.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.OffsetCommit();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.offset = r.int64();
+break;
+}
+case 4: {
+m.leaderEpoch = r.int32();
+break;
+}
+case 5: {
+m.metadata = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+OffsetCommit.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.metadata = "";
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
+else if (typeof m.offset === "number")
+d.offset = o.longs === String ? String(m.offset) : m.offset;
+else
+d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
+}
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
+d.leaderEpoch = m.leaderEpoch;
+if (o.oneofs)
+d._leaderEpoch = "leaderEpoch";
+}
+if (m.metadata != null && Object.hasOwnProperty.call(m, "metadata")) {
+d.metadata = m.metadata;
+}
+return d;
+};
+return OffsetCommit;
+})();
+v1.CommitOffsetsResponse = (function() {
+function CommitOffsetsResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CommitOffsetsResponse.prototype.results = $util.emptyArray;
+CommitOffsetsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.OffsetCommitResult.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+CommitOffsetsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommitOffsetsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.OffsetCommitResult.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CommitOffsetsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.OffsetCommitResult.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+return CommitOffsetsResponse;
+})();
+v1.OffsetCommitResult = (function() {
+function OffsetCommitResult(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+OffsetCommitResult.prototype.error = null;
+OffsetCommitResult.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.error != null && Object.hasOwnProperty.call(m, "error"))
+$root.varve.v1.Error.encode(m.error, w.uint32(10).fork(), q + 1).ldelim();
+return w;
+};
+OffsetCommitResult.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.OffsetCommitResult();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+OffsetCommitResult.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.error = null;
+}
+if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
+d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
+}
+return d;
+};
+return OffsetCommitResult;
+})();
+v1.FetchOffsetsRequest = (function() {
+function FetchOffsetsRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+FetchOffsetsRequest.prototype.groupId = "";
+FetchOffsetsRequest.prototype.partitions = null;
+FetchOffsetsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.partitions != null && Object.hasOwnProperty.call(m, "partitions"))
+$root.varve.v1.PartitionSet.encode(m.partitions, w.uint32(18).fork(), q + 1).ldelim();
+return w;
+};
+FetchOffsetsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FetchOffsetsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.partitions = $root.varve.v1.PartitionSet.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+FetchOffsetsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+d.partitions = null;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.partitions != null && Object.hasOwnProperty.call(m, "partitions")) {
+d.partitions = $root.varve.v1.PartitionSet.toObject(m.partitions, o, q + 1);
+}
+return d;
+};
+return FetchOffsetsRequest;
+})();
+v1.FetchOffsetsResponse = (function() {
+function FetchOffsetsResponse(p) {
+this.offsets = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+FetchOffsetsResponse.prototype.offsets = $util.emptyArray;
+FetchOffsetsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.offsets != null && m.offsets.length) {
+for (var i = 0; i < m.offsets.length; ++i)
+$root.varve.v1.CommittedOffset.encode(m.offsets[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+FetchOffsetsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FetchOffsetsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.offsets && m.offsets.length))
+m.offsets = [];
+m.offsets.push($root.varve.v1.CommittedOffset.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+FetchOffsetsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.offsets = [];
+}
+if (m.offsets && m.offsets.length) {
+d.offsets = [];
+for (var j = 0; j < m.offsets.length; ++j) {
+d.offsets[j] = $root.varve.v1.CommittedOffset.toObject(m.offsets[j], o, q + 1);
+}
+}
+return d;
+};
+return FetchOffsetsResponse;
+})();
+v1.CommittedOffset = (function() {
+function CommittedOffset(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CommittedOffset.prototype.topicId = $util.newBuffer([]);
+CommittedOffset.prototype.partition = 0;
+CommittedOffset.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+CommittedOffset.prototype.leaderEpoch = null;
+CommittedOffset.prototype.metadata = "";
+CommittedOffset.prototype.topicName = "";
+CommittedOffset.prototype.commitTimeMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(CommittedOffset.prototype, "_leaderEpoch", {
+get: $util.oneOfGetter($oneOfFields = ["leaderEpoch"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+CommittedOffset.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
+w.uint32(24).int64(m.offset);
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
+w.uint32(32).int32(m.leaderEpoch);
+if (m.metadata != null && Object.hasOwnProperty.call(m, "metadata"))
+w.uint32(42).string(m.metadata);
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName"))
+w.uint32(50).string(m.topicName);
+if (m.commitTimeMs != null && Object.hasOwnProperty.call(m, "commitTimeMs"))
+w.uint32(56).int64(m.commitTimeMs);
+return w;
+};
+CommittedOffset.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommittedOffset();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.offset = r.int64();
+break;
+}
+case 4: {
+m.leaderEpoch = r.int32();
+break;
+}
+case 5: {
+m.metadata = r.string();
+break;
+}
+case 6: {
+m.topicName = r.string();
+break;
+}
+case 7: {
+m.commitTimeMs = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CommittedOffset.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.metadata = "";
+d.topicName = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.commitTimeMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.commitTimeMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
+else if (typeof m.offset === "number")
+d.offset = o.longs === String ? String(m.offset) : m.offset;
+else
+d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
+}
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
+d.leaderEpoch = m.leaderEpoch;
+if (o.oneofs)
+d._leaderEpoch = "leaderEpoch";
+}
+if (m.metadata != null && Object.hasOwnProperty.call(m, "metadata")) {
+d.metadata = m.metadata;
+}
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName")) {
+d.topicName = m.topicName;
+}
+if (m.commitTimeMs != null && Object.hasOwnProperty.call(m, "commitTimeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.commitTimeMs = typeof m.commitTimeMs === "number" ? BigInt(m.commitTimeMs) : $util.Long.fromBits(m.commitTimeMs.low >>> 0, m.commitTimeMs.high >>> 0, false).toBigInt();
+else if (typeof m.commitTimeMs === "number")
+d.commitTimeMs = o.longs === String ? String(m.commitTimeMs) : m.commitTimeMs;
+else
+d.commitTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.commitTimeMs) : o.longs === Number ? new $util.LongBits(m.commitTimeMs.low >>> 0, m.commitTimeMs.high >>> 0).toNumber() : m.commitTimeMs;
+}
+return d;
+};
+return CommittedOffset;
+})();
+v1.ExportGroupRequest = (function() {
+function ExportGroupRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ExportGroupRequest.prototype.groupId = "";
+ExportGroupRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+return w;
+};
+ExportGroupRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ExportGroupRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ExportGroupRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+return d;
+};
+return ExportGroupRequest;
+})();
+v1.ExportGroupResponse = (function() {
+function ExportGroupResponse(p) {
+this.offsets = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ExportGroupResponse.prototype.offsets = $util.emptyArray;
+ExportGroupResponse.prototype.history = null;
+ExportGroupResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.offsets != null && m.offsets.length) {
+for (var i = 0; i < m.offsets.length; ++i)
+$root.varve.v1.CommittedOffset.encode(m.offsets[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+if (m.history != null && Object.hasOwnProperty.call(m, "history"))
+$root.varve.v1.GroupHistory.encode(m.history, w.uint32(18).fork(), q + 1).ldelim();
+return w;
+};
+ExportGroupResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ExportGroupResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.offsets && m.offsets.length))
+m.offsets = [];
+m.offsets.push($root.varve.v1.CommittedOffset.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 2: {
+m.history = $root.varve.v1.GroupHistory.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ExportGroupResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.offsets = [];
+}
+if (o.defaults) {
+d.history = null;
+}
+if (m.offsets && m.offsets.length) {
+d.offsets = [];
+for (var j = 0; j < m.offsets.length; ++j) {
+d.offsets[j] = $root.varve.v1.CommittedOffset.toObject(m.offsets[j], o, q + 1);
+}
+}
+if (m.history != null && Object.hasOwnProperty.call(m, "history")) {
+d.history = $root.varve.v1.GroupHistory.toObject(m.history, o, q + 1);
+}
+return d;
+};
+return ExportGroupResponse;
+})();
+v1.GroupHistory = (function() {
+function GroupHistory(p) {
+this.topics = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+GroupHistory.prototype.topics = $util.emptyArray;
+GroupHistory.prototype.topicPattern = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(GroupHistory.prototype, "_topicPattern", {
+get: $util.oneOfGetter($oneOfFields = ["topicPattern"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+GroupHistory.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topics != null && m.topics.length) {
+for (var i = 0; i < m.topics.length; ++i)
+$root.varve.v1.KnownTopic.encode(m.topics[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+if (m.topicPattern != null && Object.hasOwnProperty.call(m, "topicPattern"))
+w.uint32(18).string(m.topicPattern);
+return w;
+};
+GroupHistory.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GroupHistory();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.topics && m.topics.length))
+m.topics = [];
+m.topics.push($root.varve.v1.KnownTopic.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 2: {
+m.topicPattern = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+GroupHistory.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.topics = [];
+}
+if (m.topics && m.topics.length) {
+d.topics = [];
+for (var j = 0; j < m.topics.length; ++j) {
+d.topics[j] = $root.varve.v1.KnownTopic.toObject(m.topics[j], o, q + 1);
+}
+}
+if (m.topicPattern != null && Object.hasOwnProperty.call(m, "topicPattern")) {
+d.topicPattern = m.topicPattern;
+if (o.oneofs)
+d._topicPattern = "topicPattern";
+}
+return d;
+};
+return GroupHistory;
+})();
+v1.KnownTopic = (function() {
+function KnownTopic(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+KnownTopic.prototype.topicId = $util.newBuffer([]);
+KnownTopic.prototype.topicName = "";
+KnownTopic.prototype.firstAddedPartition = 0;
+KnownTopic.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName"))
+w.uint32(18).string(m.topicName);
+if (m.firstAddedPartition != null && Object.hasOwnProperty.call(m, "firstAddedPartition"))
+w.uint32(24).int32(m.firstAddedPartition);
+return w;
+};
+KnownTopic.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.KnownTopic();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.topicName = r.string();
+break;
+}
+case 3: {
+m.firstAddedPartition = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+KnownTopic.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.topicName = "";
+d.firstAddedPartition = 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName")) {
+d.topicName = m.topicName;
+}
+if (m.firstAddedPartition != null && Object.hasOwnProperty.call(m, "firstAddedPartition")) {
+d.firstAddedPartition = m.firstAddedPartition;
+}
+return d;
+};
+return KnownTopic;
+})();
+v1.DeleteOffsetsRequest = (function() {
+function DeleteOffsetsRequest(p) {
+this.topics = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DeleteOffsetsRequest.prototype.groupId = "";
+DeleteOffsetsRequest.prototype.topics = $util.emptyArray;
+DeleteOffsetsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.topics != null && m.topics.length) {
+for (var i = 0; i < m.topics.length; ++i)
+$root.varve.v1.TopicPartitions.encode(m.topics[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+return w;
+};
+DeleteOffsetsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteOffsetsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+if (!(m.topics && m.topics.length))
+m.topics = [];
+m.topics.push($root.varve.v1.TopicPartitions.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DeleteOffsetsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.topics = [];
+}
+if (o.defaults) {
+d.groupId = "";
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.topics && m.topics.length) {
+d.topics = [];
+for (var j = 0; j < m.topics.length; ++j) {
+d.topics[j] = $root.varve.v1.TopicPartitions.toObject(m.topics[j], o, q + 1);
+}
+}
+return d;
+};
+return DeleteOffsetsRequest;
+})();
+v1.DeleteOffsetsResponse = (function() {
+function DeleteOffsetsResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DeleteOffsetsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+DeleteOffsetsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteOffsetsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DeleteOffsetsResponse.toObject = function toObject() {
+return {};
+};
+return DeleteOffsetsResponse;
+})();
+v1.ListGroupsRequest = (function() {
+function ListGroupsRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListGroupsRequest.prototype.partition = 0;
+ListGroupsRequest.prototype.after = "";
+ListGroupsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(8).int32(m.partition);
+if (m.after != null && Object.hasOwnProperty.call(m, "after"))
+w.uint32(18).string(m.after);
+return w;
+};
+ListGroupsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListGroupsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.partition = r.int32();
+break;
+}
+case 2: {
+m.after = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListGroupsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.partition = 0;
+d.after = "";
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.after != null && Object.hasOwnProperty.call(m, "after")) {
+d.after = m.after;
+}
+return d;
+};
+return ListGroupsRequest;
+})();
+v1.ListGroupsResponse = (function() {
+function ListGroupsResponse(p) {
+this.groups = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListGroupsResponse.prototype.groups = $util.emptyArray;
+ListGroupsResponse.prototype.more = false;
+ListGroupsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groups != null && m.groups.length) {
+for (var i = 0; i < m.groups.length; ++i)
+$root.varve.v1.GroupSummary.encode(m.groups[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+if (m.more != null && Object.hasOwnProperty.call(m, "more"))
+w.uint32(16).bool(m.more);
+return w;
+};
+ListGroupsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListGroupsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.groups && m.groups.length))
+m.groups = [];
+m.groups.push($root.varve.v1.GroupSummary.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 2: {
+m.more = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListGroupsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.groups = [];
+}
+if (o.defaults) {
+d.more = false;
+}
+if (m.groups && m.groups.length) {
+d.groups = [];
+for (var j = 0; j < m.groups.length; ++j) {
+d.groups[j] = $root.varve.v1.GroupSummary.toObject(m.groups[j], o, q + 1);
+}
+}
+if (m.more != null && Object.hasOwnProperty.call(m, "more")) {
+d.more = m.more;
+}
+return d;
+};
+return ListGroupsResponse;
+})();
+v1.GroupSummary = (function() {
+function GroupSummary(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+GroupSummary.prototype.groupId = "";
+GroupSummary.prototype.state = "";
+GroupSummary.prototype.memberCount = 0;
+GroupSummary.prototype.pipeline = null;
+GroupSummary.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.state != null && Object.hasOwnProperty.call(m, "state"))
+w.uint32(18).string(m.state);
+if (m.memberCount != null && Object.hasOwnProperty.call(m, "memberCount"))
+w.uint32(24).int32(m.memberCount);
+if (m.pipeline != null && Object.hasOwnProperty.call(m, "pipeline"))
+$root.varve.v1.PipelineSummary.encode(m.pipeline, w.uint32(34).fork(), q + 1).ldelim();
+return w;
+};
+GroupSummary.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GroupSummary();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.state = r.string();
+break;
+}
+case 3: {
+m.memberCount = r.int32();
+break;
+}
+case 4: {
+m.pipeline = $root.varve.v1.PipelineSummary.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+GroupSummary.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+d.state = "";
+d.memberCount = 0;
+d.pipeline = null;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.state != null && Object.hasOwnProperty.call(m, "state")) {
+d.state = m.state;
+}
+if (m.memberCount != null && Object.hasOwnProperty.call(m, "memberCount")) {
+d.memberCount = m.memberCount;
+}
+if (m.pipeline != null && Object.hasOwnProperty.call(m, "pipeline")) {
+d.pipeline = $root.varve.v1.PipelineSummary.toObject(m.pipeline, o, q + 1);
+}
+return d;
+};
+return GroupSummary;
+})();
+v1.DescribeGroupRequest = (function() {
+function DescribeGroupRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeGroupRequest.prototype.groupId = "";
+DescribeGroupRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+return w;
+};
+DescribeGroupRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeGroupRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeGroupRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+return d;
+};
+return DescribeGroupRequest;
+})();
+v1.DescribeGroupResponse = (function() {
+function DescribeGroupResponse(p) {
+this.members = [];
+this.rebalances = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeGroupResponse.prototype.groupId = "";
+DescribeGroupResponse.prototype.state = "";
+DescribeGroupResponse.prototype.groupEpoch = 0;
+DescribeGroupResponse.prototype.assignor = "";
+DescribeGroupResponse.prototype.members = $util.emptyArray;
+DescribeGroupResponse.prototype.rebalances = $util.emptyArray;
+DescribeGroupResponse.prototype.classicProtocolType = null;
+DescribeGroupResponse.prototype.writeProblem = null;
+DescribeGroupResponse.prototype.pipeline = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(DescribeGroupResponse.prototype, "_classicProtocolType", {
+get: $util.oneOfGetter($oneOfFields = ["classicProtocolType"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(DescribeGroupResponse.prototype, "_writeProblem", {
+get: $util.oneOfGetter($oneOfFields = ["writeProblem"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+DescribeGroupResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.state != null && Object.hasOwnProperty.call(m, "state"))
+w.uint32(18).string(m.state);
+if (m.groupEpoch != null && Object.hasOwnProperty.call(m, "groupEpoch"))
+w.uint32(24).int32(m.groupEpoch);
+if (m.assignor != null && Object.hasOwnProperty.call(m, "assignor"))
+w.uint32(34).string(m.assignor);
+if (m.members != null && m.members.length) {
+for (var i = 0; i < m.members.length; ++i)
+$root.varve.v1.MemberDescription.encode(m.members[i], w.uint32(42).fork(), q + 1).ldelim();
+}
+if (m.rebalances != null && m.rebalances.length) {
+for (var i = 0; i < m.rebalances.length; ++i)
+$root.varve.v1.Rebalance.encode(m.rebalances[i], w.uint32(50).fork(), q + 1).ldelim();
+}
+if (m.classicProtocolType != null && Object.hasOwnProperty.call(m, "classicProtocolType"))
+w.uint32(58).string(m.classicProtocolType);
+if (m.writeProblem != null && Object.hasOwnProperty.call(m, "writeProblem"))
+w.uint32(66).string(m.writeProblem);
+if (m.pipeline != null && Object.hasOwnProperty.call(m, "pipeline"))
+$root.varve.v1.PipelineStatus.encode(m.pipeline, w.uint32(74).fork(), q + 1).ldelim();
+return w;
+};
+DescribeGroupResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeGroupResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.state = r.string();
+break;
+}
+case 3: {
+m.groupEpoch = r.int32();
+break;
+}
+case 4: {
+m.assignor = r.string();
+break;
+}
+case 5: {
+if (!(m.members && m.members.length))
+m.members = [];
+m.members.push($root.varve.v1.MemberDescription.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 6: {
+if (!(m.rebalances && m.rebalances.length))
+m.rebalances = [];
+m.rebalances.push($root.varve.v1.Rebalance.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 7: {
+m.classicProtocolType = r.string();
+break;
+}
+case 8: {
+m.writeProblem = r.string();
+break;
+}
+case 9: {
+m.pipeline = $root.varve.v1.PipelineStatus.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeGroupResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.members = [];
+d.rebalances = [];
+}
+if (o.defaults) {
+d.groupId = "";
+d.state = "";
+d.groupEpoch = 0;
+d.assignor = "";
+d.pipeline = null;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.state != null && Object.hasOwnProperty.call(m, "state")) {
+d.state = m.state;
+}
+if (m.groupEpoch != null && Object.hasOwnProperty.call(m, "groupEpoch")) {
+d.groupEpoch = m.groupEpoch;
+}
+if (m.assignor != null && Object.hasOwnProperty.call(m, "assignor")) {
+d.assignor = m.assignor;
+}
+if (m.members && m.members.length) {
+d.members = [];
+for (var j = 0; j < m.members.length; ++j) {
+d.members[j] = $root.varve.v1.MemberDescription.toObject(m.members[j], o, q + 1);
+}
+}
+if (m.rebalances && m.rebalances.length) {
+d.rebalances = [];
+for (var j = 0; j < m.rebalances.length; ++j) {
+d.rebalances[j] = $root.varve.v1.Rebalance.toObject(m.rebalances[j], o, q + 1);
+}
+}
+if (m.classicProtocolType != null && Object.hasOwnProperty.call(m, "classicProtocolType")) {
+d.classicProtocolType = m.classicProtocolType;
+if (o.oneofs)
+d._classicProtocolType = "classicProtocolType";
+}
+if (m.writeProblem != null && Object.hasOwnProperty.call(m, "writeProblem")) {
+d.writeProblem = m.writeProblem;
+if (o.oneofs)
+d._writeProblem = "writeProblem";
+}
+if (m.pipeline != null && Object.hasOwnProperty.call(m, "pipeline")) {
+d.pipeline = $root.varve.v1.PipelineStatus.toObject(m.pipeline, o, q + 1);
+}
+return d;
+};
+return DescribeGroupResponse;
+})();
+v1.MemberDescription = (function() {
+function MemberDescription(p) {
+this.assigned = [];
+this.revoking = [];
+this.target = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+MemberDescription.prototype.memberId = "";
+MemberDescription.prototype.memberEpoch = 0;
+MemberDescription.prototype.settings = null;
+MemberDescription.prototype.assigned = $util.emptyArray;
+MemberDescription.prototype.revoking = $util.emptyArray;
+MemberDescription.prototype.target = $util.emptyArray;
+MemberDescription.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId"))
+w.uint32(10).string(m.memberId);
+if (m.memberEpoch != null && Object.hasOwnProperty.call(m, "memberEpoch"))
+w.uint32(16).int32(m.memberEpoch);
+if (m.settings != null && Object.hasOwnProperty.call(m, "settings"))
+$root.varve.v1.MemberSettings.encode(m.settings, w.uint32(26).fork(), q + 1).ldelim();
+if (m.assigned != null && m.assigned.length) {
+for (var i = 0; i < m.assigned.length; ++i)
+$root.varve.v1.AssignedTopic.encode(m.assigned[i], w.uint32(34).fork(), q + 1).ldelim();
+}
+if (m.revoking != null && m.revoking.length) {
+for (var i = 0; i < m.revoking.length; ++i)
+$root.varve.v1.AssignedTopic.encode(m.revoking[i], w.uint32(42).fork(), q + 1).ldelim();
+}
+if (m.target != null && m.target.length) {
+for (var i = 0; i < m.target.length; ++i)
+$root.varve.v1.AssignedTopic.encode(m.target[i], w.uint32(50).fork(), q + 1).ldelim();
+}
+return w;
+};
+MemberDescription.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemberDescription();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.memberId = r.string();
+break;
+}
+case 2: {
+m.memberEpoch = r.int32();
+break;
+}
+case 3: {
+m.settings = $root.varve.v1.MemberSettings.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 4: {
+if (!(m.assigned && m.assigned.length))
+m.assigned = [];
+m.assigned.push($root.varve.v1.AssignedTopic.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 5: {
+if (!(m.revoking && m.revoking.length))
+m.revoking = [];
+m.revoking.push($root.varve.v1.AssignedTopic.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 6: {
+if (!(m.target && m.target.length))
+m.target = [];
+m.target.push($root.varve.v1.AssignedTopic.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+MemberDescription.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.assigned = [];
+d.revoking = [];
+d.target = [];
+}
+if (o.defaults) {
+d.memberId = "";
+d.memberEpoch = 0;
+d.settings = null;
+}
+if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId")) {
+d.memberId = m.memberId;
+}
+if (m.memberEpoch != null && Object.hasOwnProperty.call(m, "memberEpoch")) {
+d.memberEpoch = m.memberEpoch;
+}
+if (m.settings != null && Object.hasOwnProperty.call(m, "settings")) {
+d.settings = $root.varve.v1.MemberSettings.toObject(m.settings, o, q + 1);
+}
+if (m.assigned && m.assigned.length) {
+d.assigned = [];
+for (var j = 0; j < m.assigned.length; ++j) {
+d.assigned[j] = $root.varve.v1.AssignedTopic.toObject(m.assigned[j], o, q + 1);
+}
+}
+if (m.revoking && m.revoking.length) {
+d.revoking = [];
+for (var j = 0; j < m.revoking.length; ++j) {
+d.revoking[j] = $root.varve.v1.AssignedTopic.toObject(m.revoking[j], o, q + 1);
+}
+}
+if (m.target && m.target.length) {
+d.target = [];
+for (var j = 0; j < m.target.length; ++j) {
+d.target[j] = $root.varve.v1.AssignedTopic.toObject(m.target[j], o, q + 1);
+}
+}
+return d;
+};
+return MemberDescription;
+})();
+v1.Rebalance = (function() {
+function Rebalance(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+Rebalance.prototype.groupEpoch = 0;
+Rebalance.prototype.timeMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+Rebalance.prototype.cause = "";
+Rebalance.prototype.detail = "";
+Rebalance.prototype.movedPartitions = 0;
+Rebalance.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupEpoch != null && Object.hasOwnProperty.call(m, "groupEpoch"))
+w.uint32(8).int32(m.groupEpoch);
+if (m.timeMs != null && Object.hasOwnProperty.call(m, "timeMs"))
+w.uint32(16).int64(m.timeMs);
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause"))
+w.uint32(26).string(m.cause);
+if (m.detail != null && Object.hasOwnProperty.call(m, "detail"))
+w.uint32(34).string(m.detail);
+if (m.movedPartitions != null && Object.hasOwnProperty.call(m, "movedPartitions"))
+w.uint32(40).int32(m.movedPartitions);
+return w;
+};
+Rebalance.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Rebalance();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupEpoch = r.int32();
+break;
+}
+case 2: {
+m.timeMs = r.int64();
+break;
+}
+case 3: {
+m.cause = r.string();
+break;
+}
+case 4: {
+m.detail = r.string();
+break;
+}
+case 5: {
+m.movedPartitions = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+Rebalance.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupEpoch = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.timeMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.timeMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.cause = "";
+d.detail = "";
+d.movedPartitions = 0;
+}
+if (m.groupEpoch != null && Object.hasOwnProperty.call(m, "groupEpoch")) {
+d.groupEpoch = m.groupEpoch;
+}
+if (m.timeMs != null && Object.hasOwnProperty.call(m, "timeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.timeMs = typeof m.timeMs === "number" ? BigInt(m.timeMs) : $util.Long.fromBits(m.timeMs.low >>> 0, m.timeMs.high >>> 0, false).toBigInt();
+else if (typeof m.timeMs === "number")
+d.timeMs = o.longs === String ? String(m.timeMs) : m.timeMs;
+else
+d.timeMs = o.longs === String ? $util.Long.prototype.toString.call(m.timeMs) : o.longs === Number ? new $util.LongBits(m.timeMs.low >>> 0, m.timeMs.high >>> 0).toNumber() : m.timeMs;
+}
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause")) {
+d.cause = m.cause;
+}
+if (m.detail != null && Object.hasOwnProperty.call(m, "detail")) {
+d.detail = m.detail;
+}
+if (m.movedPartitions != null && Object.hasOwnProperty.call(m, "movedPartitions")) {
+d.movedPartitions = m.movedPartitions;
+}
+return d;
+};
+return Rebalance;
+})();
+v1.PipelinePartition = (function() {
+function PipelinePartition(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PipelinePartition.prototype.streamTimeMs = null;
+PipelinePartition.prototype.lateRecords = null;
+PipelinePartition.prototype.entries = null;
+PipelinePartition.prototype.stateBytes = null;
+PipelinePartition.prototype.hasMisplacedKeys = false;
+PipelinePartition.prototype.restore = null;
+PipelinePartition.prototype.partition = 0;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(PipelinePartition.prototype, "_streamTimeMs", {
+get: $util.oneOfGetter($oneOfFields = ["streamTimeMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(PipelinePartition.prototype, "_lateRecords", {
+get: $util.oneOfGetter($oneOfFields = ["lateRecords"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(PipelinePartition.prototype, "_entries", {
+get: $util.oneOfGetter($oneOfFields = ["entries"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(PipelinePartition.prototype, "_stateBytes", {
+get: $util.oneOfGetter($oneOfFields = ["stateBytes"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+PipelinePartition.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.streamTimeMs != null && Object.hasOwnProperty.call(m, "streamTimeMs"))
+w.uint32(8).int64(m.streamTimeMs);
+if (m.lateRecords != null && Object.hasOwnProperty.call(m, "lateRecords"))
+w.uint32(16).int64(m.lateRecords);
+if (m.entries != null && Object.hasOwnProperty.call(m, "entries"))
+w.uint32(24).int64(m.entries);
+if (m.stateBytes != null && Object.hasOwnProperty.call(m, "stateBytes"))
+w.uint32(32).int64(m.stateBytes);
+if (m.hasMisplacedKeys != null && Object.hasOwnProperty.call(m, "hasMisplacedKeys"))
+w.uint32(40).bool(m.hasMisplacedKeys);
+if (m.restore != null && Object.hasOwnProperty.call(m, "restore"))
+$root.varve.v1.RestoreProgress.encode(m.restore, w.uint32(50).fork(), q + 1).ldelim();
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(56).int32(m.partition);
+return w;
+};
+PipelinePartition.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PipelinePartition();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.streamTimeMs = r.int64();
+break;
+}
+case 2: {
+m.lateRecords = r.int64();
+break;
+}
+case 3: {
+m.entries = r.int64();
+break;
+}
+case 4: {
+m.stateBytes = r.int64();
+break;
+}
+case 5: {
+m.hasMisplacedKeys = r.bool();
+break;
+}
+case 6: {
+m.restore = $root.varve.v1.RestoreProgress.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 7: {
+m.partition = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PipelinePartition.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.hasMisplacedKeys = false;
+d.restore = null;
+d.partition = 0;
+}
+if (m.streamTimeMs != null && Object.hasOwnProperty.call(m, "streamTimeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.streamTimeMs = typeof m.streamTimeMs === "number" ? BigInt(m.streamTimeMs) : $util.Long.fromBits(m.streamTimeMs.low >>> 0, m.streamTimeMs.high >>> 0, false).toBigInt();
+else if (typeof m.streamTimeMs === "number")
+d.streamTimeMs = o.longs === String ? String(m.streamTimeMs) : m.streamTimeMs;
+else
+d.streamTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.streamTimeMs) : o.longs === Number ? new $util.LongBits(m.streamTimeMs.low >>> 0, m.streamTimeMs.high >>> 0).toNumber() : m.streamTimeMs;
+if (o.oneofs)
+d._streamTimeMs = "streamTimeMs";
+}
+if (m.lateRecords != null && Object.hasOwnProperty.call(m, "lateRecords")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.lateRecords = typeof m.lateRecords === "number" ? BigInt(m.lateRecords) : $util.Long.fromBits(m.lateRecords.low >>> 0, m.lateRecords.high >>> 0, false).toBigInt();
+else if (typeof m.lateRecords === "number")
+d.lateRecords = o.longs === String ? String(m.lateRecords) : m.lateRecords;
+else
+d.lateRecords = o.longs === String ? $util.Long.prototype.toString.call(m.lateRecords) : o.longs === Number ? new $util.LongBits(m.lateRecords.low >>> 0, m.lateRecords.high >>> 0).toNumber() : m.lateRecords;
+if (o.oneofs)
+d._lateRecords = "lateRecords";
+}
+if (m.entries != null && Object.hasOwnProperty.call(m, "entries")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.entries = typeof m.entries === "number" ? BigInt(m.entries) : $util.Long.fromBits(m.entries.low >>> 0, m.entries.high >>> 0, false).toBigInt();
+else if (typeof m.entries === "number")
+d.entries = o.longs === String ? String(m.entries) : m.entries;
+else
+d.entries = o.longs === String ? $util.Long.prototype.toString.call(m.entries) : o.longs === Number ? new $util.LongBits(m.entries.low >>> 0, m.entries.high >>> 0).toNumber() : m.entries;
+if (o.oneofs)
+d._entries = "entries";
+}
+if (m.stateBytes != null && Object.hasOwnProperty.call(m, "stateBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.stateBytes = typeof m.stateBytes === "number" ? BigInt(m.stateBytes) : $util.Long.fromBits(m.stateBytes.low >>> 0, m.stateBytes.high >>> 0, false).toBigInt();
+else if (typeof m.stateBytes === "number")
+d.stateBytes = o.longs === String ? String(m.stateBytes) : m.stateBytes;
+else
+d.stateBytes = o.longs === String ? $util.Long.prototype.toString.call(m.stateBytes) : o.longs === Number ? new $util.LongBits(m.stateBytes.low >>> 0, m.stateBytes.high >>> 0).toNumber() : m.stateBytes;
+if (o.oneofs)
+d._stateBytes = "stateBytes";
+}
+if (m.hasMisplacedKeys != null && Object.hasOwnProperty.call(m, "hasMisplacedKeys")) {
+d.hasMisplacedKeys = m.hasMisplacedKeys;
+}
+if (m.restore != null && Object.hasOwnProperty.call(m, "restore")) {
+d.restore = $root.varve.v1.RestoreProgress.toObject(m.restore, o, q + 1);
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+return d;
+};
+return PipelinePartition;
+})();
+v1.PipelineSummary = (function() {
+function PipelineSummary(p) {
+this.inputs = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PipelineSummary.prototype.streamTimeMs = null;
+PipelineSummary.prototype.lateRecords = null;
+PipelineSummary.prototype.entries = null;
+PipelineSummary.prototype.stateBytes = null;
+PipelineSummary.prototype.hasMisplacedKeys = false;
+PipelineSummary.prototype.restore = null;
+PipelineSummary.prototype.inputs = $util.emptyArray;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(PipelineSummary.prototype, "_streamTimeMs", {
+get: $util.oneOfGetter($oneOfFields = ["streamTimeMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(PipelineSummary.prototype, "_lateRecords", {
+get: $util.oneOfGetter($oneOfFields = ["lateRecords"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(PipelineSummary.prototype, "_entries", {
+get: $util.oneOfGetter($oneOfFields = ["entries"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(PipelineSummary.prototype, "_stateBytes", {
+get: $util.oneOfGetter($oneOfFields = ["stateBytes"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+PipelineSummary.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.streamTimeMs != null && Object.hasOwnProperty.call(m, "streamTimeMs"))
+w.uint32(8).int64(m.streamTimeMs);
+if (m.lateRecords != null && Object.hasOwnProperty.call(m, "lateRecords"))
+w.uint32(16).int64(m.lateRecords);
+if (m.entries != null && Object.hasOwnProperty.call(m, "entries"))
+w.uint32(24).int64(m.entries);
+if (m.stateBytes != null && Object.hasOwnProperty.call(m, "stateBytes"))
+w.uint32(32).int64(m.stateBytes);
+if (m.hasMisplacedKeys != null && Object.hasOwnProperty.call(m, "hasMisplacedKeys"))
+w.uint32(40).bool(m.hasMisplacedKeys);
+if (m.restore != null && Object.hasOwnProperty.call(m, "restore"))
+$root.varve.v1.RestoreProgress.encode(m.restore, w.uint32(50).fork(), q + 1).ldelim();
+if (m.inputs != null && m.inputs.length) {
+for (var i = 0; i < m.inputs.length; ++i)
+w.uint32(58).string(m.inputs[i]);
+}
+return w;
+};
+PipelineSummary.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PipelineSummary();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.streamTimeMs = r.int64();
+break;
+}
+case 2: {
+m.lateRecords = r.int64();
+break;
+}
+case 3: {
+m.entries = r.int64();
+break;
+}
+case 4: {
+m.stateBytes = r.int64();
+break;
+}
+case 5: {
+m.hasMisplacedKeys = r.bool();
+break;
+}
+case 6: {
+m.restore = $root.varve.v1.RestoreProgress.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 7: {
+if (!(m.inputs && m.inputs.length))
+m.inputs = [];
+m.inputs.push(r.string());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PipelineSummary.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.inputs = [];
+}
+if (o.defaults) {
+d.hasMisplacedKeys = false;
+d.restore = null;
+}
+if (m.streamTimeMs != null && Object.hasOwnProperty.call(m, "streamTimeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.streamTimeMs = typeof m.streamTimeMs === "number" ? BigInt(m.streamTimeMs) : $util.Long.fromBits(m.streamTimeMs.low >>> 0, m.streamTimeMs.high >>> 0, false).toBigInt();
+else if (typeof m.streamTimeMs === "number")
+d.streamTimeMs = o.longs === String ? String(m.streamTimeMs) : m.streamTimeMs;
+else
+d.streamTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.streamTimeMs) : o.longs === Number ? new $util.LongBits(m.streamTimeMs.low >>> 0, m.streamTimeMs.high >>> 0).toNumber() : m.streamTimeMs;
+if (o.oneofs)
+d._streamTimeMs = "streamTimeMs";
+}
+if (m.lateRecords != null && Object.hasOwnProperty.call(m, "lateRecords")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.lateRecords = typeof m.lateRecords === "number" ? BigInt(m.lateRecords) : $util.Long.fromBits(m.lateRecords.low >>> 0, m.lateRecords.high >>> 0, false).toBigInt();
+else if (typeof m.lateRecords === "number")
+d.lateRecords = o.longs === String ? String(m.lateRecords) : m.lateRecords;
+else
+d.lateRecords = o.longs === String ? $util.Long.prototype.toString.call(m.lateRecords) : o.longs === Number ? new $util.LongBits(m.lateRecords.low >>> 0, m.lateRecords.high >>> 0).toNumber() : m.lateRecords;
+if (o.oneofs)
+d._lateRecords = "lateRecords";
+}
+if (m.entries != null && Object.hasOwnProperty.call(m, "entries")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.entries = typeof m.entries === "number" ? BigInt(m.entries) : $util.Long.fromBits(m.entries.low >>> 0, m.entries.high >>> 0, false).toBigInt();
+else if (typeof m.entries === "number")
+d.entries = o.longs === String ? String(m.entries) : m.entries;
+else
+d.entries = o.longs === String ? $util.Long.prototype.toString.call(m.entries) : o.longs === Number ? new $util.LongBits(m.entries.low >>> 0, m.entries.high >>> 0).toNumber() : m.entries;
+if (o.oneofs)
+d._entries = "entries";
+}
+if (m.stateBytes != null && Object.hasOwnProperty.call(m, "stateBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.stateBytes = typeof m.stateBytes === "number" ? BigInt(m.stateBytes) : $util.Long.fromBits(m.stateBytes.low >>> 0, m.stateBytes.high >>> 0, false).toBigInt();
+else if (typeof m.stateBytes === "number")
+d.stateBytes = o.longs === String ? String(m.stateBytes) : m.stateBytes;
+else
+d.stateBytes = o.longs === String ? $util.Long.prototype.toString.call(m.stateBytes) : o.longs === Number ? new $util.LongBits(m.stateBytes.low >>> 0, m.stateBytes.high >>> 0).toNumber() : m.stateBytes;
+if (o.oneofs)
+d._stateBytes = "stateBytes";
+}
+if (m.hasMisplacedKeys != null && Object.hasOwnProperty.call(m, "hasMisplacedKeys")) {
+d.hasMisplacedKeys = m.hasMisplacedKeys;
+}
+if (m.restore != null && Object.hasOwnProperty.call(m, "restore")) {
+d.restore = $root.varve.v1.RestoreProgress.toObject(m.restore, o, q + 1);
+}
+if (m.inputs && m.inputs.length) {
+d.inputs = [];
+for (var j = 0; j < m.inputs.length; ++j) {
+d.inputs[j] = m.inputs[j];
+}
+}
+return d;
+};
+return PipelineSummary;
+})();
+v1.PipelineStatus = (function() {
+function PipelineStatus(p) {
+this.inputs = [];
+this.partitions = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PipelineStatus.prototype.streamTimeMs = null;
+PipelineStatus.prototype.lateRecords = null;
+PipelineStatus.prototype.entries = null;
+PipelineStatus.prototype.stateBytes = null;
+PipelineStatus.prototype.hasMisplacedKeys = false;
+PipelineStatus.prototype.restore = null;
+PipelineStatus.prototype.inputs = $util.emptyArray;
+PipelineStatus.prototype.partitions = $util.emptyArray;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(PipelineStatus.prototype, "_streamTimeMs", {
+get: $util.oneOfGetter($oneOfFields = ["streamTimeMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(PipelineStatus.prototype, "_lateRecords", {
+get: $util.oneOfGetter($oneOfFields = ["lateRecords"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(PipelineStatus.prototype, "_entries", {
+get: $util.oneOfGetter($oneOfFields = ["entries"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(PipelineStatus.prototype, "_stateBytes", {
+get: $util.oneOfGetter($oneOfFields = ["stateBytes"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+PipelineStatus.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.streamTimeMs != null && Object.hasOwnProperty.call(m, "streamTimeMs"))
+w.uint32(8).int64(m.streamTimeMs);
+if (m.lateRecords != null && Object.hasOwnProperty.call(m, "lateRecords"))
+w.uint32(16).int64(m.lateRecords);
+if (m.entries != null && Object.hasOwnProperty.call(m, "entries"))
+w.uint32(24).int64(m.entries);
+if (m.stateBytes != null && Object.hasOwnProperty.call(m, "stateBytes"))
+w.uint32(32).int64(m.stateBytes);
+if (m.hasMisplacedKeys != null && Object.hasOwnProperty.call(m, "hasMisplacedKeys"))
+w.uint32(40).bool(m.hasMisplacedKeys);
+if (m.restore != null && Object.hasOwnProperty.call(m, "restore"))
+$root.varve.v1.RestoreProgress.encode(m.restore, w.uint32(50).fork(), q + 1).ldelim();
+if (m.inputs != null && m.inputs.length) {
+for (var i = 0; i < m.inputs.length; ++i)
+w.uint32(58).string(m.inputs[i]);
+}
+if (m.partitions != null && m.partitions.length) {
+for (var i = 0; i < m.partitions.length; ++i)
+$root.varve.v1.PipelinePartition.encode(m.partitions[i], w.uint32(66).fork(), q + 1).ldelim();
+}
+return w;
+};
+PipelineStatus.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PipelineStatus();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.streamTimeMs = r.int64();
+break;
+}
+case 2: {
+m.lateRecords = r.int64();
+break;
+}
+case 3: {
+m.entries = r.int64();
+break;
+}
+case 4: {
+m.stateBytes = r.int64();
+break;
+}
+case 5: {
+m.hasMisplacedKeys = r.bool();
+break;
+}
+case 6: {
+m.restore = $root.varve.v1.RestoreProgress.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 7: {
+if (!(m.inputs && m.inputs.length))
+m.inputs = [];
+m.inputs.push(r.string());
+break;
+}
+case 8: {
+if (!(m.partitions && m.partitions.length))
+m.partitions = [];
+m.partitions.push($root.varve.v1.PipelinePartition.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PipelineStatus.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.inputs = [];
+d.partitions = [];
+}
+if (o.defaults) {
+d.hasMisplacedKeys = false;
+d.restore = null;
+}
+if (m.streamTimeMs != null && Object.hasOwnProperty.call(m, "streamTimeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.streamTimeMs = typeof m.streamTimeMs === "number" ? BigInt(m.streamTimeMs) : $util.Long.fromBits(m.streamTimeMs.low >>> 0, m.streamTimeMs.high >>> 0, false).toBigInt();
+else if (typeof m.streamTimeMs === "number")
+d.streamTimeMs = o.longs === String ? String(m.streamTimeMs) : m.streamTimeMs;
+else
+d.streamTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.streamTimeMs) : o.longs === Number ? new $util.LongBits(m.streamTimeMs.low >>> 0, m.streamTimeMs.high >>> 0).toNumber() : m.streamTimeMs;
+if (o.oneofs)
+d._streamTimeMs = "streamTimeMs";
+}
+if (m.lateRecords != null && Object.hasOwnProperty.call(m, "lateRecords")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.lateRecords = typeof m.lateRecords === "number" ? BigInt(m.lateRecords) : $util.Long.fromBits(m.lateRecords.low >>> 0, m.lateRecords.high >>> 0, false).toBigInt();
+else if (typeof m.lateRecords === "number")
+d.lateRecords = o.longs === String ? String(m.lateRecords) : m.lateRecords;
+else
+d.lateRecords = o.longs === String ? $util.Long.prototype.toString.call(m.lateRecords) : o.longs === Number ? new $util.LongBits(m.lateRecords.low >>> 0, m.lateRecords.high >>> 0).toNumber() : m.lateRecords;
+if (o.oneofs)
+d._lateRecords = "lateRecords";
+}
+if (m.entries != null && Object.hasOwnProperty.call(m, "entries")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.entries = typeof m.entries === "number" ? BigInt(m.entries) : $util.Long.fromBits(m.entries.low >>> 0, m.entries.high >>> 0, false).toBigInt();
+else if (typeof m.entries === "number")
+d.entries = o.longs === String ? String(m.entries) : m.entries;
+else
+d.entries = o.longs === String ? $util.Long.prototype.toString.call(m.entries) : o.longs === Number ? new $util.LongBits(m.entries.low >>> 0, m.entries.high >>> 0).toNumber() : m.entries;
+if (o.oneofs)
+d._entries = "entries";
+}
+if (m.stateBytes != null && Object.hasOwnProperty.call(m, "stateBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.stateBytes = typeof m.stateBytes === "number" ? BigInt(m.stateBytes) : $util.Long.fromBits(m.stateBytes.low >>> 0, m.stateBytes.high >>> 0, false).toBigInt();
+else if (typeof m.stateBytes === "number")
+d.stateBytes = o.longs === String ? String(m.stateBytes) : m.stateBytes;
+else
+d.stateBytes = o.longs === String ? $util.Long.prototype.toString.call(m.stateBytes) : o.longs === Number ? new $util.LongBits(m.stateBytes.low >>> 0, m.stateBytes.high >>> 0).toNumber() : m.stateBytes;
+if (o.oneofs)
+d._stateBytes = "stateBytes";
+}
+if (m.hasMisplacedKeys != null && Object.hasOwnProperty.call(m, "hasMisplacedKeys")) {
+d.hasMisplacedKeys = m.hasMisplacedKeys;
+}
+if (m.restore != null && Object.hasOwnProperty.call(m, "restore")) {
+d.restore = $root.varve.v1.RestoreProgress.toObject(m.restore, o, q + 1);
+}
+if (m.inputs && m.inputs.length) {
+d.inputs = [];
+for (var j = 0; j < m.inputs.length; ++j) {
+d.inputs[j] = m.inputs[j];
+}
+}
+if (m.partitions && m.partitions.length) {
+d.partitions = [];
+for (var j = 0; j < m.partitions.length; ++j) {
+d.partitions[j] = $root.varve.v1.PipelinePartition.toObject(m.partitions[j], o, q + 1);
+}
+}
+return d;
+};
+return PipelineStatus;
+})();
+v1.RestoreProgress = (function() {
+function RestoreProgress(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RestoreProgress.prototype.done = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+RestoreProgress.prototype.total = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+RestoreProgress.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.done != null && Object.hasOwnProperty.call(m, "done"))
+w.uint32(8).int64(m.done);
+if (m.total != null && Object.hasOwnProperty.call(m, "total"))
+w.uint32(16).int64(m.total);
+return w;
+};
+RestoreProgress.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RestoreProgress();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.done = r.int64();
+break;
+}
+case 2: {
+m.total = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RestoreProgress.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.done = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.done = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.total = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.total = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.done != null && Object.hasOwnProperty.call(m, "done")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.done = typeof m.done === "number" ? BigInt(m.done) : $util.Long.fromBits(m.done.low >>> 0, m.done.high >>> 0, false).toBigInt();
+else if (typeof m.done === "number")
+d.done = o.longs === String ? String(m.done) : m.done;
+else
+d.done = o.longs === String ? $util.Long.prototype.toString.call(m.done) : o.longs === Number ? new $util.LongBits(m.done.low >>> 0, m.done.high >>> 0).toNumber() : m.done;
+}
+if (m.total != null && Object.hasOwnProperty.call(m, "total")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.total = typeof m.total === "number" ? BigInt(m.total) : $util.Long.fromBits(m.total.low >>> 0, m.total.high >>> 0, false).toBigInt();
+else if (typeof m.total === "number")
+d.total = o.longs === String ? String(m.total) : m.total;
+else
+d.total = o.longs === String ? $util.Long.prototype.toString.call(m.total) : o.longs === Number ? new $util.LongBits(m.total.low >>> 0, m.total.high >>> 0).toNumber() : m.total;
+}
+return d;
+};
+return RestoreProgress;
+})();
+v1.DeleteGroupRequest = (function() {
+function DeleteGroupRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DeleteGroupRequest.prototype.groupId = "";
+DeleteGroupRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+return w;
+};
+DeleteGroupRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteGroupRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DeleteGroupRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+return d;
+};
+return DeleteGroupRequest;
+})();
+v1.DeleteGroupResponse = (function() {
+function DeleteGroupResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DeleteGroupResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+DeleteGroupResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteGroupResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DeleteGroupResponse.toObject = function toObject() {
+return {};
+};
+return DeleteGroupResponse;
 })();
 v1.MetadataRecord = (function() {
 function MetadataRecord(p) {
@@ -41975,3717 +46027,6 @@ DeleteQueueResponse.toObject = function toObject() {
 return {};
 };
 return DeleteQueueResponse;
-})();
-v1.FindCoordinatorRequest = (function() {
-function FindCoordinatorRequest(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-FindCoordinatorRequest.prototype.groupId = "";
-FindCoordinatorRequest.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
-w.uint32(10).string(m.groupId);
-return w;
-};
-FindCoordinatorRequest.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FindCoordinatorRequest();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.groupId = r.string();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-FindCoordinatorRequest.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-d.groupId = "";
-}
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
-d.groupId = m.groupId;
-}
-return d;
-};
-return FindCoordinatorRequest;
-})();
-v1.FindCoordinatorResponse = (function() {
-function FindCoordinatorResponse(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-FindCoordinatorResponse.prototype.nodeId = 0;
-FindCoordinatorResponse.prototype.address = "";
-FindCoordinatorResponse.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId"))
-w.uint32(8).int32(m.nodeId);
-if (m.address != null && Object.hasOwnProperty.call(m, "address"))
-w.uint32(18).string(m.address);
-return w;
-};
-FindCoordinatorResponse.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FindCoordinatorResponse();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.nodeId = r.int32();
-break;
-}
-case 2: {
-m.address = r.string();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-FindCoordinatorResponse.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-d.nodeId = 0;
-d.address = "";
-}
-if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId")) {
-d.nodeId = m.nodeId;
-}
-if (m.address != null && Object.hasOwnProperty.call(m, "address")) {
-d.address = m.address;
-}
-return d;
-};
-return FindCoordinatorResponse;
-})();
-v1.TopicPartitions = (function() {
-function TopicPartitions(p) {
-this.partitions = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-TopicPartitions.prototype.topicId = $util.newBuffer([]);
-TopicPartitions.prototype.partitions = $util.emptyArray;
-TopicPartitions.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
-w.uint32(10).bytes(m.topicId);
-if (m.partitions != null && m.partitions.length) {
-w.uint32(18).fork();
-for (var i = 0; i < m.partitions.length; ++i)
-w.int32(m.partitions[i]);
-w.ldelim();
-}
-return w;
-};
-TopicPartitions.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TopicPartitions();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.topicId = r.bytes();
-break;
-}
-case 2: {
-if (!(m.partitions && m.partitions.length))
-m.partitions = [];
-if ((t & 7) === 2) {
-var c2 = r.uint32() + r.pos;
-while (r.pos < c2)
-m.partitions.push(r.int32());
-} else
-m.partitions.push(r.int32());
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-TopicPartitions.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.partitions = [];
-}
-if (o.defaults) {
-if (o.bytes === String)
-d.topicId = "";
-else {
-d.topicId = [];
-if (o.bytes !== Array)
-d.topicId = $util.newBuffer(d.topicId);
-}
-}
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
-d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
-}
-if (m.partitions && m.partitions.length) {
-d.partitions = [];
-for (var j = 0; j < m.partitions.length; ++j) {
-d.partitions[j] = m.partitions[j];
-}
-}
-return d;
-};
-return TopicPartitions;
-})();
-v1.PartitionSet = (function() {
-function PartitionSet(p) {
-this.topics = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-PartitionSet.prototype.topics = $util.emptyArray;
-PartitionSet.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.topics != null && m.topics.length) {
-for (var i = 0; i < m.topics.length; ++i)
-$root.varve.v1.TopicPartitions.encode(m.topics[i], w.uint32(10).fork(), q + 1).ldelim();
-}
-return w;
-};
-PartitionSet.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PartitionSet();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-if (!(m.topics && m.topics.length))
-m.topics = [];
-m.topics.push($root.varve.v1.TopicPartitions.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-PartitionSet.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.topics = [];
-}
-if (m.topics && m.topics.length) {
-d.topics = [];
-for (var j = 0; j < m.topics.length; ++j) {
-d.topics[j] = $root.varve.v1.TopicPartitions.toObject(m.topics[j], o, q + 1);
-}
-}
-return d;
-};
-return PartitionSet;
-})();
-v1.AssignedTopic = (function() {
-function AssignedTopic(p) {
-this.partitions = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-AssignedTopic.prototype.topicId = $util.newBuffer([]);
-AssignedTopic.prototype.partitions = $util.emptyArray;
-AssignedTopic.prototype.topicName = "";
-AssignedTopic.prototype.firstAddedPartition = 0;
-AssignedTopic.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
-w.uint32(10).bytes(m.topicId);
-if (m.partitions != null && m.partitions.length) {
-w.uint32(18).fork();
-for (var i = 0; i < m.partitions.length; ++i)
-w.int32(m.partitions[i]);
-w.ldelim();
-}
-if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName"))
-w.uint32(26).string(m.topicName);
-if (m.firstAddedPartition != null && Object.hasOwnProperty.call(m, "firstAddedPartition"))
-w.uint32(32).int32(m.firstAddedPartition);
-return w;
-};
-AssignedTopic.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AssignedTopic();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.topicId = r.bytes();
-break;
-}
-case 2: {
-if (!(m.partitions && m.partitions.length))
-m.partitions = [];
-if ((t & 7) === 2) {
-var c2 = r.uint32() + r.pos;
-while (r.pos < c2)
-m.partitions.push(r.int32());
-} else
-m.partitions.push(r.int32());
-break;
-}
-case 3: {
-m.topicName = r.string();
-break;
-}
-case 4: {
-m.firstAddedPartition = r.int32();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-AssignedTopic.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.partitions = [];
-}
-if (o.defaults) {
-if (o.bytes === String)
-d.topicId = "";
-else {
-d.topicId = [];
-if (o.bytes !== Array)
-d.topicId = $util.newBuffer(d.topicId);
-}
-d.topicName = "";
-d.firstAddedPartition = 0;
-}
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
-d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
-}
-if (m.partitions && m.partitions.length) {
-d.partitions = [];
-for (var j = 0; j < m.partitions.length; ++j) {
-d.partitions[j] = m.partitions[j];
-}
-}
-if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName")) {
-d.topicName = m.topicName;
-}
-if (m.firstAddedPartition != null && Object.hasOwnProperty.call(m, "firstAddedPartition")) {
-d.firstAddedPartition = m.firstAddedPartition;
-}
-return d;
-};
-return AssignedTopic;
-})();
-v1.MemberAssignment = (function() {
-function MemberAssignment(p) {
-this.topics = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-MemberAssignment.prototype.topics = $util.emptyArray;
-MemberAssignment.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.topics != null && m.topics.length) {
-for (var i = 0; i < m.topics.length; ++i)
-$root.varve.v1.AssignedTopic.encode(m.topics[i], w.uint32(10).fork(), q + 1).ldelim();
-}
-return w;
-};
-MemberAssignment.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemberAssignment();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-if (!(m.topics && m.topics.length))
-m.topics = [];
-m.topics.push($root.varve.v1.AssignedTopic.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-MemberAssignment.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.topics = [];
-}
-if (m.topics && m.topics.length) {
-d.topics = [];
-for (var j = 0; j < m.topics.length; ++j) {
-d.topics[j] = $root.varve.v1.AssignedTopic.toObject(m.topics[j], o, q + 1);
-}
-}
-return d;
-};
-return MemberAssignment;
-})();
-v1.MemberSettings = (function() {
-function MemberSettings(p) {
-this.topicNames = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-MemberSettings.prototype.topicNames = $util.emptyArray;
-MemberSettings.prototype.topicPattern = null;
-MemberSettings.prototype.assignor = null;
-MemberSettings.prototype.instanceId = null;
-MemberSettings.prototype.clientId = "";
-MemberSettings.prototype.sessionTimeoutMs = 0;
-MemberSettings.prototype.rebalanceTimeoutMs = 0;
-MemberSettings.prototype.disconnectTimeoutMs = 0;
-MemberSettings.prototype.clientHost = null;
-var $oneOfFields;
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(MemberSettings.prototype, "_topicPattern", {
-get: $util.oneOfGetter($oneOfFields = ["topicPattern"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(MemberSettings.prototype, "_assignor", {
-get: $util.oneOfGetter($oneOfFields = ["assignor"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(MemberSettings.prototype, "_instanceId", {
-get: $util.oneOfGetter($oneOfFields = ["instanceId"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(MemberSettings.prototype, "_clientHost", {
-get: $util.oneOfGetter($oneOfFields = ["clientHost"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-MemberSettings.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.topicNames != null && m.topicNames.length) {
-for (var i = 0; i < m.topicNames.length; ++i)
-w.uint32(10).string(m.topicNames[i]);
-}
-if (m.topicPattern != null && Object.hasOwnProperty.call(m, "topicPattern"))
-w.uint32(18).string(m.topicPattern);
-if (m.assignor != null && Object.hasOwnProperty.call(m, "assignor"))
-w.uint32(26).string(m.assignor);
-if (m.instanceId != null && Object.hasOwnProperty.call(m, "instanceId"))
-w.uint32(34).string(m.instanceId);
-if (m.clientId != null && Object.hasOwnProperty.call(m, "clientId"))
-w.uint32(42).string(m.clientId);
-if (m.sessionTimeoutMs != null && Object.hasOwnProperty.call(m, "sessionTimeoutMs"))
-w.uint32(48).int32(m.sessionTimeoutMs);
-if (m.rebalanceTimeoutMs != null && Object.hasOwnProperty.call(m, "rebalanceTimeoutMs"))
-w.uint32(56).int32(m.rebalanceTimeoutMs);
-if (m.disconnectTimeoutMs != null && Object.hasOwnProperty.call(m, "disconnectTimeoutMs"))
-w.uint32(64).int32(m.disconnectTimeoutMs);
-if (m.clientHost != null && Object.hasOwnProperty.call(m, "clientHost"))
-w.uint32(74).string(m.clientHost);
-return w;
-};
-MemberSettings.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemberSettings();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-if (!(m.topicNames && m.topicNames.length))
-m.topicNames = [];
-m.topicNames.push(r.string());
-break;
-}
-case 2: {
-m.topicPattern = r.string();
-break;
-}
-case 3: {
-m.assignor = r.string();
-break;
-}
-case 4: {
-m.instanceId = r.string();
-break;
-}
-case 5: {
-m.clientId = r.string();
-break;
-}
-case 6: {
-m.sessionTimeoutMs = r.int32();
-break;
-}
-case 7: {
-m.rebalanceTimeoutMs = r.int32();
-break;
-}
-case 8: {
-m.disconnectTimeoutMs = r.int32();
-break;
-}
-case 9: {
-m.clientHost = r.string();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-MemberSettings.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.topicNames = [];
-}
-if (o.defaults) {
-d.clientId = "";
-d.sessionTimeoutMs = 0;
-d.rebalanceTimeoutMs = 0;
-d.disconnectTimeoutMs = 0;
-}
-if (m.topicNames && m.topicNames.length) {
-d.topicNames = [];
-for (var j = 0; j < m.topicNames.length; ++j) {
-d.topicNames[j] = m.topicNames[j];
-}
-}
-if (m.topicPattern != null && Object.hasOwnProperty.call(m, "topicPattern")) {
-d.topicPattern = m.topicPattern;
-if (o.oneofs)
-d._topicPattern = "topicPattern";
-}
-if (m.assignor != null && Object.hasOwnProperty.call(m, "assignor")) {
-d.assignor = m.assignor;
-if (o.oneofs)
-d._assignor = "assignor";
-}
-if (m.instanceId != null && Object.hasOwnProperty.call(m, "instanceId")) {
-d.instanceId = m.instanceId;
-if (o.oneofs)
-d._instanceId = "instanceId";
-}
-if (m.clientId != null && Object.hasOwnProperty.call(m, "clientId")) {
-d.clientId = m.clientId;
-}
-if (m.sessionTimeoutMs != null && Object.hasOwnProperty.call(m, "sessionTimeoutMs")) {
-d.sessionTimeoutMs = m.sessionTimeoutMs;
-}
-if (m.rebalanceTimeoutMs != null && Object.hasOwnProperty.call(m, "rebalanceTimeoutMs")) {
-d.rebalanceTimeoutMs = m.rebalanceTimeoutMs;
-}
-if (m.disconnectTimeoutMs != null && Object.hasOwnProperty.call(m, "disconnectTimeoutMs")) {
-d.disconnectTimeoutMs = m.disconnectTimeoutMs;
-}
-if (m.clientHost != null && Object.hasOwnProperty.call(m, "clientHost")) {
-d.clientHost = m.clientHost;
-if (o.oneofs)
-d._clientHost = "clientHost";
-}
-return d;
-};
-return MemberSettings;
-})();
-v1.GroupHeartbeatRequest = (function() {
-function GroupHeartbeatRequest(p) {
-this.heartbeats = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-GroupHeartbeatRequest.prototype.heartbeats = $util.emptyArray;
-GroupHeartbeatRequest.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.heartbeats != null && m.heartbeats.length) {
-for (var i = 0; i < m.heartbeats.length; ++i)
-$root.varve.v1.MemberHeartbeat.encode(m.heartbeats[i], w.uint32(10).fork(), q + 1).ldelim();
-}
-return w;
-};
-GroupHeartbeatRequest.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GroupHeartbeatRequest();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-if (!(m.heartbeats && m.heartbeats.length))
-m.heartbeats = [];
-m.heartbeats.push($root.varve.v1.MemberHeartbeat.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-GroupHeartbeatRequest.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.heartbeats = [];
-}
-if (m.heartbeats && m.heartbeats.length) {
-d.heartbeats = [];
-for (var j = 0; j < m.heartbeats.length; ++j) {
-d.heartbeats[j] = $root.varve.v1.MemberHeartbeat.toObject(m.heartbeats[j], o, q + 1);
-}
-}
-return d;
-};
-return GroupHeartbeatRequest;
-})();
-v1.MemberHeartbeat = (function() {
-function MemberHeartbeat(p) {
-this.restores = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-MemberHeartbeat.prototype.correlation = 0;
-MemberHeartbeat.prototype.groupId = "";
-MemberHeartbeat.prototype.memberId = "";
-MemberHeartbeat.prototype.memberEpoch = 0;
-MemberHeartbeat.prototype.assignmentVersion = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-MemberHeartbeat.prototype.settings = null;
-MemberHeartbeat.prototype.owned = null;
-MemberHeartbeat.prototype.waitMs = 0;
-MemberHeartbeat.prototype.reason = null;
-MemberHeartbeat.prototype.restores = $util.emptyArray;
-var $oneOfFields;
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(MemberHeartbeat.prototype, "_reason", {
-get: $util.oneOfGetter($oneOfFields = ["reason"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-MemberHeartbeat.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.correlation != null && Object.hasOwnProperty.call(m, "correlation"))
-w.uint32(8).uint32(m.correlation);
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
-w.uint32(18).string(m.groupId);
-if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId"))
-w.uint32(26).string(m.memberId);
-if (m.memberEpoch != null && Object.hasOwnProperty.call(m, "memberEpoch"))
-w.uint32(32).int32(m.memberEpoch);
-if (m.assignmentVersion != null && Object.hasOwnProperty.call(m, "assignmentVersion"))
-w.uint32(40).int64(m.assignmentVersion);
-if (m.settings != null && Object.hasOwnProperty.call(m, "settings"))
-$root.varve.v1.MemberSettings.encode(m.settings, w.uint32(50).fork(), q + 1).ldelim();
-if (m.owned != null && Object.hasOwnProperty.call(m, "owned"))
-$root.varve.v1.PartitionSet.encode(m.owned, w.uint32(58).fork(), q + 1).ldelim();
-if (m.waitMs != null && Object.hasOwnProperty.call(m, "waitMs"))
-w.uint32(64).int32(m.waitMs);
-if (m.reason != null && Object.hasOwnProperty.call(m, "reason"))
-w.uint32(74).string(m.reason);
-if (m.restores != null && m.restores.length) {
-for (var i = 0; i < m.restores.length; ++i)
-$root.varve.v1.PartitionRestore.encode(m.restores[i], w.uint32(82).fork(), q + 1).ldelim();
-}
-return w;
-};
-MemberHeartbeat.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemberHeartbeat();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.correlation = r.uint32();
-break;
-}
-case 2: {
-m.groupId = r.string();
-break;
-}
-case 3: {
-m.memberId = r.string();
-break;
-}
-case 4: {
-m.memberEpoch = r.int32();
-break;
-}
-case 5: {
-m.assignmentVersion = r.int64();
-break;
-}
-case 6: {
-m.settings = $root.varve.v1.MemberSettings.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 7: {
-m.owned = $root.varve.v1.PartitionSet.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 8: {
-m.waitMs = r.int32();
-break;
-}
-case 9: {
-m.reason = r.string();
-break;
-}
-case 10: {
-if (!(m.restores && m.restores.length))
-m.restores = [];
-m.restores.push($root.varve.v1.PartitionRestore.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-MemberHeartbeat.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.restores = [];
-}
-if (o.defaults) {
-d.correlation = 0;
-d.groupId = "";
-d.memberId = "";
-d.memberEpoch = 0;
-if ($util.Long) {
-var n = new $util.Long(0, 0, false);
-d.assignmentVersion = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
-} else
-d.assignmentVersion = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-d.settings = null;
-d.owned = null;
-d.waitMs = 0;
-}
-if (m.correlation != null && Object.hasOwnProperty.call(m, "correlation")) {
-d.correlation = m.correlation;
-}
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
-d.groupId = m.groupId;
-}
-if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId")) {
-d.memberId = m.memberId;
-}
-if (m.memberEpoch != null && Object.hasOwnProperty.call(m, "memberEpoch")) {
-d.memberEpoch = m.memberEpoch;
-}
-if (m.assignmentVersion != null && Object.hasOwnProperty.call(m, "assignmentVersion")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.assignmentVersion = typeof m.assignmentVersion === "number" ? BigInt(m.assignmentVersion) : $util.Long.fromBits(m.assignmentVersion.low >>> 0, m.assignmentVersion.high >>> 0, false).toBigInt();
-else if (typeof m.assignmentVersion === "number")
-d.assignmentVersion = o.longs === String ? String(m.assignmentVersion) : m.assignmentVersion;
-else
-d.assignmentVersion = o.longs === String ? $util.Long.prototype.toString.call(m.assignmentVersion) : o.longs === Number ? new $util.LongBits(m.assignmentVersion.low >>> 0, m.assignmentVersion.high >>> 0).toNumber() : m.assignmentVersion;
-}
-if (m.settings != null && Object.hasOwnProperty.call(m, "settings")) {
-d.settings = $root.varve.v1.MemberSettings.toObject(m.settings, o, q + 1);
-}
-if (m.owned != null && Object.hasOwnProperty.call(m, "owned")) {
-d.owned = $root.varve.v1.PartitionSet.toObject(m.owned, o, q + 1);
-}
-if (m.waitMs != null && Object.hasOwnProperty.call(m, "waitMs")) {
-d.waitMs = m.waitMs;
-}
-if (m.reason != null && Object.hasOwnProperty.call(m, "reason")) {
-d.reason = m.reason;
-if (o.oneofs)
-d._reason = "reason";
-}
-if (m.restores && m.restores.length) {
-d.restores = [];
-for (var j = 0; j < m.restores.length; ++j) {
-d.restores[j] = $root.varve.v1.PartitionRestore.toObject(m.restores[j], o, q + 1);
-}
-}
-return d;
-};
-return MemberHeartbeat;
-})();
-v1.PartitionRestore = (function() {
-function PartitionRestore(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-PartitionRestore.prototype.partition = 0;
-PartitionRestore.prototype.done = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-PartitionRestore.prototype.total = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-PartitionRestore.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
-w.uint32(8).int32(m.partition);
-if (m.done != null && Object.hasOwnProperty.call(m, "done"))
-w.uint32(16).int64(m.done);
-if (m.total != null && Object.hasOwnProperty.call(m, "total"))
-w.uint32(24).int64(m.total);
-return w;
-};
-PartitionRestore.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PartitionRestore();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.partition = r.int32();
-break;
-}
-case 2: {
-m.done = r.int64();
-break;
-}
-case 3: {
-m.total = r.int64();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-PartitionRestore.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-d.partition = 0;
-if ($util.Long) {
-var n = new $util.Long(0, 0, false);
-d.done = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
-} else
-d.done = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-if ($util.Long) {
-var n = new $util.Long(0, 0, false);
-d.total = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
-} else
-d.total = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-}
-if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
-d.partition = m.partition;
-}
-if (m.done != null && Object.hasOwnProperty.call(m, "done")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.done = typeof m.done === "number" ? BigInt(m.done) : $util.Long.fromBits(m.done.low >>> 0, m.done.high >>> 0, false).toBigInt();
-else if (typeof m.done === "number")
-d.done = o.longs === String ? String(m.done) : m.done;
-else
-d.done = o.longs === String ? $util.Long.prototype.toString.call(m.done) : o.longs === Number ? new $util.LongBits(m.done.low >>> 0, m.done.high >>> 0).toNumber() : m.done;
-}
-if (m.total != null && Object.hasOwnProperty.call(m, "total")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.total = typeof m.total === "number" ? BigInt(m.total) : $util.Long.fromBits(m.total.low >>> 0, m.total.high >>> 0, false).toBigInt();
-else if (typeof m.total === "number")
-d.total = o.longs === String ? String(m.total) : m.total;
-else
-d.total = o.longs === String ? $util.Long.prototype.toString.call(m.total) : o.longs === Number ? new $util.LongBits(m.total.low >>> 0, m.total.high >>> 0).toNumber() : m.total;
-}
-return d;
-};
-return PartitionRestore;
-})();
-v1.GroupHeartbeatResponse = (function() {
-function GroupHeartbeatResponse(p) {
-this.results = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-GroupHeartbeatResponse.prototype.results = $util.emptyArray;
-GroupHeartbeatResponse.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.results != null && m.results.length) {
-for (var i = 0; i < m.results.length; ++i)
-$root.varve.v1.MemberHeartbeatResult.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
-}
-return w;
-};
-GroupHeartbeatResponse.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GroupHeartbeatResponse();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-if (!(m.results && m.results.length))
-m.results = [];
-m.results.push($root.varve.v1.MemberHeartbeatResult.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-GroupHeartbeatResponse.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.results = [];
-}
-if (m.results && m.results.length) {
-d.results = [];
-for (var j = 0; j < m.results.length; ++j) {
-d.results[j] = $root.varve.v1.MemberHeartbeatResult.toObject(m.results[j], o, q + 1);
-}
-}
-return d;
-};
-return GroupHeartbeatResponse;
-})();
-v1.MemberHeartbeatResult = (function() {
-function MemberHeartbeatResult(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-MemberHeartbeatResult.prototype.correlation = 0;
-MemberHeartbeatResult.prototype.error = null;
-MemberHeartbeatResult.prototype.memberEpoch = 0;
-MemberHeartbeatResult.prototype.assignmentVersion = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-MemberHeartbeatResult.prototype.assignment = null;
-MemberHeartbeatResult.prototype.errorReason = null;
-var $oneOfFields;
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(MemberHeartbeatResult.prototype, "_errorReason", {
-get: $util.oneOfGetter($oneOfFields = ["errorReason"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-MemberHeartbeatResult.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.correlation != null && Object.hasOwnProperty.call(m, "correlation"))
-w.uint32(8).uint32(m.correlation);
-if (m.error != null && Object.hasOwnProperty.call(m, "error"))
-$root.varve.v1.Error.encode(m.error, w.uint32(18).fork(), q + 1).ldelim();
-if (m.memberEpoch != null && Object.hasOwnProperty.call(m, "memberEpoch"))
-w.uint32(24).int32(m.memberEpoch);
-if (m.assignmentVersion != null && Object.hasOwnProperty.call(m, "assignmentVersion"))
-w.uint32(32).int64(m.assignmentVersion);
-if (m.assignment != null && Object.hasOwnProperty.call(m, "assignment"))
-$root.varve.v1.MemberAssignment.encode(m.assignment, w.uint32(42).fork(), q + 1).ldelim();
-if (m.errorReason != null && Object.hasOwnProperty.call(m, "errorReason"))
-w.uint32(50).string(m.errorReason);
-return w;
-};
-MemberHeartbeatResult.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemberHeartbeatResult();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.correlation = r.uint32();
-break;
-}
-case 2: {
-m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 3: {
-m.memberEpoch = r.int32();
-break;
-}
-case 4: {
-m.assignmentVersion = r.int64();
-break;
-}
-case 5: {
-m.assignment = $root.varve.v1.MemberAssignment.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 6: {
-m.errorReason = r.string();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-MemberHeartbeatResult.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-d.correlation = 0;
-d.error = null;
-d.memberEpoch = 0;
-if ($util.Long) {
-var n = new $util.Long(0, 0, false);
-d.assignmentVersion = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
-} else
-d.assignmentVersion = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-d.assignment = null;
-}
-if (m.correlation != null && Object.hasOwnProperty.call(m, "correlation")) {
-d.correlation = m.correlation;
-}
-if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
-d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
-}
-if (m.memberEpoch != null && Object.hasOwnProperty.call(m, "memberEpoch")) {
-d.memberEpoch = m.memberEpoch;
-}
-if (m.assignmentVersion != null && Object.hasOwnProperty.call(m, "assignmentVersion")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.assignmentVersion = typeof m.assignmentVersion === "number" ? BigInt(m.assignmentVersion) : $util.Long.fromBits(m.assignmentVersion.low >>> 0, m.assignmentVersion.high >>> 0, false).toBigInt();
-else if (typeof m.assignmentVersion === "number")
-d.assignmentVersion = o.longs === String ? String(m.assignmentVersion) : m.assignmentVersion;
-else
-d.assignmentVersion = o.longs === String ? $util.Long.prototype.toString.call(m.assignmentVersion) : o.longs === Number ? new $util.LongBits(m.assignmentVersion.low >>> 0, m.assignmentVersion.high >>> 0).toNumber() : m.assignmentVersion;
-}
-if (m.assignment != null && Object.hasOwnProperty.call(m, "assignment")) {
-d.assignment = $root.varve.v1.MemberAssignment.toObject(m.assignment, o, q + 1);
-}
-if (m.errorReason != null && Object.hasOwnProperty.call(m, "errorReason")) {
-d.errorReason = m.errorReason;
-if (o.oneofs)
-d._errorReason = "errorReason";
-}
-return d;
-};
-return MemberHeartbeatResult;
-})();
-v1.CommitOffsetsRequest = (function() {
-function CommitOffsetsRequest(p) {
-this.offsets = [];
-this.redriveTargets = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-CommitOffsetsRequest.prototype.groupId = "";
-CommitOffsetsRequest.prototype.member = null;
-CommitOffsetsRequest.prototype.offsets = $util.emptyArray;
-CommitOffsetsRequest.prototype.sequence = null;
-CommitOffsetsRequest.prototype.redriveTargets = $util.emptyArray;
-var $oneOfFields;
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(CommitOffsetsRequest.prototype, "_sequence", {
-get: $util.oneOfGetter($oneOfFields = ["sequence"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-CommitOffsetsRequest.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
-w.uint32(10).string(m.groupId);
-if (m.member != null && Object.hasOwnProperty.call(m, "member"))
-$root.varve.v1.CommittingMember.encode(m.member, w.uint32(18).fork(), q + 1).ldelim();
-if (m.offsets != null && m.offsets.length) {
-for (var i = 0; i < m.offsets.length; ++i)
-$root.varve.v1.OffsetCommit.encode(m.offsets[i], w.uint32(26).fork(), q + 1).ldelim();
-}
-if (m.sequence != null && Object.hasOwnProperty.call(m, "sequence"))
-w.uint32(32).int64(m.sequence);
-if (m.redriveTargets != null && m.redriveTargets.length) {
-for (var i = 0; i < m.redriveTargets.length; ++i)
-$root.varve.v1.RedriveTarget.encode(m.redriveTargets[i], w.uint32(42).fork(), q + 1).ldelim();
-}
-return w;
-};
-CommitOffsetsRequest.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommitOffsetsRequest();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.groupId = r.string();
-break;
-}
-case 2: {
-m.member = $root.varve.v1.CommittingMember.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 3: {
-if (!(m.offsets && m.offsets.length))
-m.offsets = [];
-m.offsets.push($root.varve.v1.OffsetCommit.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-case 4: {
-m.sequence = r.int64();
-break;
-}
-case 5: {
-if (!(m.redriveTargets && m.redriveTargets.length))
-m.redriveTargets = [];
-m.redriveTargets.push($root.varve.v1.RedriveTarget.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-CommitOffsetsRequest.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.offsets = [];
-d.redriveTargets = [];
-}
-if (o.defaults) {
-d.groupId = "";
-d.member = null;
-}
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
-d.groupId = m.groupId;
-}
-if (m.member != null && Object.hasOwnProperty.call(m, "member")) {
-d.member = $root.varve.v1.CommittingMember.toObject(m.member, o, q + 1);
-}
-if (m.offsets && m.offsets.length) {
-d.offsets = [];
-for (var j = 0; j < m.offsets.length; ++j) {
-d.offsets[j] = $root.varve.v1.OffsetCommit.toObject(m.offsets[j], o, q + 1);
-}
-}
-if (m.sequence != null && Object.hasOwnProperty.call(m, "sequence")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.sequence = typeof m.sequence === "number" ? BigInt(m.sequence) : $util.Long.fromBits(m.sequence.low >>> 0, m.sequence.high >>> 0, false).toBigInt();
-else if (typeof m.sequence === "number")
-d.sequence = o.longs === String ? String(m.sequence) : m.sequence;
-else
-d.sequence = o.longs === String ? $util.Long.prototype.toString.call(m.sequence) : o.longs === Number ? new $util.LongBits(m.sequence.low >>> 0, m.sequence.high >>> 0).toNumber() : m.sequence;
-if (o.oneofs)
-d._sequence = "sequence";
-}
-if (m.redriveTargets && m.redriveTargets.length) {
-d.redriveTargets = [];
-for (var j = 0; j < m.redriveTargets.length; ++j) {
-d.redriveTargets[j] = $root.varve.v1.RedriveTarget.toObject(m.redriveTargets[j], o, q + 1);
-}
-}
-return d;
-};
-return CommitOffsetsRequest;
-})();
-v1.RedriveTarget = (function() {
-function RedriveTarget(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-RedriveTarget.prototype.topicId = $util.newBuffer([]);
-RedriveTarget.prototype.partition = 0;
-RedriveTarget.prototype.leaderEpoch = 0;
-RedriveTarget.prototype.endOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-RedriveTarget.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
-w.uint32(10).bytes(m.topicId);
-if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
-w.uint32(16).int32(m.partition);
-if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
-w.uint32(24).int32(m.leaderEpoch);
-if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset"))
-w.uint32(32).int64(m.endOffset);
-return w;
-};
-RedriveTarget.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RedriveTarget();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.topicId = r.bytes();
-break;
-}
-case 2: {
-m.partition = r.int32();
-break;
-}
-case 3: {
-m.leaderEpoch = r.int32();
-break;
-}
-case 4: {
-m.endOffset = r.int64();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-RedriveTarget.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-if (o.bytes === String)
-d.topicId = "";
-else {
-d.topicId = [];
-if (o.bytes !== Array)
-d.topicId = $util.newBuffer(d.topicId);
-}
-d.partition = 0;
-d.leaderEpoch = 0;
-if ($util.Long) {
-var n = new $util.Long(0, 0, false);
-d.endOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
-} else
-d.endOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-}
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
-d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
-}
-if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
-d.partition = m.partition;
-}
-if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
-d.leaderEpoch = m.leaderEpoch;
-}
-if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.endOffset = typeof m.endOffset === "number" ? BigInt(m.endOffset) : $util.Long.fromBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0, false).toBigInt();
-else if (typeof m.endOffset === "number")
-d.endOffset = o.longs === String ? String(m.endOffset) : m.endOffset;
-else
-d.endOffset = o.longs === String ? $util.Long.prototype.toString.call(m.endOffset) : o.longs === Number ? new $util.LongBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0).toNumber() : m.endOffset;
-}
-return d;
-};
-return RedriveTarget;
-})();
-v1.CommittingMember = (function() {
-function CommittingMember(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-CommittingMember.prototype.memberId = "";
-CommittingMember.prototype.memberEpoch = 0;
-CommittingMember.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId"))
-w.uint32(10).string(m.memberId);
-if (m.memberEpoch != null && Object.hasOwnProperty.call(m, "memberEpoch"))
-w.uint32(16).int32(m.memberEpoch);
-return w;
-};
-CommittingMember.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommittingMember();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.memberId = r.string();
-break;
-}
-case 2: {
-m.memberEpoch = r.int32();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-CommittingMember.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-d.memberId = "";
-d.memberEpoch = 0;
-}
-if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId")) {
-d.memberId = m.memberId;
-}
-if (m.memberEpoch != null && Object.hasOwnProperty.call(m, "memberEpoch")) {
-d.memberEpoch = m.memberEpoch;
-}
-return d;
-};
-return CommittingMember;
-})();
-v1.OffsetCommit = (function() {
-function OffsetCommit(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-OffsetCommit.prototype.topicId = $util.newBuffer([]);
-OffsetCommit.prototype.partition = 0;
-OffsetCommit.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-OffsetCommit.prototype.leaderEpoch = null;
-OffsetCommit.prototype.metadata = "";
-var $oneOfFields;
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(OffsetCommit.prototype, "_leaderEpoch", {
-get: $util.oneOfGetter($oneOfFields = ["leaderEpoch"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-OffsetCommit.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
-w.uint32(10).bytes(m.topicId);
-if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
-w.uint32(16).int32(m.partition);
-if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
-w.uint32(24).int64(m.offset);
-if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
-w.uint32(32).int32(m.leaderEpoch);
-if (m.metadata != null && Object.hasOwnProperty.call(m, "metadata"))
-w.uint32(42).string(m.metadata);
-return w;
-};
-OffsetCommit.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.OffsetCommit();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.topicId = r.bytes();
-break;
-}
-case 2: {
-m.partition = r.int32();
-break;
-}
-case 3: {
-m.offset = r.int64();
-break;
-}
-case 4: {
-m.leaderEpoch = r.int32();
-break;
-}
-case 5: {
-m.metadata = r.string();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-OffsetCommit.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-if (o.bytes === String)
-d.topicId = "";
-else {
-d.topicId = [];
-if (o.bytes !== Array)
-d.topicId = $util.newBuffer(d.topicId);
-}
-d.partition = 0;
-if ($util.Long) {
-var n = new $util.Long(0, 0, false);
-d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
-} else
-d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-d.metadata = "";
-}
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
-d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
-}
-if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
-d.partition = m.partition;
-}
-if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
-else if (typeof m.offset === "number")
-d.offset = o.longs === String ? String(m.offset) : m.offset;
-else
-d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
-}
-if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
-d.leaderEpoch = m.leaderEpoch;
-if (o.oneofs)
-d._leaderEpoch = "leaderEpoch";
-}
-if (m.metadata != null && Object.hasOwnProperty.call(m, "metadata")) {
-d.metadata = m.metadata;
-}
-return d;
-};
-return OffsetCommit;
-})();
-v1.CommitOffsetsResponse = (function() {
-function CommitOffsetsResponse(p) {
-this.results = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-CommitOffsetsResponse.prototype.results = $util.emptyArray;
-CommitOffsetsResponse.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.results != null && m.results.length) {
-for (var i = 0; i < m.results.length; ++i)
-$root.varve.v1.OffsetCommitResult.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
-}
-return w;
-};
-CommitOffsetsResponse.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommitOffsetsResponse();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-if (!(m.results && m.results.length))
-m.results = [];
-m.results.push($root.varve.v1.OffsetCommitResult.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-CommitOffsetsResponse.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.results = [];
-}
-if (m.results && m.results.length) {
-d.results = [];
-for (var j = 0; j < m.results.length; ++j) {
-d.results[j] = $root.varve.v1.OffsetCommitResult.toObject(m.results[j], o, q + 1);
-}
-}
-return d;
-};
-return CommitOffsetsResponse;
-})();
-v1.OffsetCommitResult = (function() {
-function OffsetCommitResult(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-OffsetCommitResult.prototype.error = null;
-OffsetCommitResult.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.error != null && Object.hasOwnProperty.call(m, "error"))
-$root.varve.v1.Error.encode(m.error, w.uint32(10).fork(), q + 1).ldelim();
-return w;
-};
-OffsetCommitResult.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.OffsetCommitResult();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-OffsetCommitResult.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-d.error = null;
-}
-if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
-d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
-}
-return d;
-};
-return OffsetCommitResult;
-})();
-v1.FetchOffsetsRequest = (function() {
-function FetchOffsetsRequest(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-FetchOffsetsRequest.prototype.groupId = "";
-FetchOffsetsRequest.prototype.partitions = null;
-FetchOffsetsRequest.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
-w.uint32(10).string(m.groupId);
-if (m.partitions != null && Object.hasOwnProperty.call(m, "partitions"))
-$root.varve.v1.PartitionSet.encode(m.partitions, w.uint32(18).fork(), q + 1).ldelim();
-return w;
-};
-FetchOffsetsRequest.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FetchOffsetsRequest();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.groupId = r.string();
-break;
-}
-case 2: {
-m.partitions = $root.varve.v1.PartitionSet.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-FetchOffsetsRequest.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-d.groupId = "";
-d.partitions = null;
-}
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
-d.groupId = m.groupId;
-}
-if (m.partitions != null && Object.hasOwnProperty.call(m, "partitions")) {
-d.partitions = $root.varve.v1.PartitionSet.toObject(m.partitions, o, q + 1);
-}
-return d;
-};
-return FetchOffsetsRequest;
-})();
-v1.FetchOffsetsResponse = (function() {
-function FetchOffsetsResponse(p) {
-this.offsets = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-FetchOffsetsResponse.prototype.offsets = $util.emptyArray;
-FetchOffsetsResponse.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.offsets != null && m.offsets.length) {
-for (var i = 0; i < m.offsets.length; ++i)
-$root.varve.v1.CommittedOffset.encode(m.offsets[i], w.uint32(10).fork(), q + 1).ldelim();
-}
-return w;
-};
-FetchOffsetsResponse.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FetchOffsetsResponse();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-if (!(m.offsets && m.offsets.length))
-m.offsets = [];
-m.offsets.push($root.varve.v1.CommittedOffset.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-FetchOffsetsResponse.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.offsets = [];
-}
-if (m.offsets && m.offsets.length) {
-d.offsets = [];
-for (var j = 0; j < m.offsets.length; ++j) {
-d.offsets[j] = $root.varve.v1.CommittedOffset.toObject(m.offsets[j], o, q + 1);
-}
-}
-return d;
-};
-return FetchOffsetsResponse;
-})();
-v1.CommittedOffset = (function() {
-function CommittedOffset(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-CommittedOffset.prototype.topicId = $util.newBuffer([]);
-CommittedOffset.prototype.partition = 0;
-CommittedOffset.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-CommittedOffset.prototype.leaderEpoch = null;
-CommittedOffset.prototype.metadata = "";
-CommittedOffset.prototype.topicName = "";
-CommittedOffset.prototype.commitTimeMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-var $oneOfFields;
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(CommittedOffset.prototype, "_leaderEpoch", {
-get: $util.oneOfGetter($oneOfFields = ["leaderEpoch"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-CommittedOffset.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
-w.uint32(10).bytes(m.topicId);
-if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
-w.uint32(16).int32(m.partition);
-if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
-w.uint32(24).int64(m.offset);
-if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
-w.uint32(32).int32(m.leaderEpoch);
-if (m.metadata != null && Object.hasOwnProperty.call(m, "metadata"))
-w.uint32(42).string(m.metadata);
-if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName"))
-w.uint32(50).string(m.topicName);
-if (m.commitTimeMs != null && Object.hasOwnProperty.call(m, "commitTimeMs"))
-w.uint32(56).int64(m.commitTimeMs);
-return w;
-};
-CommittedOffset.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommittedOffset();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.topicId = r.bytes();
-break;
-}
-case 2: {
-m.partition = r.int32();
-break;
-}
-case 3: {
-m.offset = r.int64();
-break;
-}
-case 4: {
-m.leaderEpoch = r.int32();
-break;
-}
-case 5: {
-m.metadata = r.string();
-break;
-}
-case 6: {
-m.topicName = r.string();
-break;
-}
-case 7: {
-m.commitTimeMs = r.int64();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-CommittedOffset.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-if (o.bytes === String)
-d.topicId = "";
-else {
-d.topicId = [];
-if (o.bytes !== Array)
-d.topicId = $util.newBuffer(d.topicId);
-}
-d.partition = 0;
-if ($util.Long) {
-var n = new $util.Long(0, 0, false);
-d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
-} else
-d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-d.metadata = "";
-d.topicName = "";
-if ($util.Long) {
-var n = new $util.Long(0, 0, false);
-d.commitTimeMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
-} else
-d.commitTimeMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-}
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
-d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
-}
-if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
-d.partition = m.partition;
-}
-if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
-else if (typeof m.offset === "number")
-d.offset = o.longs === String ? String(m.offset) : m.offset;
-else
-d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
-}
-if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
-d.leaderEpoch = m.leaderEpoch;
-if (o.oneofs)
-d._leaderEpoch = "leaderEpoch";
-}
-if (m.metadata != null && Object.hasOwnProperty.call(m, "metadata")) {
-d.metadata = m.metadata;
-}
-if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName")) {
-d.topicName = m.topicName;
-}
-if (m.commitTimeMs != null && Object.hasOwnProperty.call(m, "commitTimeMs")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.commitTimeMs = typeof m.commitTimeMs === "number" ? BigInt(m.commitTimeMs) : $util.Long.fromBits(m.commitTimeMs.low >>> 0, m.commitTimeMs.high >>> 0, false).toBigInt();
-else if (typeof m.commitTimeMs === "number")
-d.commitTimeMs = o.longs === String ? String(m.commitTimeMs) : m.commitTimeMs;
-else
-d.commitTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.commitTimeMs) : o.longs === Number ? new $util.LongBits(m.commitTimeMs.low >>> 0, m.commitTimeMs.high >>> 0).toNumber() : m.commitTimeMs;
-}
-return d;
-};
-return CommittedOffset;
-})();
-v1.DeleteOffsetsRequest = (function() {
-function DeleteOffsetsRequest(p) {
-this.topics = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-DeleteOffsetsRequest.prototype.groupId = "";
-DeleteOffsetsRequest.prototype.topics = $util.emptyArray;
-DeleteOffsetsRequest.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
-w.uint32(10).string(m.groupId);
-if (m.topics != null && m.topics.length) {
-for (var i = 0; i < m.topics.length; ++i)
-$root.varve.v1.TopicPartitions.encode(m.topics[i], w.uint32(18).fork(), q + 1).ldelim();
-}
-return w;
-};
-DeleteOffsetsRequest.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteOffsetsRequest();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.groupId = r.string();
-break;
-}
-case 2: {
-if (!(m.topics && m.topics.length))
-m.topics = [];
-m.topics.push($root.varve.v1.TopicPartitions.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-DeleteOffsetsRequest.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.topics = [];
-}
-if (o.defaults) {
-d.groupId = "";
-}
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
-d.groupId = m.groupId;
-}
-if (m.topics && m.topics.length) {
-d.topics = [];
-for (var j = 0; j < m.topics.length; ++j) {
-d.topics[j] = $root.varve.v1.TopicPartitions.toObject(m.topics[j], o, q + 1);
-}
-}
-return d;
-};
-return DeleteOffsetsRequest;
-})();
-v1.DeleteOffsetsResponse = (function() {
-function DeleteOffsetsResponse(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-DeleteOffsetsResponse.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-return w;
-};
-DeleteOffsetsResponse.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteOffsetsResponse();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-DeleteOffsetsResponse.toObject = function toObject() {
-return {};
-};
-return DeleteOffsetsResponse;
-})();
-v1.ListGroupsRequest = (function() {
-function ListGroupsRequest(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-ListGroupsRequest.prototype.partition = 0;
-ListGroupsRequest.prototype.after = "";
-ListGroupsRequest.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
-w.uint32(8).int32(m.partition);
-if (m.after != null && Object.hasOwnProperty.call(m, "after"))
-w.uint32(18).string(m.after);
-return w;
-};
-ListGroupsRequest.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListGroupsRequest();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.partition = r.int32();
-break;
-}
-case 2: {
-m.after = r.string();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-ListGroupsRequest.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-d.partition = 0;
-d.after = "";
-}
-if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
-d.partition = m.partition;
-}
-if (m.after != null && Object.hasOwnProperty.call(m, "after")) {
-d.after = m.after;
-}
-return d;
-};
-return ListGroupsRequest;
-})();
-v1.ListGroupsResponse = (function() {
-function ListGroupsResponse(p) {
-this.groups = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-ListGroupsResponse.prototype.groups = $util.emptyArray;
-ListGroupsResponse.prototype.more = false;
-ListGroupsResponse.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.groups != null && m.groups.length) {
-for (var i = 0; i < m.groups.length; ++i)
-$root.varve.v1.GroupSummary.encode(m.groups[i], w.uint32(10).fork(), q + 1).ldelim();
-}
-if (m.more != null && Object.hasOwnProperty.call(m, "more"))
-w.uint32(16).bool(m.more);
-return w;
-};
-ListGroupsResponse.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListGroupsResponse();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-if (!(m.groups && m.groups.length))
-m.groups = [];
-m.groups.push($root.varve.v1.GroupSummary.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-case 2: {
-m.more = r.bool();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-ListGroupsResponse.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.groups = [];
-}
-if (o.defaults) {
-d.more = false;
-}
-if (m.groups && m.groups.length) {
-d.groups = [];
-for (var j = 0; j < m.groups.length; ++j) {
-d.groups[j] = $root.varve.v1.GroupSummary.toObject(m.groups[j], o, q + 1);
-}
-}
-if (m.more != null && Object.hasOwnProperty.call(m, "more")) {
-d.more = m.more;
-}
-return d;
-};
-return ListGroupsResponse;
-})();
-v1.GroupSummary = (function() {
-function GroupSummary(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-GroupSummary.prototype.groupId = "";
-GroupSummary.prototype.state = "";
-GroupSummary.prototype.memberCount = 0;
-GroupSummary.prototype.pipeline = null;
-GroupSummary.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
-w.uint32(10).string(m.groupId);
-if (m.state != null && Object.hasOwnProperty.call(m, "state"))
-w.uint32(18).string(m.state);
-if (m.memberCount != null && Object.hasOwnProperty.call(m, "memberCount"))
-w.uint32(24).int32(m.memberCount);
-if (m.pipeline != null && Object.hasOwnProperty.call(m, "pipeline"))
-$root.varve.v1.PipelineSummary.encode(m.pipeline, w.uint32(34).fork(), q + 1).ldelim();
-return w;
-};
-GroupSummary.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GroupSummary();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.groupId = r.string();
-break;
-}
-case 2: {
-m.state = r.string();
-break;
-}
-case 3: {
-m.memberCount = r.int32();
-break;
-}
-case 4: {
-m.pipeline = $root.varve.v1.PipelineSummary.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-GroupSummary.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-d.groupId = "";
-d.state = "";
-d.memberCount = 0;
-d.pipeline = null;
-}
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
-d.groupId = m.groupId;
-}
-if (m.state != null && Object.hasOwnProperty.call(m, "state")) {
-d.state = m.state;
-}
-if (m.memberCount != null && Object.hasOwnProperty.call(m, "memberCount")) {
-d.memberCount = m.memberCount;
-}
-if (m.pipeline != null && Object.hasOwnProperty.call(m, "pipeline")) {
-d.pipeline = $root.varve.v1.PipelineSummary.toObject(m.pipeline, o, q + 1);
-}
-return d;
-};
-return GroupSummary;
-})();
-v1.DescribeGroupRequest = (function() {
-function DescribeGroupRequest(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-DescribeGroupRequest.prototype.groupId = "";
-DescribeGroupRequest.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
-w.uint32(10).string(m.groupId);
-return w;
-};
-DescribeGroupRequest.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeGroupRequest();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.groupId = r.string();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-DescribeGroupRequest.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-d.groupId = "";
-}
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
-d.groupId = m.groupId;
-}
-return d;
-};
-return DescribeGroupRequest;
-})();
-v1.DescribeGroupResponse = (function() {
-function DescribeGroupResponse(p) {
-this.members = [];
-this.rebalances = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-DescribeGroupResponse.prototype.groupId = "";
-DescribeGroupResponse.prototype.state = "";
-DescribeGroupResponse.prototype.groupEpoch = 0;
-DescribeGroupResponse.prototype.assignor = "";
-DescribeGroupResponse.prototype.members = $util.emptyArray;
-DescribeGroupResponse.prototype.rebalances = $util.emptyArray;
-DescribeGroupResponse.prototype.classicProtocolType = null;
-DescribeGroupResponse.prototype.writeProblem = null;
-DescribeGroupResponse.prototype.pipeline = null;
-var $oneOfFields;
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(DescribeGroupResponse.prototype, "_classicProtocolType", {
-get: $util.oneOfGetter($oneOfFields = ["classicProtocolType"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(DescribeGroupResponse.prototype, "_writeProblem", {
-get: $util.oneOfGetter($oneOfFields = ["writeProblem"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-DescribeGroupResponse.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
-w.uint32(10).string(m.groupId);
-if (m.state != null && Object.hasOwnProperty.call(m, "state"))
-w.uint32(18).string(m.state);
-if (m.groupEpoch != null && Object.hasOwnProperty.call(m, "groupEpoch"))
-w.uint32(24).int32(m.groupEpoch);
-if (m.assignor != null && Object.hasOwnProperty.call(m, "assignor"))
-w.uint32(34).string(m.assignor);
-if (m.members != null && m.members.length) {
-for (var i = 0; i < m.members.length; ++i)
-$root.varve.v1.MemberDescription.encode(m.members[i], w.uint32(42).fork(), q + 1).ldelim();
-}
-if (m.rebalances != null && m.rebalances.length) {
-for (var i = 0; i < m.rebalances.length; ++i)
-$root.varve.v1.Rebalance.encode(m.rebalances[i], w.uint32(50).fork(), q + 1).ldelim();
-}
-if (m.classicProtocolType != null && Object.hasOwnProperty.call(m, "classicProtocolType"))
-w.uint32(58).string(m.classicProtocolType);
-if (m.writeProblem != null && Object.hasOwnProperty.call(m, "writeProblem"))
-w.uint32(66).string(m.writeProblem);
-if (m.pipeline != null && Object.hasOwnProperty.call(m, "pipeline"))
-$root.varve.v1.PipelineStatus.encode(m.pipeline, w.uint32(74).fork(), q + 1).ldelim();
-return w;
-};
-DescribeGroupResponse.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeGroupResponse();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.groupId = r.string();
-break;
-}
-case 2: {
-m.state = r.string();
-break;
-}
-case 3: {
-m.groupEpoch = r.int32();
-break;
-}
-case 4: {
-m.assignor = r.string();
-break;
-}
-case 5: {
-if (!(m.members && m.members.length))
-m.members = [];
-m.members.push($root.varve.v1.MemberDescription.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-case 6: {
-if (!(m.rebalances && m.rebalances.length))
-m.rebalances = [];
-m.rebalances.push($root.varve.v1.Rebalance.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-case 7: {
-m.classicProtocolType = r.string();
-break;
-}
-case 8: {
-m.writeProblem = r.string();
-break;
-}
-case 9: {
-m.pipeline = $root.varve.v1.PipelineStatus.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-DescribeGroupResponse.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.members = [];
-d.rebalances = [];
-}
-if (o.defaults) {
-d.groupId = "";
-d.state = "";
-d.groupEpoch = 0;
-d.assignor = "";
-d.pipeline = null;
-}
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
-d.groupId = m.groupId;
-}
-if (m.state != null && Object.hasOwnProperty.call(m, "state")) {
-d.state = m.state;
-}
-if (m.groupEpoch != null && Object.hasOwnProperty.call(m, "groupEpoch")) {
-d.groupEpoch = m.groupEpoch;
-}
-if (m.assignor != null && Object.hasOwnProperty.call(m, "assignor")) {
-d.assignor = m.assignor;
-}
-if (m.members && m.members.length) {
-d.members = [];
-for (var j = 0; j < m.members.length; ++j) {
-d.members[j] = $root.varve.v1.MemberDescription.toObject(m.members[j], o, q + 1);
-}
-}
-if (m.rebalances && m.rebalances.length) {
-d.rebalances = [];
-for (var j = 0; j < m.rebalances.length; ++j) {
-d.rebalances[j] = $root.varve.v1.Rebalance.toObject(m.rebalances[j], o, q + 1);
-}
-}
-if (m.classicProtocolType != null && Object.hasOwnProperty.call(m, "classicProtocolType")) {
-d.classicProtocolType = m.classicProtocolType;
-if (o.oneofs)
-d._classicProtocolType = "classicProtocolType";
-}
-if (m.writeProblem != null && Object.hasOwnProperty.call(m, "writeProblem")) {
-d.writeProblem = m.writeProblem;
-if (o.oneofs)
-d._writeProblem = "writeProblem";
-}
-if (m.pipeline != null && Object.hasOwnProperty.call(m, "pipeline")) {
-d.pipeline = $root.varve.v1.PipelineStatus.toObject(m.pipeline, o, q + 1);
-}
-return d;
-};
-return DescribeGroupResponse;
-})();
-v1.MemberDescription = (function() {
-function MemberDescription(p) {
-this.assigned = [];
-this.revoking = [];
-this.target = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-MemberDescription.prototype.memberId = "";
-MemberDescription.prototype.memberEpoch = 0;
-MemberDescription.prototype.settings = null;
-MemberDescription.prototype.assigned = $util.emptyArray;
-MemberDescription.prototype.revoking = $util.emptyArray;
-MemberDescription.prototype.target = $util.emptyArray;
-MemberDescription.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId"))
-w.uint32(10).string(m.memberId);
-if (m.memberEpoch != null && Object.hasOwnProperty.call(m, "memberEpoch"))
-w.uint32(16).int32(m.memberEpoch);
-if (m.settings != null && Object.hasOwnProperty.call(m, "settings"))
-$root.varve.v1.MemberSettings.encode(m.settings, w.uint32(26).fork(), q + 1).ldelim();
-if (m.assigned != null && m.assigned.length) {
-for (var i = 0; i < m.assigned.length; ++i)
-$root.varve.v1.AssignedTopic.encode(m.assigned[i], w.uint32(34).fork(), q + 1).ldelim();
-}
-if (m.revoking != null && m.revoking.length) {
-for (var i = 0; i < m.revoking.length; ++i)
-$root.varve.v1.AssignedTopic.encode(m.revoking[i], w.uint32(42).fork(), q + 1).ldelim();
-}
-if (m.target != null && m.target.length) {
-for (var i = 0; i < m.target.length; ++i)
-$root.varve.v1.AssignedTopic.encode(m.target[i], w.uint32(50).fork(), q + 1).ldelim();
-}
-return w;
-};
-MemberDescription.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemberDescription();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.memberId = r.string();
-break;
-}
-case 2: {
-m.memberEpoch = r.int32();
-break;
-}
-case 3: {
-m.settings = $root.varve.v1.MemberSettings.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 4: {
-if (!(m.assigned && m.assigned.length))
-m.assigned = [];
-m.assigned.push($root.varve.v1.AssignedTopic.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-case 5: {
-if (!(m.revoking && m.revoking.length))
-m.revoking = [];
-m.revoking.push($root.varve.v1.AssignedTopic.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-case 6: {
-if (!(m.target && m.target.length))
-m.target = [];
-m.target.push($root.varve.v1.AssignedTopic.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-MemberDescription.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.assigned = [];
-d.revoking = [];
-d.target = [];
-}
-if (o.defaults) {
-d.memberId = "";
-d.memberEpoch = 0;
-d.settings = null;
-}
-if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId")) {
-d.memberId = m.memberId;
-}
-if (m.memberEpoch != null && Object.hasOwnProperty.call(m, "memberEpoch")) {
-d.memberEpoch = m.memberEpoch;
-}
-if (m.settings != null && Object.hasOwnProperty.call(m, "settings")) {
-d.settings = $root.varve.v1.MemberSettings.toObject(m.settings, o, q + 1);
-}
-if (m.assigned && m.assigned.length) {
-d.assigned = [];
-for (var j = 0; j < m.assigned.length; ++j) {
-d.assigned[j] = $root.varve.v1.AssignedTopic.toObject(m.assigned[j], o, q + 1);
-}
-}
-if (m.revoking && m.revoking.length) {
-d.revoking = [];
-for (var j = 0; j < m.revoking.length; ++j) {
-d.revoking[j] = $root.varve.v1.AssignedTopic.toObject(m.revoking[j], o, q + 1);
-}
-}
-if (m.target && m.target.length) {
-d.target = [];
-for (var j = 0; j < m.target.length; ++j) {
-d.target[j] = $root.varve.v1.AssignedTopic.toObject(m.target[j], o, q + 1);
-}
-}
-return d;
-};
-return MemberDescription;
-})();
-v1.Rebalance = (function() {
-function Rebalance(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-Rebalance.prototype.groupEpoch = 0;
-Rebalance.prototype.timeMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-Rebalance.prototype.cause = "";
-Rebalance.prototype.detail = "";
-Rebalance.prototype.movedPartitions = 0;
-Rebalance.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.groupEpoch != null && Object.hasOwnProperty.call(m, "groupEpoch"))
-w.uint32(8).int32(m.groupEpoch);
-if (m.timeMs != null && Object.hasOwnProperty.call(m, "timeMs"))
-w.uint32(16).int64(m.timeMs);
-if (m.cause != null && Object.hasOwnProperty.call(m, "cause"))
-w.uint32(26).string(m.cause);
-if (m.detail != null && Object.hasOwnProperty.call(m, "detail"))
-w.uint32(34).string(m.detail);
-if (m.movedPartitions != null && Object.hasOwnProperty.call(m, "movedPartitions"))
-w.uint32(40).int32(m.movedPartitions);
-return w;
-};
-Rebalance.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Rebalance();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.groupEpoch = r.int32();
-break;
-}
-case 2: {
-m.timeMs = r.int64();
-break;
-}
-case 3: {
-m.cause = r.string();
-break;
-}
-case 4: {
-m.detail = r.string();
-break;
-}
-case 5: {
-m.movedPartitions = r.int32();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-Rebalance.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-d.groupEpoch = 0;
-if ($util.Long) {
-var n = new $util.Long(0, 0, false);
-d.timeMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
-} else
-d.timeMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-d.cause = "";
-d.detail = "";
-d.movedPartitions = 0;
-}
-if (m.groupEpoch != null && Object.hasOwnProperty.call(m, "groupEpoch")) {
-d.groupEpoch = m.groupEpoch;
-}
-if (m.timeMs != null && Object.hasOwnProperty.call(m, "timeMs")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.timeMs = typeof m.timeMs === "number" ? BigInt(m.timeMs) : $util.Long.fromBits(m.timeMs.low >>> 0, m.timeMs.high >>> 0, false).toBigInt();
-else if (typeof m.timeMs === "number")
-d.timeMs = o.longs === String ? String(m.timeMs) : m.timeMs;
-else
-d.timeMs = o.longs === String ? $util.Long.prototype.toString.call(m.timeMs) : o.longs === Number ? new $util.LongBits(m.timeMs.low >>> 0, m.timeMs.high >>> 0).toNumber() : m.timeMs;
-}
-if (m.cause != null && Object.hasOwnProperty.call(m, "cause")) {
-d.cause = m.cause;
-}
-if (m.detail != null && Object.hasOwnProperty.call(m, "detail")) {
-d.detail = m.detail;
-}
-if (m.movedPartitions != null && Object.hasOwnProperty.call(m, "movedPartitions")) {
-d.movedPartitions = m.movedPartitions;
-}
-return d;
-};
-return Rebalance;
-})();
-v1.PipelinePartition = (function() {
-function PipelinePartition(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-PipelinePartition.prototype.streamTimeMs = null;
-PipelinePartition.prototype.lateRecords = null;
-PipelinePartition.prototype.entries = null;
-PipelinePartition.prototype.stateBytes = null;
-PipelinePartition.prototype.hasMisplacedKeys = false;
-PipelinePartition.prototype.restore = null;
-PipelinePartition.prototype.partition = 0;
-var $oneOfFields;
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(PipelinePartition.prototype, "_streamTimeMs", {
-get: $util.oneOfGetter($oneOfFields = ["streamTimeMs"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(PipelinePartition.prototype, "_lateRecords", {
-get: $util.oneOfGetter($oneOfFields = ["lateRecords"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(PipelinePartition.prototype, "_entries", {
-get: $util.oneOfGetter($oneOfFields = ["entries"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(PipelinePartition.prototype, "_stateBytes", {
-get: $util.oneOfGetter($oneOfFields = ["stateBytes"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-PipelinePartition.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.streamTimeMs != null && Object.hasOwnProperty.call(m, "streamTimeMs"))
-w.uint32(8).int64(m.streamTimeMs);
-if (m.lateRecords != null && Object.hasOwnProperty.call(m, "lateRecords"))
-w.uint32(16).int64(m.lateRecords);
-if (m.entries != null && Object.hasOwnProperty.call(m, "entries"))
-w.uint32(24).int64(m.entries);
-if (m.stateBytes != null && Object.hasOwnProperty.call(m, "stateBytes"))
-w.uint32(32).int64(m.stateBytes);
-if (m.hasMisplacedKeys != null && Object.hasOwnProperty.call(m, "hasMisplacedKeys"))
-w.uint32(40).bool(m.hasMisplacedKeys);
-if (m.restore != null && Object.hasOwnProperty.call(m, "restore"))
-$root.varve.v1.RestoreProgress.encode(m.restore, w.uint32(50).fork(), q + 1).ldelim();
-if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
-w.uint32(56).int32(m.partition);
-return w;
-};
-PipelinePartition.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PipelinePartition();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.streamTimeMs = r.int64();
-break;
-}
-case 2: {
-m.lateRecords = r.int64();
-break;
-}
-case 3: {
-m.entries = r.int64();
-break;
-}
-case 4: {
-m.stateBytes = r.int64();
-break;
-}
-case 5: {
-m.hasMisplacedKeys = r.bool();
-break;
-}
-case 6: {
-m.restore = $root.varve.v1.RestoreProgress.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 7: {
-m.partition = r.int32();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-PipelinePartition.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-d.hasMisplacedKeys = false;
-d.restore = null;
-d.partition = 0;
-}
-if (m.streamTimeMs != null && Object.hasOwnProperty.call(m, "streamTimeMs")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.streamTimeMs = typeof m.streamTimeMs === "number" ? BigInt(m.streamTimeMs) : $util.Long.fromBits(m.streamTimeMs.low >>> 0, m.streamTimeMs.high >>> 0, false).toBigInt();
-else if (typeof m.streamTimeMs === "number")
-d.streamTimeMs = o.longs === String ? String(m.streamTimeMs) : m.streamTimeMs;
-else
-d.streamTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.streamTimeMs) : o.longs === Number ? new $util.LongBits(m.streamTimeMs.low >>> 0, m.streamTimeMs.high >>> 0).toNumber() : m.streamTimeMs;
-if (o.oneofs)
-d._streamTimeMs = "streamTimeMs";
-}
-if (m.lateRecords != null && Object.hasOwnProperty.call(m, "lateRecords")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.lateRecords = typeof m.lateRecords === "number" ? BigInt(m.lateRecords) : $util.Long.fromBits(m.lateRecords.low >>> 0, m.lateRecords.high >>> 0, false).toBigInt();
-else if (typeof m.lateRecords === "number")
-d.lateRecords = o.longs === String ? String(m.lateRecords) : m.lateRecords;
-else
-d.lateRecords = o.longs === String ? $util.Long.prototype.toString.call(m.lateRecords) : o.longs === Number ? new $util.LongBits(m.lateRecords.low >>> 0, m.lateRecords.high >>> 0).toNumber() : m.lateRecords;
-if (o.oneofs)
-d._lateRecords = "lateRecords";
-}
-if (m.entries != null && Object.hasOwnProperty.call(m, "entries")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.entries = typeof m.entries === "number" ? BigInt(m.entries) : $util.Long.fromBits(m.entries.low >>> 0, m.entries.high >>> 0, false).toBigInt();
-else if (typeof m.entries === "number")
-d.entries = o.longs === String ? String(m.entries) : m.entries;
-else
-d.entries = o.longs === String ? $util.Long.prototype.toString.call(m.entries) : o.longs === Number ? new $util.LongBits(m.entries.low >>> 0, m.entries.high >>> 0).toNumber() : m.entries;
-if (o.oneofs)
-d._entries = "entries";
-}
-if (m.stateBytes != null && Object.hasOwnProperty.call(m, "stateBytes")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.stateBytes = typeof m.stateBytes === "number" ? BigInt(m.stateBytes) : $util.Long.fromBits(m.stateBytes.low >>> 0, m.stateBytes.high >>> 0, false).toBigInt();
-else if (typeof m.stateBytes === "number")
-d.stateBytes = o.longs === String ? String(m.stateBytes) : m.stateBytes;
-else
-d.stateBytes = o.longs === String ? $util.Long.prototype.toString.call(m.stateBytes) : o.longs === Number ? new $util.LongBits(m.stateBytes.low >>> 0, m.stateBytes.high >>> 0).toNumber() : m.stateBytes;
-if (o.oneofs)
-d._stateBytes = "stateBytes";
-}
-if (m.hasMisplacedKeys != null && Object.hasOwnProperty.call(m, "hasMisplacedKeys")) {
-d.hasMisplacedKeys = m.hasMisplacedKeys;
-}
-if (m.restore != null && Object.hasOwnProperty.call(m, "restore")) {
-d.restore = $root.varve.v1.RestoreProgress.toObject(m.restore, o, q + 1);
-}
-if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
-d.partition = m.partition;
-}
-return d;
-};
-return PipelinePartition;
-})();
-v1.PipelineSummary = (function() {
-function PipelineSummary(p) {
-this.inputs = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-PipelineSummary.prototype.streamTimeMs = null;
-PipelineSummary.prototype.lateRecords = null;
-PipelineSummary.prototype.entries = null;
-PipelineSummary.prototype.stateBytes = null;
-PipelineSummary.prototype.hasMisplacedKeys = false;
-PipelineSummary.prototype.restore = null;
-PipelineSummary.prototype.inputs = $util.emptyArray;
-var $oneOfFields;
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(PipelineSummary.prototype, "_streamTimeMs", {
-get: $util.oneOfGetter($oneOfFields = ["streamTimeMs"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(PipelineSummary.prototype, "_lateRecords", {
-get: $util.oneOfGetter($oneOfFields = ["lateRecords"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(PipelineSummary.prototype, "_entries", {
-get: $util.oneOfGetter($oneOfFields = ["entries"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(PipelineSummary.prototype, "_stateBytes", {
-get: $util.oneOfGetter($oneOfFields = ["stateBytes"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-PipelineSummary.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.streamTimeMs != null && Object.hasOwnProperty.call(m, "streamTimeMs"))
-w.uint32(8).int64(m.streamTimeMs);
-if (m.lateRecords != null && Object.hasOwnProperty.call(m, "lateRecords"))
-w.uint32(16).int64(m.lateRecords);
-if (m.entries != null && Object.hasOwnProperty.call(m, "entries"))
-w.uint32(24).int64(m.entries);
-if (m.stateBytes != null && Object.hasOwnProperty.call(m, "stateBytes"))
-w.uint32(32).int64(m.stateBytes);
-if (m.hasMisplacedKeys != null && Object.hasOwnProperty.call(m, "hasMisplacedKeys"))
-w.uint32(40).bool(m.hasMisplacedKeys);
-if (m.restore != null && Object.hasOwnProperty.call(m, "restore"))
-$root.varve.v1.RestoreProgress.encode(m.restore, w.uint32(50).fork(), q + 1).ldelim();
-if (m.inputs != null && m.inputs.length) {
-for (var i = 0; i < m.inputs.length; ++i)
-w.uint32(58).string(m.inputs[i]);
-}
-return w;
-};
-PipelineSummary.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PipelineSummary();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.streamTimeMs = r.int64();
-break;
-}
-case 2: {
-m.lateRecords = r.int64();
-break;
-}
-case 3: {
-m.entries = r.int64();
-break;
-}
-case 4: {
-m.stateBytes = r.int64();
-break;
-}
-case 5: {
-m.hasMisplacedKeys = r.bool();
-break;
-}
-case 6: {
-m.restore = $root.varve.v1.RestoreProgress.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 7: {
-if (!(m.inputs && m.inputs.length))
-m.inputs = [];
-m.inputs.push(r.string());
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-PipelineSummary.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.inputs = [];
-}
-if (o.defaults) {
-d.hasMisplacedKeys = false;
-d.restore = null;
-}
-if (m.streamTimeMs != null && Object.hasOwnProperty.call(m, "streamTimeMs")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.streamTimeMs = typeof m.streamTimeMs === "number" ? BigInt(m.streamTimeMs) : $util.Long.fromBits(m.streamTimeMs.low >>> 0, m.streamTimeMs.high >>> 0, false).toBigInt();
-else if (typeof m.streamTimeMs === "number")
-d.streamTimeMs = o.longs === String ? String(m.streamTimeMs) : m.streamTimeMs;
-else
-d.streamTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.streamTimeMs) : o.longs === Number ? new $util.LongBits(m.streamTimeMs.low >>> 0, m.streamTimeMs.high >>> 0).toNumber() : m.streamTimeMs;
-if (o.oneofs)
-d._streamTimeMs = "streamTimeMs";
-}
-if (m.lateRecords != null && Object.hasOwnProperty.call(m, "lateRecords")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.lateRecords = typeof m.lateRecords === "number" ? BigInt(m.lateRecords) : $util.Long.fromBits(m.lateRecords.low >>> 0, m.lateRecords.high >>> 0, false).toBigInt();
-else if (typeof m.lateRecords === "number")
-d.lateRecords = o.longs === String ? String(m.lateRecords) : m.lateRecords;
-else
-d.lateRecords = o.longs === String ? $util.Long.prototype.toString.call(m.lateRecords) : o.longs === Number ? new $util.LongBits(m.lateRecords.low >>> 0, m.lateRecords.high >>> 0).toNumber() : m.lateRecords;
-if (o.oneofs)
-d._lateRecords = "lateRecords";
-}
-if (m.entries != null && Object.hasOwnProperty.call(m, "entries")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.entries = typeof m.entries === "number" ? BigInt(m.entries) : $util.Long.fromBits(m.entries.low >>> 0, m.entries.high >>> 0, false).toBigInt();
-else if (typeof m.entries === "number")
-d.entries = o.longs === String ? String(m.entries) : m.entries;
-else
-d.entries = o.longs === String ? $util.Long.prototype.toString.call(m.entries) : o.longs === Number ? new $util.LongBits(m.entries.low >>> 0, m.entries.high >>> 0).toNumber() : m.entries;
-if (o.oneofs)
-d._entries = "entries";
-}
-if (m.stateBytes != null && Object.hasOwnProperty.call(m, "stateBytes")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.stateBytes = typeof m.stateBytes === "number" ? BigInt(m.stateBytes) : $util.Long.fromBits(m.stateBytes.low >>> 0, m.stateBytes.high >>> 0, false).toBigInt();
-else if (typeof m.stateBytes === "number")
-d.stateBytes = o.longs === String ? String(m.stateBytes) : m.stateBytes;
-else
-d.stateBytes = o.longs === String ? $util.Long.prototype.toString.call(m.stateBytes) : o.longs === Number ? new $util.LongBits(m.stateBytes.low >>> 0, m.stateBytes.high >>> 0).toNumber() : m.stateBytes;
-if (o.oneofs)
-d._stateBytes = "stateBytes";
-}
-if (m.hasMisplacedKeys != null && Object.hasOwnProperty.call(m, "hasMisplacedKeys")) {
-d.hasMisplacedKeys = m.hasMisplacedKeys;
-}
-if (m.restore != null && Object.hasOwnProperty.call(m, "restore")) {
-d.restore = $root.varve.v1.RestoreProgress.toObject(m.restore, o, q + 1);
-}
-if (m.inputs && m.inputs.length) {
-d.inputs = [];
-for (var j = 0; j < m.inputs.length; ++j) {
-d.inputs[j] = m.inputs[j];
-}
-}
-return d;
-};
-return PipelineSummary;
-})();
-v1.PipelineStatus = (function() {
-function PipelineStatus(p) {
-this.inputs = [];
-this.partitions = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-PipelineStatus.prototype.streamTimeMs = null;
-PipelineStatus.prototype.lateRecords = null;
-PipelineStatus.prototype.entries = null;
-PipelineStatus.prototype.stateBytes = null;
-PipelineStatus.prototype.hasMisplacedKeys = false;
-PipelineStatus.prototype.restore = null;
-PipelineStatus.prototype.inputs = $util.emptyArray;
-PipelineStatus.prototype.partitions = $util.emptyArray;
-var $oneOfFields;
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(PipelineStatus.prototype, "_streamTimeMs", {
-get: $util.oneOfGetter($oneOfFields = ["streamTimeMs"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(PipelineStatus.prototype, "_lateRecords", {
-get: $util.oneOfGetter($oneOfFields = ["lateRecords"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(PipelineStatus.prototype, "_entries", {
-get: $util.oneOfGetter($oneOfFields = ["entries"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(PipelineStatus.prototype, "_stateBytes", {
-get: $util.oneOfGetter($oneOfFields = ["stateBytes"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-PipelineStatus.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.streamTimeMs != null && Object.hasOwnProperty.call(m, "streamTimeMs"))
-w.uint32(8).int64(m.streamTimeMs);
-if (m.lateRecords != null && Object.hasOwnProperty.call(m, "lateRecords"))
-w.uint32(16).int64(m.lateRecords);
-if (m.entries != null && Object.hasOwnProperty.call(m, "entries"))
-w.uint32(24).int64(m.entries);
-if (m.stateBytes != null && Object.hasOwnProperty.call(m, "stateBytes"))
-w.uint32(32).int64(m.stateBytes);
-if (m.hasMisplacedKeys != null && Object.hasOwnProperty.call(m, "hasMisplacedKeys"))
-w.uint32(40).bool(m.hasMisplacedKeys);
-if (m.restore != null && Object.hasOwnProperty.call(m, "restore"))
-$root.varve.v1.RestoreProgress.encode(m.restore, w.uint32(50).fork(), q + 1).ldelim();
-if (m.inputs != null && m.inputs.length) {
-for (var i = 0; i < m.inputs.length; ++i)
-w.uint32(58).string(m.inputs[i]);
-}
-if (m.partitions != null && m.partitions.length) {
-for (var i = 0; i < m.partitions.length; ++i)
-$root.varve.v1.PipelinePartition.encode(m.partitions[i], w.uint32(66).fork(), q + 1).ldelim();
-}
-return w;
-};
-PipelineStatus.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PipelineStatus();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.streamTimeMs = r.int64();
-break;
-}
-case 2: {
-m.lateRecords = r.int64();
-break;
-}
-case 3: {
-m.entries = r.int64();
-break;
-}
-case 4: {
-m.stateBytes = r.int64();
-break;
-}
-case 5: {
-m.hasMisplacedKeys = r.bool();
-break;
-}
-case 6: {
-m.restore = $root.varve.v1.RestoreProgress.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 7: {
-if (!(m.inputs && m.inputs.length))
-m.inputs = [];
-m.inputs.push(r.string());
-break;
-}
-case 8: {
-if (!(m.partitions && m.partitions.length))
-m.partitions = [];
-m.partitions.push($root.varve.v1.PipelinePartition.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-PipelineStatus.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.inputs = [];
-d.partitions = [];
-}
-if (o.defaults) {
-d.hasMisplacedKeys = false;
-d.restore = null;
-}
-if (m.streamTimeMs != null && Object.hasOwnProperty.call(m, "streamTimeMs")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.streamTimeMs = typeof m.streamTimeMs === "number" ? BigInt(m.streamTimeMs) : $util.Long.fromBits(m.streamTimeMs.low >>> 0, m.streamTimeMs.high >>> 0, false).toBigInt();
-else if (typeof m.streamTimeMs === "number")
-d.streamTimeMs = o.longs === String ? String(m.streamTimeMs) : m.streamTimeMs;
-else
-d.streamTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.streamTimeMs) : o.longs === Number ? new $util.LongBits(m.streamTimeMs.low >>> 0, m.streamTimeMs.high >>> 0).toNumber() : m.streamTimeMs;
-if (o.oneofs)
-d._streamTimeMs = "streamTimeMs";
-}
-if (m.lateRecords != null && Object.hasOwnProperty.call(m, "lateRecords")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.lateRecords = typeof m.lateRecords === "number" ? BigInt(m.lateRecords) : $util.Long.fromBits(m.lateRecords.low >>> 0, m.lateRecords.high >>> 0, false).toBigInt();
-else if (typeof m.lateRecords === "number")
-d.lateRecords = o.longs === String ? String(m.lateRecords) : m.lateRecords;
-else
-d.lateRecords = o.longs === String ? $util.Long.prototype.toString.call(m.lateRecords) : o.longs === Number ? new $util.LongBits(m.lateRecords.low >>> 0, m.lateRecords.high >>> 0).toNumber() : m.lateRecords;
-if (o.oneofs)
-d._lateRecords = "lateRecords";
-}
-if (m.entries != null && Object.hasOwnProperty.call(m, "entries")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.entries = typeof m.entries === "number" ? BigInt(m.entries) : $util.Long.fromBits(m.entries.low >>> 0, m.entries.high >>> 0, false).toBigInt();
-else if (typeof m.entries === "number")
-d.entries = o.longs === String ? String(m.entries) : m.entries;
-else
-d.entries = o.longs === String ? $util.Long.prototype.toString.call(m.entries) : o.longs === Number ? new $util.LongBits(m.entries.low >>> 0, m.entries.high >>> 0).toNumber() : m.entries;
-if (o.oneofs)
-d._entries = "entries";
-}
-if (m.stateBytes != null && Object.hasOwnProperty.call(m, "stateBytes")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.stateBytes = typeof m.stateBytes === "number" ? BigInt(m.stateBytes) : $util.Long.fromBits(m.stateBytes.low >>> 0, m.stateBytes.high >>> 0, false).toBigInt();
-else if (typeof m.stateBytes === "number")
-d.stateBytes = o.longs === String ? String(m.stateBytes) : m.stateBytes;
-else
-d.stateBytes = o.longs === String ? $util.Long.prototype.toString.call(m.stateBytes) : o.longs === Number ? new $util.LongBits(m.stateBytes.low >>> 0, m.stateBytes.high >>> 0).toNumber() : m.stateBytes;
-if (o.oneofs)
-d._stateBytes = "stateBytes";
-}
-if (m.hasMisplacedKeys != null && Object.hasOwnProperty.call(m, "hasMisplacedKeys")) {
-d.hasMisplacedKeys = m.hasMisplacedKeys;
-}
-if (m.restore != null && Object.hasOwnProperty.call(m, "restore")) {
-d.restore = $root.varve.v1.RestoreProgress.toObject(m.restore, o, q + 1);
-}
-if (m.inputs && m.inputs.length) {
-d.inputs = [];
-for (var j = 0; j < m.inputs.length; ++j) {
-d.inputs[j] = m.inputs[j];
-}
-}
-if (m.partitions && m.partitions.length) {
-d.partitions = [];
-for (var j = 0; j < m.partitions.length; ++j) {
-d.partitions[j] = $root.varve.v1.PipelinePartition.toObject(m.partitions[j], o, q + 1);
-}
-}
-return d;
-};
-return PipelineStatus;
-})();
-v1.RestoreProgress = (function() {
-function RestoreProgress(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-RestoreProgress.prototype.done = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-RestoreProgress.prototype.total = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-RestoreProgress.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.done != null && Object.hasOwnProperty.call(m, "done"))
-w.uint32(8).int64(m.done);
-if (m.total != null && Object.hasOwnProperty.call(m, "total"))
-w.uint32(16).int64(m.total);
-return w;
-};
-RestoreProgress.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RestoreProgress();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.done = r.int64();
-break;
-}
-case 2: {
-m.total = r.int64();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-RestoreProgress.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-if ($util.Long) {
-var n = new $util.Long(0, 0, false);
-d.done = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
-} else
-d.done = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-if ($util.Long) {
-var n = new $util.Long(0, 0, false);
-d.total = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
-} else
-d.total = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-}
-if (m.done != null && Object.hasOwnProperty.call(m, "done")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.done = typeof m.done === "number" ? BigInt(m.done) : $util.Long.fromBits(m.done.low >>> 0, m.done.high >>> 0, false).toBigInt();
-else if (typeof m.done === "number")
-d.done = o.longs === String ? String(m.done) : m.done;
-else
-d.done = o.longs === String ? $util.Long.prototype.toString.call(m.done) : o.longs === Number ? new $util.LongBits(m.done.low >>> 0, m.done.high >>> 0).toNumber() : m.done;
-}
-if (m.total != null && Object.hasOwnProperty.call(m, "total")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.total = typeof m.total === "number" ? BigInt(m.total) : $util.Long.fromBits(m.total.low >>> 0, m.total.high >>> 0, false).toBigInt();
-else if (typeof m.total === "number")
-d.total = o.longs === String ? String(m.total) : m.total;
-else
-d.total = o.longs === String ? $util.Long.prototype.toString.call(m.total) : o.longs === Number ? new $util.LongBits(m.total.low >>> 0, m.total.high >>> 0).toNumber() : m.total;
-}
-return d;
-};
-return RestoreProgress;
-})();
-v1.DeleteGroupRequest = (function() {
-function DeleteGroupRequest(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-DeleteGroupRequest.prototype.groupId = "";
-DeleteGroupRequest.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
-w.uint32(10).string(m.groupId);
-return w;
-};
-DeleteGroupRequest.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteGroupRequest();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.groupId = r.string();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-DeleteGroupRequest.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-d.groupId = "";
-}
-if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
-d.groupId = m.groupId;
-}
-return d;
-};
-return DeleteGroupRequest;
-})();
-v1.DeleteGroupResponse = (function() {
-function DeleteGroupResponse(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-DeleteGroupResponse.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-return w;
-};
-DeleteGroupResponse.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteGroupResponse();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-DeleteGroupResponse.toObject = function toObject() {
-return {};
-};
-return DeleteGroupResponse;
 })();
 v1.ProducerIdentity = (function() {
 function ProducerIdentity(p) {

@@ -99,6 +99,7 @@ export const groupMethods: {
   readonly Heartbeat: MethodCodec<contract.GroupHeartbeatRequestInput, contract.GroupHeartbeatRequest, contract.GroupHeartbeatResponseInput, contract.GroupHeartbeatResponse>;
   readonly CommitOffsets: MethodCodec<contract.CommitOffsetsRequestInput, contract.CommitOffsetsRequest, contract.CommitOffsetsResponseInput, contract.CommitOffsetsResponse>;
   readonly FetchOffsets: MethodCodec<contract.FetchOffsetsRequestInput, contract.FetchOffsetsRequest, contract.FetchOffsetsResponseInput, contract.FetchOffsetsResponse>;
+  readonly ExportGroup: MethodCodec<contract.ExportGroupRequestInput, contract.ExportGroupRequest, contract.ExportGroupResponseInput, contract.ExportGroupResponse>;
   readonly DeleteOffsets: MethodCodec<contract.DeleteOffsetsRequestInput, contract.DeleteOffsetsRequest, contract.DeleteOffsetsResponseInput, contract.DeleteOffsetsResponse>;
   readonly ListGroups: MethodCodec<contract.ListGroupsRequestInput, contract.ListGroupsRequest, contract.ListGroupsResponseInput, contract.ListGroupsResponse>;
   readonly DescribeGroup: MethodCodec<contract.DescribeGroupRequestInput, contract.DescribeGroupRequest, contract.DescribeGroupResponseInput, contract.DescribeGroupResponse>;
@@ -108,6 +109,7 @@ export const groupMethods: {
   Heartbeat: ["GroupHeartbeatRequest", "GroupHeartbeatResponse"],
   CommitOffsets: ["CommitOffsetsRequest", "CommitOffsetsResponse"],
   FetchOffsets: ["FetchOffsetsRequest", "FetchOffsetsResponse"],
+  ExportGroup: ["ExportGroupRequest", "ExportGroupResponse"],
   DeleteOffsets: ["DeleteOffsetsRequest", "DeleteOffsetsResponse"],
   ListGroups: ["ListGroupsRequest", "ListGroupsResponse"],
   DescribeGroup: ["DescribeGroupRequest", "DescribeGroupResponse"],

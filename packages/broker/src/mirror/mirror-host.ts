@@ -2,6 +2,7 @@
 
 import type {
   CommittedOffset,
+  GroupHistory,
   MirrorApi,
   MirrorChanges,
   MirrorPeerApi,
@@ -46,6 +47,8 @@ export interface HostedGroup {
   commit(offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]>;
   /** Commits offsets for a group that has members, but skips the topics that those members read. */
   commitUnread(offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]>;
+  /** Adds what the source's group has subscribed to, also if the group has members here. */
+  addHistory(history: GroupHistory): Promise<void>;
   /** Removes the group's members, which join again and continue at these offsets. */
   reset(offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]>;
   /**
@@ -153,6 +156,7 @@ export function hostMirrors(
         offsets: () => shard.storedOffsets(groupId),
         commit: (offsets) => shard.mirror.commitOffsets(groupId, offsets),
         commitUnread: (offsets) => shard.mirror.commitUnreadOffsets(groupId, offsets),
+        addHistory: (history) => shard.mirror.addHistory(groupId, history),
         reset: (offsets) => shard.mirror.resetOffsets(groupId, offsets),
         deleteOffsets: (named) => shard.deleteNamedOffsets(groupId, named),
         delete: () => shard.deleteGroup(groupId),

@@ -16,7 +16,7 @@ export async function runSeek(
   const groupId = args[0]!;
   const applied = flags.yes && !flags["dry-run"];
   const options = { topics: flags.topic.length === 0 ? undefined : flags.topic, partitions, signal };
-  const plan = await withCluster(invocation, ({ admin: { groups } }) =>
+  const { history: _notShown, ...plan } = await withCluster(invocation, ({ admin: { groups } }) =>
     applied ? groups.seek(groupId, to, options) : groups.planSeek(groupId, to, options),
   );
   if (flags.format === "json") {

@@ -1,7 +1,7 @@
 // Stores the offsets of the source's groups: those of a cut once its records are here, and safe ones until then.
 
-import type { SourceCluster, SourceGroup, SourceOffset } from "@varve/api";
-import { featureLevels, type Offset, offsetZero } from "@varve/model";
+import type { GroupHistory, SourceCluster, SourceGroup, SourceOffset } from "@varve/api";
+import { featureLevels, type Offset, offsetZero, type TopicId } from "@varve/model";
 import type { MirrorContext } from "../context.ts";
 import { groupIdProblem, sendOffsets } from "../group-offsets.ts";
 import type { End } from "./cut.ts";
@@ -9,6 +9,9 @@ import { GroupDeletions } from "./group-deletions.ts";
 import type { Observations } from "./observations.ts";
 
 const keyOf = ({ topicName, partition }: Pick<SourceOffset, "topicName" | "partition">) => `${partition} ${topicName}`;
+
+const lacksPatternsWarning =
+  "the source's release does not tell its groups' patterns, so after a promotion a group starts a matching topic that it has not read yet at its `from` option; upgrade the source, or run each such group there before you promote";
 
 export class GroupOffsets {
   readonly #context: MirrorContext;
@@ -22,6 +25,8 @@ export class GroupOffsets {
    * because the mirror is still copying the records that they point to.
    */
   readonly #waiting = new Set<string>();
+  /** Whether the source's release does not tell which patterns its groups subscribe to. */
+  #lacksPatterns = false;
 
   constructor(context: MirrorContext, seen: Observations, nextSequence: () => number) {
     this.#context = context;
@@ -32,7 +37,11 @@ export class GroupOffsets {
 
   get warnings(): readonly string[] {
     const effect = "a forced promotion would start it at an earlier offset, or at the first record";
-    return Array.from(this.#waiting, (groupId) => `the offsets of group ${groupId} wait for the records; ${effect}`);
+    const waiting = Array.from(
+      this.#waiting,
+      (groupId) => `the offsets of group ${groupId} wait for the records; ${effect}`,
+    );
+    return this.#lacksPatterns ? [...waiting, lacksPatternsWarning] : waiting;
   }
 
   get hasReadDeletions(): boolean {
@@ -60,6 +69,7 @@ export class GroupOffsets {
     ends: readonly End[],
     withheld: readonly string[],
   ): Promise<readonly SourceGroup[]> {
+    this.#lacksPatterns = all.some(({ isHistoryInferred }) => isHistoryInferred);
     const isDue = ({ groupId }: SourceGroup) => !withheld.includes(groupId);
     const deleted = this.#select(this.#deletions.pending.filter(isDue), ends, (one) => one);
     const groups = this.#select(all.filter(isDue), ends, (one, { endOffset }) => ({
@@ -85,7 +95,9 @@ export class GroupOffsets {
   async storeProvisional(all: readonly SourceGroup[], ends: readonly End[]): Promise<void> {
     const groups = this.#select(all, ends, (one, { startOffset }, groupId) =>
       this.#stored.get(groupId)?.has(keyOf(one)) ? undefined : { ...one, offset: startOffset },
-    ).map(toProvisional);
+    )
+      .filter(({ offsets }) => offsets.length > 0)
+      .map(toProvisional);
     for (const { groupId } of groups) this.#waiting.add(groupId);
     if (groups.length === 0 || this.#context.host.metadata.image.featureLevel < featureLevels.provisionalOffsets)
       return;
@@ -107,16 +119,29 @@ export class GroupOffsets {
   ): SourceGroup[] {
     const byKey = new Map(ends.map((end) => [keyOf({ topicName: end.topicName, partition: end.id.partition }), end]));
     const isCopied = (one: SourceOffset) => one.offset >= 0 && byKey.has(keyOf(one));
-    const copied = groups.filter(({ offsets }) => offsets.some(isCopied));
+    const topicIds = new Map(ends.map(({ topicName, id }) => [topicName, id.topicId]));
+    const isKnown = ({ history }: SourceGroup) => history?.topics.some(({ topicName }) => topicIds.has(topicName));
+    const copied = groups.filter((group) => group.offsets.some(isCopied) || isKnown(group));
     const invalid = copied.find(({ groupId }) => groupIdProblem(groupId) !== undefined);
     this.#seen.note(
       "naming groups",
       invalid && `${JSON.stringify(invalid.groupId)}: ${groupIdProblem(invalid.groupId)}`,
     );
-    return copied.flatMap(({ groupId, offsets: all }) => {
+    return copied.flatMap(({ groupId, offsets: all, history }) => {
+      if (groupIdProblem(groupId) !== undefined) return [];
       const offsets = all.filter(isCopied).flatMap((one) => convert(one, byKey.get(keyOf(one))!, groupId) ?? []);
-      return offsets.length === 0 || groupIdProblem(groupId) !== undefined ? [] : { groupId, offsets };
+      if (history !== undefined) return { groupId, offsets, history: this.#localHistory(history, topicIds) };
+      return offsets.length === 0 ? [] : { groupId, offsets };
     });
+  }
+
+  /** A history with the ids of the copies. Only on a standby do the other names mean the source's topics. */
+  #localHistory({ topics, topicPattern }: GroupHistory, topicIds: ReadonlyMap<string, TopicId>): GroupHistory {
+    const kept = topics.filter(({ topicName }) => this.#context.mirror.isStandby || topicIds.has(topicName));
+    return {
+      topics: kept.map((topic) => ({ ...topic, topicId: topicIds.get(topic.topicName) ?? topic.topicId })),
+      topicPattern,
+    };
   }
 }
 
@@ -128,7 +153,7 @@ export class GroupOffsets {
  * expired. Its metadata then keeps the id of its changelog, so that the pipeline fails if that
  * changelog is missing, instead of computing wrong state. See docs/formats/changelog.md.
  */
-function toProvisional({ groupId, offsets }: SourceGroup): SourceGroup {
+function toProvisional({ groupId, offsets, history }: SourceGroup): SourceGroup {
   // The copy of a repartition topic may end before the source's start.
   const starts = offsets.map((one) =>
     one.topicName === `${groupId}.repartition` ? { ...one, offset: offsetZero } : one,
@@ -138,5 +163,5 @@ function toProvisional({ groupId, offsets }: SourceGroup): SourceGroup {
     const [head] = /^varve-state \{"changelog":"[^"]+"/.exec(metadata) ?? [];
     return hasExpired && head !== undefined ? `${head}}` : "";
   };
-  return { groupId, offsets: starts.map((one) => ({ ...one, metadata: noteOf(one.metadata) })) };
+  return { groupId, history, offsets: starts.map((one) => ({ ...one, metadata: noteOf(one.metadata) })) };
 }

@@ -123,6 +123,14 @@ test.each<[keyof GroupApi, unknown[], unknown]>([
   ],
   ["fetchOffsets", ["billing", undefined], [{ ...commit, topicName: "orders", commitTimeMs: 1_777_636_800_000 }]],
   ["fetchOffsets", ["billing", []], []],
+  [
+    "exportGroup",
+    ["billing"],
+    {
+      offsets: [],
+      history: { topics: [{ topicId, topicName: "orders", firstAddedPartition: 2 }], topicPattern: "o.*" },
+    },
+  ],
   ["deleteOffsets", ["billing", [{ topicId, partitions }]], undefined],
   ["listGroups", [7, "a"], { groups: [{ groupId: "billing", state: "empty", memberCount: 0 }], more: true }],
   ["describeGroup", ["billing"], description],

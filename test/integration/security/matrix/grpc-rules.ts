@@ -353,6 +353,11 @@ export const grpcRules: Rules<GrpcClient> = {
       call: ({ groups }, { group }) => groups.fetchOffsets(group, undefined, signal),
     },
   ],
+  "Groups/ExportGroup": {
+    needs: ["describe group", "describe topic"],
+    lists: "topic",
+    call: ({ groups }, { group }) => groups.exportGroup(group, signal),
+  },
   "Groups/DeleteOffsets": {
     needs: ["delete group", "read topic"],
     call: ({ groups }, target) => groups.deleteOffsets(target.group, partitionsOf(target), signal),

@@ -71,7 +71,7 @@ export class GroupAdmin {
    * Commits all offsets of a plan, or none.
    * @throws {ClusterError} NON_EMPTY_GROUP; UNKNOWN_TOPIC_ID if a topic was deleted after planning.
    */
-  async applySeek({ groupId, partitions }: SeekPlan, options: CallOptions = {}): Promise<void> {
+  async applySeek({ groupId, partitions, history }: SeekPlan, options: CallOptions = {}): Promise<void> {
     // The epoch of the preceding record is unknown, and a wrong one would look like truncation.
     const offsets = partitions.map(({ topicId, partition, offset, metadata }) => ({
       id: { topicId, partition },
@@ -80,7 +80,7 @@ export class GroupAdmin {
       metadata,
     }));
     const commit: CoordinatorCall<unknown> = (groups, signal) =>
-      groups.commitOffsets({ groupId, member: undefined, offsets }, signal);
+      groups.commitOffsets({ groupId, member: undefined, offsets, history }, signal);
     await this.#context.coordinators.call(groupId, `seeking group ${groupId}`, commit, options);
   }
 

@@ -1,6 +1,6 @@
 // Reads group state from coordinators: the list of groups, one group, and its committed offsets.
 
-import type { GroupDescription, GroupSummary, TopicPartitions } from "@varve/api";
+import type { CommittedOffset, GroupDescription, GroupSummary, TopicPartitions } from "@varve/api";
 import { ClusterError, type Offset, offsetsTopicName } from "@varve/model";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
@@ -49,6 +49,10 @@ export async function fetchOffsets(
     (groups, within) => groups.fetchOffsets(groupId, stableIn, within),
     { signal },
   );
+  return toGroupOffsets(offsets);
+}
+
+export function toGroupOffsets(offsets: readonly CommittedOffset[]): readonly GroupOffset[] {
   return offsets
     .map(({ id, topicName, ...committed }) => ({ topic: topicName, partition: id.partition, ...committed }))
     .sort((a, b) => compareText(a.topic, b.topic) || a.partition - b.partition);

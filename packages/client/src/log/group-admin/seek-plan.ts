@@ -1,5 +1,6 @@
 // Resolves a seek target to one absolute offset per partition, without changing the group.
 
+import type { GroupHistory } from "@varve/api";
 import { ClusterError, commitOffsetsMax, type Offset } from "@varve/model";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
@@ -13,6 +14,7 @@ import {
   partitionsOf,
   rangesOf,
 } from "../../connection/routing/partition-ranges.ts";
+import { addedPartitions, readCopiedGroup } from "./copied-group.ts";
 import { describeGroup, fetchOffsets, ignoreMissingGroup } from "./queries.ts";
 import { type SeekOffset, type SeekTarget, validateSeekTarget } from "./seek-target.ts";
 
@@ -44,6 +46,8 @@ export interface SeekPlan {
   /** The number of the group's members. The plan can only be applied while there are none. */
   readonly memberCount: number;
   readonly partitions: readonly PartitionSeek[];
+  /** For a copy of a group: what that group has subscribed to, so that the copy reads the same new topics. */
+  readonly history?: GroupHistory | undefined;
 }
 
 export async function planSeek(
@@ -58,7 +62,11 @@ export async function planSeek(
     describeGroup(context, groupId, signal).catch(ignoreMissingGroup),
     fetchOffsets(context, groupId, signal),
   ]);
-  const listed = await listedOffsets(context, to, committed, signal);
+  const copied =
+    typeof to === "object" && "group" in to
+      ? await readCopiedGroup(context, to.group, options.topics, signal)
+      : undefined;
+  const listed = copied?.offsets ?? listedOffsets(to, committed);
   const topics = options.topics ?? (listed ?? committed).map(({ topic }) => topic);
   if (topics.length === 0 && listed === undefined) {
     if (group === undefined)
@@ -66,8 +74,9 @@ export async function planSeek(
     throw new ClusterError("INVALID_CONFIG", `no topic of group ${groupId} is selected; name the topics to seek`);
   }
   const all = partitionsOf(await describeTopics(context, topics, "throw", signal));
-  const unread = typeof to === "object" && "group" in to ? unreadPartitions(all, listed!) : [];
-  const ranges = await rangesOf(context, select(all, listed && [...listed, ...unread], options.partitions), signal);
+  const copiesHistory = copied !== undefined && options.partitions === undefined;
+  const added = copiesHistory ? addedPartitions(all, copied) : [];
+  const ranges = await rangesOf(context, select(all, listed && [...listed, ...added], options.partitions), signal);
   const targets = byPartition(listed ?? (await positionOffsets(context, to, ranges, signal)));
   const commits = byPartition(committed);
   const partitions = ranges.map((range) => {
@@ -83,16 +92,12 @@ export async function planSeek(
     };
   });
   rejectPastEnd(to, partitions);
-  return { groupId, isNewGroup: group === undefined, memberCount: group?.members.length ?? 0, partitions };
+  const plan = { groupId, isNewGroup: group === undefined, memberCount: group?.members.length ?? 0, partitions };
+  return copiesHistory ? { ...plan, history: copied.history } : plan;
 }
 
-/** The offsets of a target that names its own partitions; undefined for the other targets. */
-async function listedOffsets(
-  context: ClientContext,
-  to: SeekTarget,
-  committed: readonly SeekOffset[],
-  signal: AbortSignal | undefined,
-): Promise<readonly SeekOffset[] | undefined> {
+/** The offsets of a list or a shift; undefined for the other targets. */
+function listedOffsets(to: SeekTarget, committed: readonly SeekOffset[]): readonly SeekOffset[] | undefined {
   if (typeof to === "string") return undefined;
   if ("offsets" in to) return to.offsets;
   if ("shift" in to) {
@@ -100,20 +105,7 @@ async function listedOffsets(
       throw new ClusterError("GROUP_ID_NOT_FOUND", "the group has no committed offsets to shift");
     return committed.map(({ topic, partition, offset }) => ({ topic, partition, offset: offset + to.shift }));
   }
-  if (!("group" in to)) return undefined;
-  const offsets = await fetchOffsets(context, to.group, signal);
-  if (offsets.length === 0)
-    throw new ClusterError("GROUP_ID_NOT_FOUND", `group ${to.group} has no committed offsets to copy`);
-  return offsets;
-}
-
-/**
- * The partitions of a group's topics in which it has no offset, as after a topic has grown. That group reads them
- * from their start, but its copy would start at its `from` option.
- */
-function unreadPartitions(all: readonly TopicPartition[], offsets: readonly SeekOffset[]): readonly TopicPartition[] {
-  const [topics, read] = [new Set(offsets.map(({ topic }) => topic)), byPartition(offsets)];
-  return all.filter((item) => topics.has(item.topic) && !read.has(keyOf(item)));
+  return undefined;
 }
 
 async function positionOffsets(

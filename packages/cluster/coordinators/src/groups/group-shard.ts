@@ -7,10 +7,12 @@ import type {
   CommittedOffset,
   ConsumerHeartbeatRequest,
   ConsumerHeartbeatResponse,
+  ExportedGroup,
   FetchedOffset,
   GroupDescription,
   GroupHeartbeatRequest,
   GroupHeartbeatResponse,
+  GroupHistory,
   GroupListing,
   GroupPage,
   GroupSummary,
@@ -34,8 +36,9 @@ import { describeAsClassic, describeAsConsumer, listingOf, summaryOf } from "./c
 import { commitNamedOffsets } from "./decide/commit-named-offsets.ts";
 import { commitOffsets } from "./decide/commit-offsets.ts";
 import type { DecisionContext } from "./decide/context.ts";
+import { addHistory, historyOf } from "./decide/copied-history.ts";
 import { deleteGroup, deleteNamedOffsets, deleteOffsets } from "./decide/delete.ts";
-import { requireMemoryForCommit } from "./decide/growth.ts";
+import { requireMemoryForCommit, requireMemoryToGrow } from "./decide/growth.ts";
 import { withOutputs } from "./decide/output-starts.ts";
 import { superseding } from "./decide/pending-offsets.ts";
 import { evictIfFull } from "./group-admission.ts";
@@ -56,7 +59,7 @@ import { pipelineOf } from "./pipelines.ts";
 import { hasPendingOffsets, listGroups, namedOffsetsOf, offsetsOf } from "./queries.ts";
 import { decode, encode } from "./records/codec.ts";
 import type { GroupRecord, OffsetRecord } from "./records/record.ts";
-import { existingGroup, type Group, Groups, replay } from "./state.ts";
+import { existingGroup, type Group, Groups, groupOrNew, replay } from "./state.ts";
 
 export interface GroupShardOptions
   extends CoordinatorPorts,
@@ -153,8 +156,18 @@ export class GroupShard {
   }
 
   commitOffsets(request: CommitOffsetsRequest, transaction?: CommitTransaction): Promise<readonly Outcome<void>[]> {
+    const { groupId, member, history, user } = request;
     const decide = (groups: Groups) => commitOffsets(groups, request, this.#context());
-    return this.#commit(request.groupId, transaction, decide, request.user);
+    const isCopy = history !== undefined && member === undefined && transaction === undefined;
+    if (isCopy) return this.#commitCopy(groupId, history, decide, user);
+    return this.#commit(groupId, transaction, decide, user);
+  }
+
+  exportGroup(groupId: string): Promise<ExportedGroup> {
+    return this.#store.read((groups) => ({
+      offsets: offsetsOf(groups.get(groupId), this.#options.topics),
+      history: historyOf(groups.get(groupId), this.#context()),
+    }));
   }
 
   async fetchOffsets(
@@ -333,6 +346,26 @@ export class GroupShard {
         user,
       );
       return decision;
+    });
+  }
+
+  /** Stores another group's offsets and history together. */
+  async #commitCopy(
+    groupId: string,
+    history: GroupHistory,
+    decide: (groups: Groups) => Decision<OffsetRecord, Outcome<void>[]>,
+    user: string | undefined,
+  ): Promise<Outcome<void>[]> {
+    const { memory, topics } = this.#options;
+    evictIfFull(this.#store, groupId, topics);
+    return this.#store.execute((groups) => {
+      const { records, response } = decide(groups);
+      const group = groupOrNew(groups, groupId);
+      const added = addHistory(group, history, this.#context());
+      requireMemoryForCommit(memory, groups.get(groupId), records, false, user);
+      if (added.length > 0) requireMemoryToGrow(memory, groupId, "a copied history");
+      const commits = records.map((record) => withOutputs(group, record));
+      return { records: [...added, ...superseding(group, commits)], response };
     });
   }
 

@@ -1,12 +1,13 @@
 // The changes that a mirror makes to the offsets in one group shard, also while their groups have members.
 // They bypass the memory budget, since a group without offsets skips records after a forced promotion.
 
-import type { GroupRewind, NamedOffset, NamedPartition, Outcome } from "@varve/api";
+import type { GroupHistory, GroupRewind, NamedOffset, NamedPartition, Outcome } from "@varve/api";
 import { type Clock, forEachInSlices } from "@varve/runtime";
 import type { Decision, ReplicatedState } from "../shard/index.ts";
 import type { ClassicGroup } from "./classic/classic-group.ts";
 import { commitAsOutsider, commitUnfenced, commitUnreadOffsets } from "./decide/commit-mirrored-offsets.ts";
 import type { DecisionContext } from "./decide/context.ts";
+import { addHistory } from "./decide/copied-history.ts";
 import {
   inputsToRewind,
   type OffsetRewind,
@@ -14,8 +15,9 @@ import {
   redriveGroupsIn,
   rewoundOffsets,
 } from "./decide/rewind-offsets.ts";
+import { evictIfFull } from "./group-admission.ts";
 import type { GroupRecord, OffsetRecord } from "./records/record.ts";
-import type { Group, Groups } from "./state.ts";
+import { type Group, type Groups, groupOrNew } from "./state.ts";
 
 /** The offsets in one commit of a rewind. With its outputs, each can take 3 KB of the batch. */
 const rewoundOffsetsMax = 500;
@@ -50,6 +52,13 @@ export class MirrorCommits {
     return this.#shard.commit(groupId, (groups) =>
       commitUnreadOffsets(groups, groupId, offsets, this.#shard.context()),
     );
+  }
+
+  async addHistory(groupId: string, history: GroupHistory): Promise<void> {
+    const { store, topics } = this.#shard;
+    evictIfFull(store, groupId, topics);
+    const records = addHistory(groupOrNew(store.state, groupId), history, this.#shard.context());
+    if (records.length > 0) await store.execute(() => ({ records, response: undefined }));
   }
 
   /** Removes the group's members, and commits before they can join again. They then continue at these offsets. */

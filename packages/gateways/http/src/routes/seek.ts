@@ -76,6 +76,7 @@ export function seekRoute(app: App, { gateway }: AppContext): void {
       requested,
       offset,
     }));
-    return { ...plan, applied: !body.dryRun, partitions };
+    const { groupId, isNewGroup, memberCount } = plan;
+    return { groupId, isNewGroup, memberCount, applied: !body.dryRun, partitions };
   });
 }

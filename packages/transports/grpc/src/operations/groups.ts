@@ -32,6 +32,7 @@ export const groupOperations: Operations<UnaryGroupApi> = defineOperations<Unary
       bounds: { topics: groupTopicsMax },
       result: "offsets",
     },
+    exportGroup: { route: "coordinator", request: ["groupId"], result: "*" },
     deleteOffsets: {
       route: "coordinator",
       request: {

@@ -102,8 +102,9 @@ return {
 
 export interface GroupService {
   readonly findCoordinator: Rpc<ValueCodec<FindCoordinatorRequestInput, FindCoordinatorRequest, never>, ValueCodec<FindCoordinatorResponseInput, FindCoordinatorResponse, never>>;
-  readonly commitOffsets: Rpc<ValueCodec<CommitOffsetsRequestInput, CommitOffsetsRequest, "offsets" | "redriveTargets">, ValueCodec<CommitOffsetsResponseInput, CommitOffsetsResponse, "results">>;
+  readonly commitOffsets: Rpc<ValueCodec<CommitOffsetsRequestInput, CommitOffsetsRequest, "offsets" | "redriveTargets" | "topics">, ValueCodec<CommitOffsetsResponseInput, CommitOffsetsResponse, "results">>;
   readonly fetchOffsets: Rpc<ValueCodec<FetchOffsetsRequestInput, FetchOffsetsRequest, "topics" | "partitions">, ValueCodec<FetchOffsetsResponseInput, FetchOffsetsResponse, "offsets">>;
+  readonly exportGroup: Rpc<ValueCodec<ExportGroupRequestInput, ExportGroupRequest, never>, ValueCodec<ExportGroupResponseInput, ExportGroupResponse, "offsets" | "topics">>;
   readonly deleteOffsets: Rpc<ValueCodec<DeleteOffsetsRequestInput, DeleteOffsetsRequest, "topics" | "partitions">, ValueCodec<DeleteOffsetsResponseInput, DeleteOffsetsResponse, never>>;
   readonly listGroups: Rpc<ValueCodec<ListGroupsRequestInput, ListGroupsRequest, never>, ValueCodec<ListGroupsResponseInput, ListGroupsResponse, "groups" | "inputs">>;
   readonly describeGroup: Rpc<ValueCodec<DescribeGroupRequestInput, DescribeGroupRequest, never>, ValueCodec<DescribeGroupResponseInput, DescribeGroupResponse, "members" | "rebalances" | "assigned" | "revoking" | "target" | "topicNames" | "partitions" | "inputs">>;
@@ -114,6 +115,7 @@ return {
   findCoordinator: rpc(proto.groupMethods.FindCoordinator, toFindCoordinatorRequest, fromFindCoordinatorRequest, toFindCoordinatorResponse, fromFindCoordinatorResponse),
   commitOffsets: rpc(proto.groupMethods.CommitOffsets, toCommitOffsetsRequest, fromCommitOffsetsRequest, toCommitOffsetsResponse, fromCommitOffsetsResponse),
   fetchOffsets: rpc(proto.groupMethods.FetchOffsets, toFetchOffsetsRequest, fromFetchOffsetsRequest, toFetchOffsetsResponse, fromFetchOffsetsResponse),
+  exportGroup: rpc(proto.groupMethods.ExportGroup, toExportGroupRequest, fromExportGroupRequest, toExportGroupResponse, fromExportGroupResponse),
   deleteOffsets: rpc(proto.groupMethods.DeleteOffsets, toDeleteOffsetsRequest, fromDeleteOffsetsRequest, toDeleteOffsetsResponse, fromDeleteOffsetsResponse),
   listGroups: rpc(proto.groupMethods.ListGroups, toListGroupsRequest, fromListGroupsRequest, toListGroupsResponse, fromListGroupsResponse),
   describeGroup: rpc(proto.groupMethods.DescribeGroup, toDescribeGroupRequest, fromDescribeGroupRequest, toDescribeGroupResponse, fromDescribeGroupResponse),
@@ -124,7 +126,7 @@ return {
 export interface TransactionService {
   readonly findTransactionCoordinator: Rpc<ValueCodec<FindTransactionCoordinatorRequestInput, FindTransactionCoordinatorRequest, never>, ValueCodec<FindTransactionCoordinatorResponseInput, FindTransactionCoordinatorResponse, never>>;
   readonly initTransactions: Rpc<ValueCodec<InitTransactionsRequestInput, InitTransactionsRequest, never>, ValueCodec<InitTransactionsResponseInput, InitTransactionsResponse, never>>;
-  readonly commitOffsetsInTransaction: Rpc<ValueCodec<CommitOffsetsInTransactionRequestInput, CommitOffsetsInTransactionRequest, "offsets" | "redriveTargets">, ValueCodec<CommitOffsetsInTransactionResponseInput, CommitOffsetsInTransactionResponse, "results">>;
+  readonly commitOffsetsInTransaction: Rpc<ValueCodec<CommitOffsetsInTransactionRequestInput, CommitOffsetsInTransactionRequest, "offsets" | "redriveTargets" | "topics">, ValueCodec<CommitOffsetsInTransactionResponseInput, CommitOffsetsInTransactionResponse, "results">>;
   readonly endTransaction: Rpc<ValueCodec<EndTransactionRequestInput, EndTransactionRequest, never>, ValueCodec<EndTransactionResponseInput, EndTransactionResponse, never>>;
   readonly listTransactions: Rpc<ValueCodec<ListTransactionsRequestInput, ListTransactionsRequest, never>, ValueCodec<ListTransactionsResponseInput, ListTransactionsResponse, "transactions">>;
   readonly describeTransaction: Rpc<ValueCodec<DescribeTransactionRequestInput, DescribeTransactionRequest, never>, ValueCodec<DescribeTransactionResponseInput, DescribeTransactionResponse, "partitions">>;
@@ -353,7 +355,7 @@ export interface ClusterService {
   readonly describeMirrors: Rpc<ValueCodec<DescribeMirrorsRequestInput, DescribeMirrorsRequest, never>, ValueCodec<DescribeMirrorsResponseInput, DescribeMirrorsResponse, "mirrors" | "topics" | "problems" | "warnings" | "missingSchemas">>;
   readonly promoteMirror: Rpc<ValueCodec<PromoteMirrorRequestInput, PromoteMirrorRequest, never>, ValueCodec<PromoteMirrorResponseInput, PromoteMirrorResponse, never>>;
   readonly pollMirror: Rpc<ValueCodec<PollMirrorRequestInput, PollMirrorRequest, "limits">, ValueCodec<PollMirrorResponseInput, PollMirrorResponse, "reports">>;
-  readonly storeMirroredOffsets: Rpc<ValueCodec<StoreMirroredOffsetsRequestInput, StoreMirroredOffsetsRequest, "groups" | "offsets">, ValueCodec<StoreMirroredOffsetsResponseInput, StoreMirroredOffsetsResponse, "activeGroups">>;
+  readonly storeMirroredOffsets: Rpc<ValueCodec<StoreMirroredOffsetsRequestInput, StoreMirroredOffsetsRequest, "groups" | "offsets" | "topics">, ValueCodec<StoreMirroredOffsetsResponseInput, StoreMirroredOffsetsResponse, "activeGroups">>;
   readonly rewindGroups: Rpc<ValueCodec<RewindGroupsRequestInput, RewindGroupsRequest, "shards" | "sourceRedrives" | "abortedWriters">, ValueCodec<RewindGroupsResponseInput, RewindGroupsResponse, "redriveGroups">>;
 }
 export function clusterService(): ClusterService {
@@ -3698,6 +3700,7 @@ export type CommitOffsetsRequest = {
   readonly offsets: readonly OffsetCommit[];
   readonly sequence: number | undefined;
   readonly redriveTargets?: readonly RedriveTarget[];
+  readonly history?: GroupHistory;
 };
 export type CommitOffsetsRequestInput = {
   readonly groupId?: string | undefined;
@@ -3705,6 +3708,7 @@ export type CommitOffsetsRequestInput = {
   readonly offsets?: readonly OffsetCommitInput[] | undefined;
   readonly sequence?: number | undefined;
   readonly redriveTargets?: readonly RedriveTargetInput[] | undefined;
+  readonly history?: GroupHistoryInput | undefined;
 };
 export function toCommitOffsetsRequest(message: contract.CommitOffsetsRequest, bounds: Bounds): CommitOffsetsRequest {
 return {
@@ -3713,6 +3717,7 @@ return {
   offsets: withinBound(message.offsets, "offsets", bounds.offsets).map((item) => toOffsetCommit(item, bounds)),
   sequence: message.sequence != null ? toSafeInteger(message.sequence, "sequence") : undefined,
   ...(message.redriveTargets.length > 0 && { redriveTargets: withinBound(message.redriveTargets, "redrive_targets", bounds.redriveTargets).map((item) => toRedriveTarget(item, bounds)) }),
+  ...(message.history != null && { history: toGroupHistory(message.history, bounds) }),
 };
 }
 export function fromCommitOffsetsRequest(value: CommitOffsetsRequestInput): contract.CommitOffsetsRequestInput {
@@ -3722,6 +3727,7 @@ return {
   offsets: value.offsets === undefined ? undefined : value.offsets.map((item) => fromOffsetCommit(item)),
   sequence: value.sequence,
   redriveTargets: value.redriveTargets === undefined ? undefined : value.redriveTargets.map((item) => fromRedriveTarget(item)),
+  history: value.history === undefined ? undefined : fromGroupHistory(value.history),
 };
 }
 
@@ -3797,6 +3803,52 @@ return {
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   leaderEpoch: value.leaderEpoch,
   endOffset: value.endOffset,
+};
+}
+
+export type GroupHistory = {
+  readonly topics: readonly KnownTopic[];
+  readonly topicPattern: string | undefined;
+};
+export type GroupHistoryInput = {
+  readonly topics?: readonly KnownTopicInput[] | undefined;
+  readonly topicPattern?: string | undefined;
+};
+export function toGroupHistory(message: contract.GroupHistory, bounds: Bounds): GroupHistory {
+return {
+  topics: withinBound(message.topics, "topics", bounds.topics).map((item) => toKnownTopic(item, bounds)),
+  topicPattern: message.topicPattern != null ? message.topicPattern : undefined,
+};
+}
+export function fromGroupHistory(value: GroupHistoryInput): contract.GroupHistoryInput {
+return {
+  topics: value.topics === undefined ? undefined : value.topics.map((item) => fromKnownTopic(item)),
+  topicPattern: value.topicPattern,
+};
+}
+
+export type KnownTopic = {
+  readonly topicId: TopicId;
+  readonly topicName: string;
+  readonly firstAddedPartition: number;
+};
+export type KnownTopicInput = {
+  readonly topicId?: TopicId | undefined;
+  readonly topicName?: string | undefined;
+  readonly firstAddedPartition?: number | undefined;
+};
+export function toKnownTopic(message: contract.KnownTopic, _bounds: Bounds): KnownTopic {
+return {
+  topicId: toTopicId(message.topicId, "topic_id"),
+  topicName: message.topicName,
+  firstAddedPartition: atLeast(0, message.firstAddedPartition, "first_added_partition"),
+};
+}
+export function fromKnownTopic(value: KnownTopicInput): contract.KnownTopicInput {
+return {
+  topicId: value.topicId === undefined ? undefined : uuidFromText(value.topicId),
+  topicName: value.topicName,
+  firstAddedPartition: value.firstAddedPartition,
 };
 }
 
@@ -3902,6 +3954,44 @@ export function fromTopicPartitions(value: TopicPartitionsInput): contract.Topic
 return {
   topicId: value.topicId === undefined ? undefined : uuidFromText(value.topicId),
   partitions: value.partitions,
+};
+}
+
+export type ExportGroupResponse = {
+  readonly offsets: readonly CommittedOffset[];
+  readonly history: GroupHistory | undefined;
+};
+export type ExportGroupResponseInput = {
+  readonly offsets?: readonly CommittedOffsetInput[] | undefined;
+  readonly history?: GroupHistoryInput | undefined;
+};
+export function toExportGroupResponse(message: contract.ExportGroupResponse, bounds: Bounds): ExportGroupResponse {
+return {
+  offsets: withinBound(message.offsets, "offsets", bounds.offsets).map((item) => toCommittedOffset(item, bounds)),
+  history: message.history != null ? toGroupHistory(message.history, bounds) : undefined,
+};
+}
+export function fromExportGroupResponse(value: ExportGroupResponseInput): contract.ExportGroupResponseInput {
+return {
+  offsets: value.offsets === undefined ? undefined : value.offsets.map((item) => fromCommittedOffset(item)),
+  history: value.history === undefined ? undefined : fromGroupHistory(value.history),
+};
+}
+
+export type ExportGroupRequest = {
+  readonly groupId: string;
+};
+export type ExportGroupRequestInput = {
+  readonly groupId?: string | undefined;
+};
+export function toExportGroupRequest(message: contract.ExportGroupRequest, _bounds: Bounds): ExportGroupRequest {
+return {
+  groupId: message.groupId,
+};
+}
+export function fromExportGroupRequest(value: ExportGroupRequestInput): contract.ExportGroupRequestInput {
+return {
+  groupId: value.groupId,
 };
 }
 
@@ -11144,21 +11234,25 @@ return {
 export type MirroredGroup = {
   readonly groupId: string;
   readonly offsets: readonly MirroredOffset[];
+  readonly history?: GroupHistory;
 };
 export type MirroredGroupInput = {
   readonly groupId?: string | undefined;
   readonly offsets?: readonly MirroredOffsetInput[] | undefined;
+  readonly history?: GroupHistoryInput | undefined;
 };
 export function toMirroredGroup(message: contract.MirroredGroup, bounds: Bounds): MirroredGroup {
 return {
   groupId: message.groupId,
   offsets: withinBound(message.offsets, "offsets", bounds.offsets).map((item) => toMirroredOffset(item, bounds)),
+  ...(message.history != null && { history: toGroupHistory(message.history, bounds) }),
 };
 }
 export function fromMirroredGroup(value: MirroredGroupInput): contract.MirroredGroupInput {
 return {
   groupId: value.groupId,
   offsets: value.offsets === undefined ? undefined : value.offsets.map((item) => fromMirroredOffset(item)),
+  history: value.history === undefined ? undefined : fromGroupHistory(value.history),
 };
 }
 

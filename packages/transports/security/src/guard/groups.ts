@@ -5,6 +5,7 @@ import {
   type CommitOffsetsRequest,
   type CoordinatorApi,
   type GroupDescription,
+  type GroupHistory,
   type GroupSummary,
   joinEpoch,
   type TopicPartitions,
@@ -22,6 +23,8 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
   const visible = <Topic extends TopicPartitions>(assigned: readonly Topic[]) =>
     assigned.filter(({ topicId }) => topics.isIdVisible(topicId));
   const isNameVisible = ({ topicName }: { readonly topicName: string }) => topics.isVisible(topicName);
+  const visibleHistory = (history: GroupHistory | undefined) =>
+    history && { ...history, topics: history.topics.filter(isNameVisible) };
   const mayRead = ({ topicName: name }: { readonly topicName: string }) => topics.check("read", { name });
 
   function requireMember(groupId: string, topicNames: readonly string[] = []): void {
@@ -42,7 +45,7 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
       caller,
       "set-offsets",
       request.groupId,
-      groups.commitOffsets({ ...request, user: caller.user }, signal),
+      groups.commitOffsets({ ...request, history: visibleHistory(request.history), user: caller.user }, signal),
     );
   }
 
@@ -125,6 +128,11 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
       for (const { topicId } of wanted ?? [])
         if (!topics.isIdVisible(topicId)) throwIfFailed(topics.check("describe", { topicId }));
       return (await groups.fetchOffsets(groupId, wanted, signal)).filter(isNameVisible);
+    },
+    async exportGroup(groupId, signal) {
+      requireGroup("describe", groupId);
+      const { offsets, history } = await groups.exportGroup(groupId, signal);
+      return { offsets: offsets.filter(isNameVisible), history: visibleHistory(history) };
     },
     async fetchNamedOffsets(groupId, signal) {
       requireGroup("describe", groupId);

@@ -126,8 +126,12 @@ export function expireOffsets(
     group,
     ({ id, commitTimeMs }) => topics.get(id.topicId) === undefined || (isAbandoned(id.topicId) && isOld(commitTimeMs)),
   );
+  // A copy of a group has topics, but no rebalances.
   const isUnused =
-    isEmpty(group) && expired.length === group.offsets.size && isOld(group.metadata?.rebalances.at(-1)?.timeMs);
+    isEmpty(group) &&
+    expired.length === group.offsets.size &&
+    isOld(group.metadata?.rebalances.at(-1)?.timeMs) &&
+    [...group.topics.values()].every((topic) => isOld(topic.unsubscribedAtMs));
   const records = isUnused ? deleteGroup(group) : [...expired, ...forgetTopics(group, isAbandoned)];
   return { records, dueMs };
 }

@@ -1,6 +1,5 @@
 // Tracks which topics a group subscribes to, and how they have changed since its last rebalance.
 
-import type { MemberSettings } from "@varve/api";
 import type { TopicId } from "@varve/model";
 import { groupTopicsMax } from "../limits.ts";
 import type { GroupTopic } from "../records/record.ts";
@@ -29,7 +28,7 @@ export function isSubscribed(topic: GroupTopic | undefined): boolean {
 }
 
 /** The group's topics once it has `members`. Unchanged entries keep their identity. */
-export function nextTopics(group: Group, members: Iterable<MemberSettings>, context: DecisionContext): GroupTopic[] {
+export function nextTopics(group: Group, members: Iterable<Subscription>, context: DecisionContext): GroupTopic[] {
   const wanted = topicIdsOf(members, context);
   const wantedBefore = topicIdsOf(
     [...group.members.values(), { topicNames: [], topicPattern: group.metadata?.lastPattern }],
