@@ -1,13 +1,7 @@
 // Decides which topics a restore creates, with which names, settings and epochs.
 
 import type { ExportedTopic, MetadataExport, RestoredTopicSpec } from "@varve/api";
-import {
-  ClusterError,
-  isManagedTopicKey,
-  isPromotionKey,
-  parseTopicConfig,
-  throttledReplicasTable,
-} from "@varve/model";
+import { ClusterError, isHistoryKey, isManagedTopicKey, parseTopicConfig, throttledReplicasTable } from "@varve/model";
 import { murmur2 } from "@varve/record";
 import { type Gap, gapsOf, lossWarnings, type PartitionLoss, stateConsequences } from "./losses.ts";
 import type { BackedUpTopic, Manifest } from "./manifest.ts";
@@ -136,7 +130,7 @@ function specOf(
   options: PlanOptions,
 ): RestoredTopicSpec {
   // Throttle lists name the other cluster's brokers, and a backup holds no mirror.
-  const isDropped = (key: string) => key in throttledReplicasTable || (isManagedTopicKey(key) && !isPromotionKey(key));
+  const isDropped = (key: string) => key in throttledReplicasTable || (isManagedTopicKey(key) && !isHistoryKey(key));
   const own = [...source.config].filter(([key]) => !isDropped(key));
   const overrides = isInternalTopic(source) ? [] : Object.entries(options.config ?? {});
   return {

@@ -163,6 +163,8 @@ export const featureLevels = {
   erasedSchemaPages: 8,
   /** The catalog stores the limits that its tables declare. */
   tableLimits: 8,
+  /** The topic setting `restore.origins`. */
+  restoreOrigins: 8,
 } as const;
 
 /** The run-time settings that a node does not know below a level. */
@@ -225,6 +227,7 @@ const configGates: readonly ConfigGate[] = [
     { level: featureLevels.moveThrottles, key, longerThan: configValueLengthMax },
     { level: featureLevels.kafkaAdmin, key },
   ]),
+  { level: featureLevels.restoreOrigins, key: "restore.origins" },
   { level: featureLevels.mirroredPipelines, key: "mirror.staged.since" },
   ...Object.keys(managedTopicConfigTable).map((key) => ({ level: featureLevels.mirrors, key })),
   { level: featureLevels.defaultSizeLimits, key: "retention.bytes.default" },

@@ -13,10 +13,13 @@ import {
   ClusterError,
   countNodes,
   epochMargin,
+  featureLevels,
+  formatRestoreOrigins,
+  isHistoryKey,
   isManagedTopicKey,
-  isPromotionKey,
   kafkaCopyTopicId,
   type MirrorConfig,
+  parseRestoreOrigins,
   parseStagedEpochs,
   type TopicId,
   throttledReplicasTable,
@@ -89,7 +92,7 @@ export function followTopic(
   if (leaderEpochs.some((epoch) => epoch > sourceEpochMax))
     throw new ClusterError("INVALID_REQUEST", `${name} has a leader epoch above ${sourceEpochMax} in the source`);
   const promotedEpoch = Math.min(sourceEpochMax, Math.max(0, Math.trunc(Number(spec.config.get(promotedKey))) || 0));
-  const config = new Map([...spec.config].filter(([key]) => !isPromotionKey(key)));
+  const config = new Map([...spec.config].filter(([key]) => !isHistoryKey(key)));
   const draft = new Draft(image);
   const existing = topicByName(image, name);
   if (existing === undefined) draft.add(newTopic(image, mirror, { ...spec, config }, placement));
@@ -98,11 +101,14 @@ export function followTopic(
   const isOwn = (key: string) => isManagedTopicKey(key) || key in throttledReplicasTable;
   const unset = [...configTexts.keys()].filter((key) => !config.has(key) && !isOwn(key));
   draft.add(configChanges(draft.image, draft.image.topics.get(topicId)!, checkTopicConfig(name, config), unset));
+  const hasOrigins = image.featureLevel >= featureLevels.restoreOrigins;
   draft.setTopicKeys(topicId, {
     "mirror.name": mirror.name,
     "mirror.source.id": spec.topicId,
     [promotedKey]: promotedEpoch === 0 ? undefined : String(promotedEpoch),
     "mirror.staged.since": parseStagedEpochs(spec.config.get("mirror.staged.since")).join() || undefined,
+    "restore.origins":
+      formatRestoreOrigins(hasOrigins ? parseRestoreOrigins(spec.config.get("restore.origins")) : []) || undefined,
   });
   if (leaderEpochs.length > partitions.size) {
     const request = { topicName: name, partitionCount: leaderEpochs.length, validateOnly: false };

@@ -17,9 +17,11 @@ import {
   ClusterError,
   catalogTopicName,
   featureLevels,
+  formatRestoreOrigins,
   holdsKafkaTransactions,
-  isPromotionKey,
+  isHistoryKey,
   kafkaCopyTopicId,
+  parseRestoreOrigins,
   parseTopicConfig,
   printValue,
   quotaEntityKey,
@@ -32,6 +34,7 @@ import { createTopics } from "./create-topics.ts";
 import type { Decision } from "./decision.ts";
 import { successorEpoch } from "./successor-epoch.ts";
 
+const originsKey = "restore.origins";
 const restoreKey = "restore.id";
 const promotedKey = "mirror.promoted.epoch";
 /** Leaves half of the epochs to later elections. */
@@ -114,7 +117,9 @@ function newTopics(image: MetadataImage, request: MetadataRestore, freshIds: rea
     throw new ClusterError("INVALID_REQUEST", "a topic has no restore id");
   if (request.topics.some(({ leaderEpochs }) => leaderEpochs.some((epoch) => epoch > firstEpochMax)))
     throw new ClusterError("INVALID_REQUEST", `a partition starts above leader epoch ${firstEpochMax}`);
-  const specs = request.topics.filter((spec) => !isBegun(image, spec)).map((spec) => raiseEpochs(image, spec));
+  const specs = request.topics
+    .filter((spec) => !isBegun(image, spec))
+    .map((spec) => withOrigins(image, raiseEpochs(image, spec), request.keepsTopicIds));
   const topicIds = specs.map(({ topicId }, at) => {
     if (request.keepsTopicIds) return topicId;
     return holdsKafkaTransactions(topicId) ? kafkaCopyTopicId(freshIds[at]!) : freshIds[at]!;
@@ -142,7 +147,7 @@ function newTopics(image: MetadataImage, request: MetadataRestore, freshIds: rea
     if (record.kind !== "topic") return [record];
     const { topicId } = record;
     const { restoreId, config } = byId.get(topicId)!;
-    const managed = [[restoreKey, restoreId], ...[...config].filter(([key]) => isPromotionKey(key))] as const;
+    const managed = [[restoreKey, restoreId], ...[...config].filter(([key]) => isHistoryKey(key))] as const;
     return [record, ...managed.map(([key, value]) => ({ kind: "topic-config", topicId, key, value }) as const)];
   });
 }
@@ -158,14 +163,24 @@ function raiseEpochs(image: MetadataImage, spec: RestoredTopicSpec): RestoredTop
   return { ...spec, config, leaderEpochs: spec.leaderEpochs.map(() => epoch) };
 }
 
+/** A topic that gets a new id names its old one, by which a pipeline recognizes the records that it has counted. */
+function withOrigins({ featureLevel }: MetadataImage, spec: RestoredTopicSpec, keepsId: boolean): RestoredTopicSpec {
+  const config = new Map(spec.config);
+  const origins = parseRestoreOrigins(config.get(originsKey));
+  if (!keepsId) origins.push({ topicId: spec.topicId, epoch: spec.leaderEpochs[0] ?? 0 });
+  if (origins.length === 0 || featureLevel < featureLevels.restoreOrigins) config.delete(originsKey);
+  else config.set(originsKey, formatRestoreOrigins(origins));
+  return { ...spec, config };
+}
+
 /** A default that this cluster does not share becomes an override. */
 function configOf({ topicDefaults }: MetadataImage, { config, inherited }: RestoredTopicSpec): Map<string, string> {
   const isShared = (key: string, text: string) =>
     Object.hasOwn(topicDefaults, key) && printValue(topicDefaults[key as TopicConfigKey]) === text;
   const all = new Map([...[...inherited].filter(([key, text]) => !isShared(key, text)), ...config]);
-  const promoted = parseTopicConfig(new Map([...all].filter(([key]) => isPromotionKey(key))));
+  const promoted = parseTopicConfig(new Map([...all].filter(([key]) => isHistoryKey(key))));
   if ("problems" in promoted) throw new ClusterError("INVALID_CONFIG", promoted.problems.join("; "));
-  return new Map([...all].filter(([key]) => !isPromotionKey(key)));
+  return new Map([...all].filter(([key]) => !isHistoryKey(key)));
 }
 
 function notInBackups(what: string): ClusterError {

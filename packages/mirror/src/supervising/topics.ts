@@ -13,8 +13,8 @@ import {
 import {
   featureLevels,
   internalTopicNames,
+  isHistoryKey,
   isManagedTopicKey,
-  isPromotionKey,
   type MirrorConfig,
   parseTopicConfig,
   printValue,
@@ -114,6 +114,7 @@ export async function specsOf(
       else {
         const config = localConfig(outcome.value, found.dropped);
         if (host.metadata.image.featureLevel < featureLevels.mirroredPipelines) config.delete("mirror.staged.since");
+        if (host.metadata.image.featureLevel < featureLevels.restoreOrigins) config.delete("restore.origins");
         found.specs.push({ topicId, name, config, leaderEpochs });
       }
     }
@@ -190,7 +191,7 @@ function hasConfigOf(local: TopicImage | undefined, { config }: MirroredTopicSpe
  * source's brokers. Nor is tiering, since a mirror keeps its records on disk.
  */
 function isCopied(key: string): boolean {
-  if (isManagedTopicKey(key)) return isPromotionKey(key);
+  if (isManagedTopicKey(key)) return isHistoryKey(key);
   return !(key in throttledReplicasTable) && !/^(remote|local\.retention)\./.test(key);
 }
 

@@ -10,6 +10,13 @@ export const managedTopicConfigTable = {
     about:
       "Only `varve backup restore` sets it. Until that ends, the topic is closed to clients and keeps all its records on disk.",
   },
+  "restore.origins": {
+    type: "text",
+    default: "",
+    restart: false,
+    about:
+      "Only `varve backup restore --topic` sets it, as a list of `TOPIC_ID@EPOCH`. Batches with a lower leader epoch had the same offsets in that topic.",
+  },
   "mirror.name": {
     type: "text",
     default: "",
@@ -46,14 +53,36 @@ export const managedTopicConfigTable = {
 } as const;
 managedTopicConfigTable satisfies Table;
 
-/** Whether a managed setting describes the topic's past promotions, so that mirrors and backups copy it. */
-export function isPromotionKey(key: string): boolean {
-  return key === "mirror.promoted.epoch" || key === "mirror.staged.since";
+/** Whether a managed setting describes the topic's past promotions and restores, so that mirrors and backups copy it. */
+export function isHistoryKey(key: string): boolean {
+  return key === "mirror.promoted.epoch" || key === "mirror.staged.since" || key === "restore.origins";
 }
 
 /** Parses `mirror.staged.since`. @returns the epochs, oldest first. */
 export function parseStagedEpochs(text = ""): number[] {
   return /^\d+(,\d+)*$/.test(text) ? text.split(",").map(Number) : [];
+}
+
+/** A topic from whose backup another was restored under a new id. */
+export interface RestoreOrigin {
+  readonly topicId: string;
+  /** The first leader epoch after the restore. Records of a lower one had the same offsets in `topicId`. */
+  readonly epoch: number;
+}
+
+const restoreOriginsMax = 8;
+
+/** Parses `restore.origins`. @returns the latest few, oldest first. */
+export function parseRestoreOrigins(text = ""): RestoreOrigin[] {
+  const matches = [...text.matchAll(/([\w-]{1,36})@(\d{1,10})/g)].slice(-restoreOriginsMax);
+  return matches.map(([, topicId, epoch]) => ({ topicId: topicId!, epoch: Number(epoch) }));
+}
+
+export function formatRestoreOrigins(origins: readonly RestoreOrigin[]): string {
+  return origins
+    .slice(-restoreOriginsMax)
+    .map(({ topicId, epoch }) => `${topicId}@${epoch}`)
+    .join();
 }
 
 export function isManagedTopicKey(key: string): boolean {
@@ -62,6 +91,7 @@ export function isManagedTopicKey(key: string): boolean {
 
 /** Why a client cannot set or unset a managed key. */
 export function managedKeyProblem(key: string): string {
+  if (key === "restore.origins") return "only `varve backup restore` changes restore.origins";
   return key === "restore.id"
     ? "only `varve backup restore` changes restore.id; repeat it to finish, or delete the topic"
     : `only \`varve mirror\` changes ${key}`;

@@ -77,7 +77,7 @@ function attach(
     assignor: assignorOf(given, topics),
   };
   if (topics.repartition !== undefined) checkRepartition(options, topics);
-  const processor = new Processor(context, options, reader, topics, operator, warnOnce);
+  const processor = new Processor(context, options, reader, topics, operator, host);
   const extension: PipelineExtension = {
     ownTopics: [topics.repartition ?? topics.lockTopic ?? []].flat(),
     lockTopic: topics.lockTopic,

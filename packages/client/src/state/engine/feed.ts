@@ -346,7 +346,7 @@ export class StateFeed implements Feed {
         if (this.#mustWait(task, input, record.offset)) return false;
         state?.save();
       }
-      processor.selectRecord(task, input.partition, queued);
+      processor.selectRecord(task, input, queued);
       this.inHand = record;
       let outcome: AttemptResult;
       try {

@@ -1,6 +1,6 @@
 // The fetched records of one input partition that wait for their task.
 
-import type { Offset } from "@varve/model";
+import type { Offset, RestoreOrigin } from "@varve/model";
 import { consumerBounds } from "../../base/options/options.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { ConsumedBatch } from "../../log/consumer/consumed-batch.ts";
@@ -51,6 +51,8 @@ export class InputQueue {
   progress: Progress | undefined;
   /** The parsed metadata of the partition's committed offset. */
   note: OffsetNote;
+  /** For a partition that is being repartitioned: the topics that it was restored from, oldest first. */
+  origins: readonly RestoreOrigin[] = [];
   readonly #member: Member;
   #batches: ConsumedBatch[] = [];
   #bytes = 0;

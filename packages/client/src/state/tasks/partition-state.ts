@@ -42,6 +42,8 @@ export interface StateHeader extends EventClock {
    * have been applied to this state.
    */
   readonly offsets: Record<string, number>;
+  /** By the id of an input topic: what identifies its records if they come back in a recreated topic. */
+  samples?: Record<string, InputSample> | undefined;
   /**
    * For a stream-table join: identifies the latest scan of the table's topic from its start. The topic
    * is scanned again if the join may have missed a tombstone.
@@ -77,6 +79,16 @@ export interface StateHeader extends EventClock {
   entries: number;
   /** The total length of the state's keys and values, in UTF-16 units. */
   size: number;
+}
+
+export interface InputSample {
+  readonly topic: string;
+  /** By partition: the timestamp of the first record that was applied, and a hash of its key and value. */
+  readonly firsts: Record<number, readonly [timestamp: number, hash: number]>;
+  /** The highest timestamp of the records that were applied. */
+  newestMs: number;
+  /** The highest `newestMs` of the earlier topics of this name. Only records up to this time can be their copies. */
+  readonly replacedMs: number | undefined;
 }
 
 /** State values that stay parsed until the transaction ends, to avoid serializing them after each record. */

@@ -1,24 +1,24 @@
 // The handler of a pipeline with state. It repartitions a record or passes it to the operator, and
 // moves stream time with it.
 
-import { ClusterError, type Offset, partitionKey } from "@varve/model";
+import { ClusterError, type Offset } from "@varve/model";
 import { describeValue } from "../../base/errors/describe-value.ts";
 import { rebuildAdvice } from "../../base/errors/state-errors.ts";
 import { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
-import type { OwnedPartition } from "../../log/group/owned-partition.ts";
 import type { PipelineHandler, PipelineOptions } from "../../log/transaction/options.ts";
 import { decodingHandler } from "../../log/typed/handlers.ts";
 import type { TopicReader } from "../../log/typed/topic-reader.ts";
 import { type TypedPipelineTransaction, typedPipelineHandler } from "../../log/typed/transactions.ts";
 import { dueOf, type Entry } from "../stores/entry.ts";
 import { latestOf, leapMsMax, noTime, observe } from "../time/event-clock.ts";
-import type { QueuedRecord } from "./input-queue.ts";
+import type { InputQueue, QueuedRecord } from "./input-queue.ts";
 import { type Redriven, redrivenOf } from "./letter-mark.ts";
 import type { Operator, OperatorHost } from "./operator.ts";
 import { checkKey, keyOf, lateCopyOf, type Original, originalOf, repartitionCopyOf } from "./origin.ts";
 import type { PartitionState, Result } from "./partition-state.ts";
 import { RecordTimes } from "./record-times.ts";
+import { checkCopiedRecord, sourceOf } from "./replaced-input.ts";
 import type { Task } from "./task.ts";
 import type { StateTopics } from "./topics.ts";
 
@@ -50,12 +50,13 @@ export class Processor {
   readonly times: RecordTimes;
   readonly warnOnce: OperatorHost["warnOnce"];
   readonly #context: ClientContext;
+  readonly #host: OperatorHost;
   readonly #applyDecoded: PipelineHandler;
   readonly #decodeAndApply: PipelineHandler;
   readonly #emit: PipelineHandler;
   /** The input partitions and state to which the record or result being handled belongs. */
   #task!: Task;
-  #input!: OwnedPartition;
+  #input!: InputQueue;
   #result: Result | undefined;
   #queued!: QueuedRecord;
   #original: Original | undefined;
@@ -74,7 +75,7 @@ export class Processor {
     reader: TopicReader | undefined,
     topics: StateTopics,
     operator: Operator,
-    warnOnce: OperatorHost["warnOnce"],
+    host: OperatorHost,
   ) {
     const apply = typedPipelineHandler(context, (record, tx) => this.#apply(record, tx));
     this.topics = topics;
@@ -83,14 +84,15 @@ export class Processor {
     this.#context = context;
     this.isTimed = operator.eventTime !== undefined || topics.inputs.length > 1 || topics.lockTopic !== undefined;
     this.times = new RecordTimes(topics, operator, reader);
-    this.warnOnce = warnOnce;
+    this.warnOnce = host.warnOnce;
+    this.#host = host;
     this.#applyDecoded = apply;
     [this.options, this.#decodeAndApply] = decodingHandler(reader, options, apply, options.deadLetter !== undefined);
     this.#emit = typedPipelineHandler(context, (_, tx) => this.#result!.emit(tx));
   }
 
   /** Sets the record that the next call of `handle` processes, with its input partition and state. */
-  selectRecord(task: Task, input: OwnedPartition, queued: QueuedRecord): void {
+  selectRecord(task: Task, input: InputQueue, queued: QueuedRecord): void {
     this.#task = task;
     this.#input = input;
     this.#queued = queued;
@@ -122,6 +124,7 @@ export class Processor {
     if (record.topic === this.topics.repartition && !this.#unwrap(this.#raw, redriven !== undefined)) return undefined;
     if (redriven !== undefined && !this.#acceptsRedriven(redriven)) return undefined;
     const raw = this.#raw;
+    if (redriven === undefined && raw.topic !== this.topics.table) this.#checkCopy();
     if (raw.topic === this.topics.table && (raw.value === null || this.#task.isSource))
       return this.#applyDecoded(raw, tx);
     const { decoded } = this.#queued;
@@ -198,6 +201,14 @@ export class Processor {
     const counted = `${late.count} late record${late.count === 1 ? "" : "s"} so far`;
     const fields = { event: "records.dropped", group: this.topics.id, count: late.count };
     this.#context.warn(`pipeline ${this.topics.id}: ${counted}: ${eventTime!.lateWarning}`, fields);
+  }
+
+  #checkCopy(): void {
+    const { state } = this.#task;
+    if (state === undefined) return;
+    const source = this.#original?.source;
+    const topicId = source === undefined ? this.#input.partition.id.topicId : source.slice(0, source.lastIndexOf("-"));
+    checkCopiedRecord(this.#host, state.header, topicId, this.#raw);
   }
 
   #acceptsRedriven({ isOutdated }: Redriven): boolean {
@@ -291,7 +302,7 @@ export class Processor {
     const key = operator.groupBy === undefined || isRow ? ownKey() : operator.groupBy(record);
     checkKey("the result of groupBy", key, "; to leave records out of an aggregate, use filter");
     const streamMs = topics.lockTopic === undefined ? undefined : this.#task.clock.timeMs;
-    const source = partitionKey(this.#input.id);
+    const source = sourceOf(this.#input, this.#queued.record);
     return tx.send(topics.repartition!, repartitionCopyOf(key, { raw, source, placeMs, streamMs }));
   }
 

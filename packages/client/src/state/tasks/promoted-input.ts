@@ -167,11 +167,23 @@ async function copiedEnd(
   if (promotedEpoch === 0 || entries.some(({ key }) => key === "mirror.name")) return below;
   const stagedEpochs = parseStagedEpochs(entries.find(({ key }) => key === "mirror.staged.since")?.value);
   const [firstOwnEpoch] = [...stagedEpochs, promotedEpoch].slice(-1 - earlierPromotions);
+  return firstOffsetOfEpoch(context, { topic, partition }, { from, below }, firstOwnEpoch!, signal);
+}
+
+/** The first offset in a range whose leader epoch is at least `epoch`, or else `below`. */
+export async function firstOffsetOfEpoch(
+  context: ClientContext,
+  { topic, partition }: Pick<OwnedPartition, "topic" | "partition">,
+  { from, below }: Pick<CheckedRange, "from" | "below">,
+  epoch: number,
+  signal: AbortSignal,
+): Promise<number> {
+  if (from >= below) return below;
   const firstBatchWithOwn = async (start: number, end: number) => {
     const options = { until: { offset: end }, isolation: "read-uncommitted", signal } as const;
     const consumer = new Consumer(context, [{ topic, partition, from: { offset: start } }], options, () => {});
     for await (const batch of consumer.batches())
-      if ((batch.leaderEpoch ?? 0) >= firstOwnEpoch!) return { low: batch.from as number, high: batch.nextOffset - 1 };
+      if ((batch.leaderEpoch ?? 0) >= epoch) return { low: batch.from as number, high: batch.nextOffset - 1 };
     return undefined;
   };
   // A batch tells only the epoch of its last offset, so the first own record is found by bisection.

@@ -12,6 +12,7 @@ import { isSourceNote, parseNote } from "./offset-note.ts";
 import { findOvertakenRecord } from "./overtaken-record.ts";
 import { formatVersions, PartitionState } from "./partition-state.ts";
 import { alignPromotedInput, checkPromotedSources, checkSourceOffset, promotionError } from "./promoted-input.ts";
+import { checkRestoredInput } from "./replaced-input.ts";
 import { restore } from "./restore.ts";
 import { alignMergedTable, alignTable } from "./table-input.ts";
 import { Task } from "./task.ts";
@@ -163,6 +164,8 @@ export class TaskSet {
       if (isPromoted && (note.isDefault || note.changelog !== undefined))
         await checkSourceOffset(member, topics, partition, signal);
     }
+    for (const input of topics.repartition === undefined ? [] : task.inputs)
+      if (input.partition.topic !== topics.table) input.origins = await topics.originsOf(input.partition, signal);
     if (task.inputs[0]!.partition.topic === topics.table) await alignMergedTable(member, topics, task, signal);
   }
 
@@ -207,6 +210,8 @@ export class TaskSet {
       if (topic === topics.table) await alignTable(member, topics, input, state, signal);
       else if (needsAligning) await alignPromotedInput(member, topics, input, state.header, earlierPromotions, signal);
       else this.#checkOffset(input.partition, included, state);
+      if (!state.isNew && topic !== topics.table)
+        await checkRestoredInput(member.context, topics, input.partition, state.header, signal);
       if (!isFirstSincePromotion || topic !== topics.repartition) continue;
       const lost = await findOvertakenRecord(member.context, input.partition, state.header.offsets, signal);
       if (lost !== undefined) throw promotionError(topics, `${input.partition.name} lacks the commit for ${lost}`);

@@ -1,12 +1,13 @@
 // The topics of a pipeline with state: creates its own, and checks that they still fit its inputs.
 
-import { parseStagedEpochs, validateTopicName } from "@varve/model";
+import { parseRestoreOrigins, parseStagedEpochs, type RestoreOrigin, validateTopicName } from "@varve/model";
 import { Backoff } from "@varve/runtime";
 import { invalidConfig, rebuildAdvice, repartitionAdvice, StateError } from "../../base/errors/state-errors.ts";
 import { producerBounds } from "../../base/options/options.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { Admin } from "../../facade/admin.ts";
 import { retryIndefinitely } from "../../log/consumer/locator.ts";
+import type { OwnedPartition } from "../../log/group/owned-partition.ts";
 import { createTopicIfMissing } from "../../log/topic-setup/create-topic.ts";
 import type { TopicSpec } from "../../log/topic-setup/topic-spec.ts";
 import { hasCode } from "../../log/transaction/errors.ts";
@@ -86,6 +87,8 @@ export class StateTopics {
   changelog!: Changelog;
   readonly #context: ClientContext;
   readonly #lateTopic: string | undefined;
+  /** The results of `originsOf`, by topic id. */
+  readonly #origins = new Map<string, readonly RestoreOrigin[]>();
 
   /**
    * Works out which topics a stateful pipeline reads, and the names of its changelog and repartition
@@ -191,6 +194,26 @@ export class StateTopics {
     const lookUp = (name: string) => this.retry(signal, () => this.#context.metadata.resolveAtOnce(name, signal));
     this.sourceCounts = (await Promise.all(this.sources.map(lookUp))).map(({ partitions }) => partitions.length);
     return this.sourceCounts.reduce((sum, count) => sum + count);
+  }
+
+  /**
+   * The topics that an input was restored from, oldest first, except those that are inputs themselves.
+   * Empty if the user may not read the topic's settings.
+   */
+  async originsOf({ id, topic }: OwnedPartition, signal: AbortSignal): Promise<readonly RestoreOrigin[]> {
+    const known = this.#origins.get(id.topicId);
+    if (known !== undefined) return known;
+    const entries = await this.retry(signal, () => this.admin.describeConfigs(topic, { signal })).catch(
+      (error: unknown) => {
+        if (!hasCode(error, "TOPIC_AUTHORIZATION_FAILED")) throw error;
+      },
+    );
+    const all = parseRestoreOrigins(entries?.find(({ key }) => key === "restore.origins")?.value);
+    const names = all.length === 0 ? [] : [...this.sources, ...this.inputs];
+    const inputs = await Promise.all(names.map((name) => this.#lookUp(name, signal)));
+    const origins = all.filter(({ topicId }) => inputs.every((input) => input.topicId !== topicId));
+    this.#origins.set(id.topicId, origins);
+    return origins;
   }
 
   lostChangelogError(): StateError {

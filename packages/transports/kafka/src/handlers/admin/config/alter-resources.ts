@@ -1,6 +1,6 @@
 // The common flow of AlterConfigs and IncrementalAlterConfigs.
 
-import { ClusterError, printValue, type TopicConfigKey, topicConfigTable } from "@varve/model";
+import { ClusterError, isManagedTopicKey, printValue, type TopicConfigKey, topicConfigTable } from "@varve/model";
 import type { RequestContext } from "../../../handler.ts";
 import { adminTimeoutMsMax } from "../../../limits.ts";
 import { earlyDenial, topicDenial } from "../../permissions.ts";
@@ -92,9 +92,12 @@ async function alterTopic(
         value: editList(topicProperties.get(name), printValue(topic.config[name as TopicConfigKey]), operation),
       };
     });
-  const set = parseSettings(written);
+  const set = new Map(parseSettings(written));
+  // A tool that replaces all settings writes back those of a restore or a promotion, or leaves them out.
+  for (const [key, text] of replacesAll ? (topic?.configTexts ?? []) : [])
+    if (isManagedTopicKey(key) && set.get(key) === text) set.delete(key);
   const unset = replacesAll
-    ? [...topicProperties.keys()].filter((key) => !set.has(key))
+    ? [...topicProperties.keys()].filter((key) => !set.has(key) && !isManagedTopicKey(key))
     : deletedKeys(configs, topicConfigTable);
   await api.alterConfigs({ topicName, set, unset, validateOnly }, signal);
 }

@@ -12,9 +12,10 @@ const removedFromKafka: ReadonlySet<string> = new Set([
   "message.timestamp.difference.max.ms",
 ]);
 
-const defaultEntries = Object.entries(topicConfigTable).map(([key, property]) =>
-  defaultEntry(key, property, brokerSynonyms.get(key)),
-);
+const defaultEntries = Object.entries(topicConfigTable).map(([key, property]) => ({
+  ...defaultEntry(key, property, brokerSynonyms.get(key)),
+  readOnly: isManagedTopicKey(key),
+}));
 
 export function topicEntries(
   api: Pick<InspectionApi, "inheritedValues">,

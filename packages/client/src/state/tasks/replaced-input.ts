@@ -1,0 +1,100 @@
+// Keeps a pipeline from counting records again that come back under another topic id. The state knows its inputs by
+// id, so it would take them for new. A restored topic names its origin, and keeps the offsets. Any other copy, such
+// as a replay into a recreated topic, shows only in the records themselves.
+
+import { partitionKey } from "@varve/model";
+import { murmur2 } from "@varve/record";
+import { rebuildAdvice, StateError } from "../../base/errors/state-errors.ts";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { listPositions } from "../../connection/routing/list-positions.ts";
+import type { OwnedPartition } from "../../log/group/owned-partition.ts";
+import type { InputQueue } from "./input-queue.ts";
+import type { OperatorHost } from "./operator.ts";
+import type { InputSample, StateHeader } from "./partition-state.ts";
+import { firstOffsetOfEpoch } from "./promoted-input.ts";
+import type { StateTopics } from "./topics.ts";
+
+/** @throws {StateError} if an input is a restored topic, and would resume at records that the state includes. */
+export async function checkRestoredInput(
+  context: ClientContext,
+  topics: StateTopics,
+  input: OwnedPartition,
+  { offsets }: StateHeader,
+  signal: AbortSignal,
+): Promise<void> {
+  const { id, name, topic, partition } = input;
+  const next = input.next!;
+  if (offsets[partitionKey(id)] !== undefined) return;
+  let safeOffset = next as number;
+  for (const { topicId, epoch } of await topics.originsOf(input, signal)) {
+    const included = offsets[`${topicId}-${partition}`] ?? 0;
+    if (included <= safeOffset) continue;
+    const queries = (["earliest", "latest"] as const).map((position) => ({ topic, partition, position }));
+    const [start, end] = await topics.retry(signal, () => listPositions(context, queries, signal));
+    // The backup may end before the state does. The offsets after it then belong to new records.
+    const range = { from: Math.max(safeOffset, start!.offset!), below: Math.min(included, end!.offset!) };
+    const copiedEnd = await firstOffsetOfEpoch(context, input, range, epoch, signal);
+    if (copiedEnd > range.from) safeOffset = copiedEnd;
+  }
+  if (safeOffset === next) return;
+  const problem = `${name} was restored from a backup and resumes at offset ${next}, but the state includes its records below ${safeOffset}, so they would count twice`;
+  throw new StateError(topics.id, "rewound", `${problem}; seek it to ${safeOffset}, or ${rebuildAdvice(topics.id)}`);
+}
+
+/**
+ * The key in `StateHeader.offsets` for a record that is being repartitioned. A restored record keeps the key of the
+ * topic that it was first written to, so that the state skips it if it includes it, as after a seek.
+ */
+export function sourceOf({ partition, origins }: InputQueue, { leaderEpoch = 0 }: ConsumerRecord): string {
+  const origin = origins.find(({ epoch }) => leaderEpoch < epoch);
+  return origin === undefined ? partitionKey(partition.id) : `${origin.topicId}-${partition.partition}`;
+}
+
+/**
+ * Notes a record in its topic's sample, and compares it with the samples of earlier topics of that name.
+ * Warns if it is as old as their records, which proves nothing, since an application may set timestamps.
+ * @throws {StateError} if the state includes an equal record of such a topic.
+ */
+export function checkCopiedRecord(
+  { id, warnOnce, fail }: OperatorHost,
+  header: StateHeader,
+  topicId: string,
+  record: ConsumerRecord,
+): void {
+  const { topic, partition, offset, timestamp } = record;
+  header.samples ??= {};
+  const { samples } = header;
+  samples[topicId] ??= newSample(samples, topic);
+  const sample = samples[topicId];
+  const isFirst = sample.firsts[partition] === undefined;
+  if (sample.replacedMs !== undefined && timestamp >= 0 && timestamp <= sample.replacedMs) {
+    const isOriginal = (other: InputSample) => {
+      const [firstMs, hash] = other.firsts[partition] ?? [];
+      return other !== sample && other.topic === topic && firstMs === timestamp && hash === hashOf(record);
+    };
+    if (Object.values(samples).some(isOriginal)) {
+      const problem = `${topic} was deleted and created again, and offset ${offset} of ${topic}-${partition} is a copy of a record that the state includes`;
+      fail(new StateError(id, "rewound", `${problem}, so records would count twice; ${rebuildAdvice(id)}`));
+    }
+    if (isFirst) {
+      const problem = `${topic} was deleted and created again, and has records as old as those that the state includes`;
+      warnOnce(
+        "records.replaced",
+        `${problem}; they count as new, but may be copies; if they are, ${rebuildAdvice(id)}`,
+      );
+    }
+  }
+  if (isFirst) sample.firsts[partition] = [timestamp, hashOf(record)];
+  if (timestamp > sample.newestMs) sample.newestMs = timestamp;
+}
+
+function newSample(samples: Readonly<Record<string, InputSample>>, topic: string): InputSample {
+  const earlier = Object.values(samples).filter((other) => other.topic === topic);
+  const replacedMs = earlier.length === 0 ? undefined : Math.max(...earlier.map(({ newestMs }) => newestMs));
+  return { topic, firsts: {}, newestMs: -1, replacedMs };
+}
+
+function hashOf({ key, value }: ConsumerRecord): number {
+  return Math.imul(key === null ? 0 : murmur2(key), 31) ^ (value === null ? 0 : murmur2(value));
+}
