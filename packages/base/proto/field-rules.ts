@@ -30,6 +30,7 @@ export const fieldRules: Readonly<Record<string, FieldRule>> = {
   "ChangeJobsResponse.results": { displayedAs: "api.JobChangeResult" },
   "ChangeMirrorRequest.kind": { displayedAs: 'api.MirrorAction["kind"]' },
   "ChecksumRecordsResponse.cleaned_offset": { isOptional: true },
+  "ClaimJobsRequest.are_cancels": { isOptional: true },
   "ClaimJobsResponse.duplicates": { range: "offset" },
   "CommitOffsetsRequest.history": { isOptional: true },
   "CommitOffsetsRequest.redrive_targets": { isOptional: true },

@@ -26,7 +26,7 @@ async function heldWorld(options = {}) {
   };
 }
 
-test("result() outlasts the transaction and returns the latest job's result, while status() gives up", async () => {
+test("result() outlasts the transaction and returns the latest job's result, while status() does not wait", async () => {
   await using world = await heldWorld();
   const { queue, run } = world;
   await world.cluster.pass(400_000);
@@ -35,7 +35,7 @@ test("result() outlasts the transaction and returns the latest job's result, whi
   await run(queue.add("a", "plain", { id: "y" }));
   const results = Promise.all([queue.job("x").result(), queue.job("y").result()]);
   results.catch(() => {});
-  await expect(run(queue.job("x").status())).rejects.toMatchObject({ code: "UNSTABLE_OFFSET_COMMIT", retriable: true });
+  expect(await run(queue.job("x").status())).toMatchObject({ state: "ready", position: { offset: 2 } });
   expect(await run(results)).toEqual(["new", "plain"]);
 });
 
@@ -118,7 +118,7 @@ test("a transaction's own lookups do not wait for uncommitted or aborted records
   const { queue, varve } = world;
   // These lookups start outside the transaction, so they wait for it.
   const held = Promise.withResolvers<void>();
-  void held.promise.then(() => Promise.allSettled(Array.from({ length: 40 }, () => queue.job("held").status())));
+  void held.promise.then(() => Promise.allSettled(Array.from({ length: 40 }, () => queue.job("held").cancel())));
   const body = async (tx) => {
     await queue.add("a", "own", { tx, id: "x" });
     const own = await tx.send("q", { value: "" }, { jobId: "own" });
@@ -135,7 +135,6 @@ test("a transaction's own lookups do not wait for uncommitted or aborted records
 });
 
 test.each([
-  ["status()", (queue) => queue.job("j").status()],
   ["cancel() by id", (queue) => queue.job("j").cancel()],
   ["cancel() by handle", (_, job) => job.cancel()],
   ["purge()", (queue) => queue.purge()],
@@ -153,13 +152,46 @@ test.each([
   expect(await run(queue.job("j").status())).toMatchObject({ state: "delayed" });
 });
 
-test("a transaction's lookup waits for another transaction, if the job is before its own records", async () => {
+test("a transaction finds the job that it holds back, with any client, or the job that it duplicates", async () => {
+  await using world = await heldWorld({ brokers: 3 });
+  const { queue, varve, run } = world;
+  const other = await world.connect();
+  const first = await run(queue.add("a", "", { id: "twice", delayMs: 60_000 }));
+  const body = async (tx) => {
+    await queue.add("a", "", { tx });
+    for (const jobId of ["j", "twice"]) await other.send("q", { value: "" }, { jobId, delayMs: 60_000, priority: 3 });
+    expect(await other.job("q", "j").status()).toMatchObject({ state: "delayed", priority: 3 });
+    expect(await queue.job("twice").status()).toMatchObject({ position: first.position });
+  };
+  await run(varve.transaction(body, { timeoutMs: 2_000 }));
+});
+
+test("a pipeline whose cancel() waits for its own transaction repeats that at once", async () => {
+  await using world = await heldWorld();
+  const { queue, varve, run } = world;
+  const other = await world.connect();
+  await run(varve.admin.createTopic({ name: "in", partitions: 1 }));
+  await run(varve.send("in", [{ value: "add" }, { value: "cancel" }]));
+  const outcomes = [];
+  const aborts = [];
+  const options = { id: "p", topics: "in", commitIntervalMs: 5_000, onAbort: ({ message }) => aborts.push(message) };
+  void varve.pipeline(options, async ({ offset }, tx) => {
+    if (offset === 0) return queue.add("a", "", { tx }).then(() => world.sleep(500));
+    if (aborts.length === 0) await other.send("q", { value: "" }, { jobId: "j", delayMs: 60_000 });
+    outcomes.push((await queue.job("j").cancel()).outcome);
+  });
+  await world.cluster.pass(8_000);
+  expect(aborts).toEqual([expect.stringContaining("the caller's own; use cancel({ tx })")]);
+  expect(outcomes).toEqual(["cancelled"]);
+});
+
+test("a transaction's cancel() waits for another transaction, if the job is before its own records", async () => {
   await using world = await heldWorld();
   const { queue, varve, run } = world;
   await world.hold(5_000);
   await run(queue.add("a", "", { id: "j", delayMs: 60_000 }));
-  const body = (tx) => queue.add("a", "", { tx }).then(() => queue.job("j").status());
-  expect(await run(varve.transaction(body))).toMatchObject({ state: "delayed" });
+  const body = (tx) => queue.add("a", "", { tx }).then(() => queue.job("j").cancel());
+  expect(await run(varve.transaction(body))).toMatchObject({ outcome: "cancelled" });
 });
 
 test("a job is unknown before its commit and known right after it, whichever broker coordinates it", async () => {

@@ -33,6 +33,8 @@ export interface JobClaims {
   readonly stateEpoch: number;
   /** The job ids to register, by ascending offset. At most `jobClaimsMax`. */
   readonly claims: readonly JobClaim[];
+  /** Whether the claims are records that cancel a job. The coordinator then only finds those jobs. */
+  readonly areCancels?: boolean | undefined;
 }
 
 /**
@@ -118,7 +120,7 @@ export interface InspectedJob {
 export interface JobPeerApi extends Pick<JobApi, "describeJob"> {
   /**
    * Registers job ids at the coordinator, to detect duplicates. A retry gets the same result.
-   * @returns the offsets of the duplicates.
+   * @returns the offsets of the duplicates. For cancels, those of the partition's earlier, unfinished jobs with these ids.
    * @throws {ClusterError} FENCED_STATE_EPOCH; POLICY_VIOLATION if the coordinator has no capacity for the
    *   ids, and stored none.
    */

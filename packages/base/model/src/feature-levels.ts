@@ -157,6 +157,8 @@ export const featureLevels = {
   demotions: 8,
   /** Blocks of queue state with packed delayed jobs. */
   packedJobs: 8,
+  /** Records that cancel a job, with the header `varve.job.cancel`. */
+  cancelRecords: 8,
   /** The results, progress and logs of jobs are stored under keys that are used again. */
   noteSlots: 8,
   /** The schema registry packs the ids of erased schemas into pages. */

@@ -17,6 +17,8 @@ export const queueHeaders = {
    * its deduplication window.
    */
   jobId: "varve.job.id",
+  /** The header with the id of a job to cancel. From `featureLevels.cancelRecords`, its record is not a job. */
+  cancel: "varve.job.cancel",
   /** The header that is "1" if the job's result is to be kept. */
   keepResult: "varve.job.result",
   /**

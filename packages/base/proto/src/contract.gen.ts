@@ -7911,6 +7911,11 @@ export interface ClaimJobsRequestInput {
    * Ascending. At most 2,000.
    */
   claims?: readonly JobClaimInput[] | undefined;
+  /**
+   * The claims are records that cancel a job. Nothing is registered, and the response lists the jobs to cancel.
+   */
+  areCancels?: boolean | undefined;
+  _areCancels?: "areCancels" | undefined;
 }
 
 export interface ClaimJobsRequest {
@@ -7922,6 +7927,11 @@ export interface ClaimJobsRequest {
    * Ascending. At most 2,000.
    */
   claims: readonly JobClaim[];
+  /**
+   * The claims are records that cancel a job. Nothing is registered, and the response lists the jobs to cancel.
+   */
+  areCancels?: boolean | undefined;
+  _areCancels?: "areCancels" | undefined;
 }
 
 export interface ClaimJobsResponseInput {

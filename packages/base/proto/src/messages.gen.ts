@@ -48935,6 +48935,13 @@ ClaimJobsRequest.prototype.topicId = $util.newBuffer([]);
 ClaimJobsRequest.prototype.partition = 0;
 ClaimJobsRequest.prototype.stateEpoch = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 ClaimJobsRequest.prototype.claims = $util.emptyArray;
+ClaimJobsRequest.prototype.areCancels = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ClaimJobsRequest.prototype, "_areCancels", {
+get: $util.oneOfGetter($oneOfFields = ["areCancels"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 ClaimJobsRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -48954,6 +48961,8 @@ if (m.claims != null && m.claims.length) {
 for (var i = 0; i < m.claims.length; ++i)
 $root.varve.v1.JobClaim.encode(m.claims[i], w.uint32(42).fork(), q + 1).ldelim();
 }
+if (m.areCancels != null && Object.hasOwnProperty.call(m, "areCancels"))
+w.uint32(48).bool(m.areCancels);
 return w;
 };
 ClaimJobsRequest.decode = function decode(r, l, e, n) {
@@ -48989,6 +48998,10 @@ case 5: {
 if (!(m.claims && m.claims.length))
 m.claims = [];
 m.claims.push($root.varve.v1.JobClaim.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 6: {
+m.areCancels = r.bool();
 break;
 }
 default:
@@ -49047,6 +49060,11 @@ d.claims = [];
 for (var j = 0; j < m.claims.length; ++j) {
 d.claims[j] = $root.varve.v1.JobClaim.toObject(m.claims[j], o, q + 1);
 }
+}
+if (m.areCancels != null && Object.hasOwnProperty.call(m, "areCancels")) {
+d.areCancels = m.areCancels;
+if (o.oneofs)
+d._areCancels = "areCancels";
 }
 return d;
 };

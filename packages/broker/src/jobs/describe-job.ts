@@ -2,7 +2,8 @@
 
 import type { InspectedJob, JobDescription, JobInspection, JobLookup, JobPosition, JobSummary } from "@varve/api";
 import { type LedgerView, type QueueShard, unknownJob } from "@varve/coordinators";
-import { ClusterError } from "@varve/model";
+import { topicByName } from "@varve/metadata";
+import { ClusterError, failureOf, type Offset, parseHeldBackJob } from "@varve/model";
 import type { QueueContext } from "../queues/queue-context.ts";
 import { unavailable } from "../queues/queue-router.ts";
 import { inspectAtLeaders } from "./ask-leaders.ts";
@@ -113,13 +114,40 @@ async function findOwner(
     const advice = "start a worker, or look the job up by its receipt";
     throw new ClusterError("GROUP_ID_NOT_FOUND", `queue ${groupId} has not read any topic yet; ${advice}`);
   }
-  const found = await inspect(search, partitions, sent === undefined ? { jobId } : { jobId: "", redrivenId: jobId });
-  const at = found.findIndex(({ job }) => job !== undefined);
+  const unread = await findUnread(
+    search,
+    partitions,
+    sent === undefined ? { jobId } : { jobId: "", redrivenId: jobId },
+  );
   return shard.ledger.read(groupId, (view) => {
     const owner = view.owner(jobId, sent);
-    if (at < 0 || (owner !== undefined && view.at(owner.position, jobId).state === "unfinished")) return owner;
-    return { position: { id: partitions[at]!.id, offset: found[at]!.job!.offset, topicName: "" }, isRedriven: false };
+    const isUnfinished = owner !== undefined && view.at(owner.position, jobId).state === "unfinished";
+    return unread === undefined || isUnfinished ? owner : { position: unread, isRedriven: false };
   });
+}
+
+/**
+ * Has the leaders read to the ends of their logs, and finds the wanted job among the records that they could not read.
+ * A lookup by id does not wait for a job behind an open transaction, since the caller may be inside that transaction.
+ */
+async function findUnread(
+  search: Search,
+  partitions: JobInspection["partitions"],
+  wanted: Pick<JobInspection, "jobId" | "redrivenId">,
+): Promise<JobPosition | undefined> {
+  try {
+    const found = await inspect(search, partitions, wanted);
+    const at = found.findIndex(({ job }) => job !== undefined);
+    return at < 0 ? undefined : { id: partitions[at]!.id, offset: found[at]!.job!.offset, topicName: "" };
+  } catch (error) {
+    const heldBack = wanted.jobId === "" ? undefined : parseHeldBackJob(failureOf(error).message);
+    const topic = heldBack && topicByName(search.context.broker.metadata.image, heldBack.topic);
+    if (heldBack === undefined || topic === undefined) throw error;
+    // The job may be a duplicate of one that is before the transaction.
+    if (!(await inspect(search, partitions, { jobId: "" })).every(({ isRead }) => isRead)) throw error;
+    const id = { topicId: topic.topicId, partition: heldBack.partition };
+    return { id, offset: heldBack.offset as Offset, topicName: "" };
+  }
 }
 
 /**

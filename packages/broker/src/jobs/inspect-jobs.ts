@@ -9,9 +9,9 @@ import { outcomeOf } from "../queues/outcomes.ts";
 import type { QueueContext } from "../queues/queue-context.ts";
 import type { QueueRegistry } from "../queues/queue-registry.ts";
 import { confirmLeaderships } from "../queues/queue-router.ts";
-import { readCommittedRecords } from "../queues/reading/committed-records.ts";
+import { readCommittedRecords, readUnabortedRecords } from "../queues/reading/committed-records.ts";
 import type { RecordRun } from "../queues/reading/record-run.ts";
-import { RecordChecks } from "./reused-offsets.ts";
+import { type LedPartition, RecordChecks } from "./reused-offsets.ts";
 import { SearchProgress } from "./search-progress.ts";
 import { awaitStableJobs, type WantedRecords } from "./unstable-jobs.ts";
 
@@ -42,12 +42,9 @@ export function inspectJobs(
       await barrier;
     }
     if (wanted !== undefined) await awaitStableJobs(context, ledPartition(context, id), wanted);
-    const { partition, leadership } = ledPartition(context, id);
-    // A record in or behind an open transaction, or one that is not replicated yet, cannot be read.
-    if (offset !== undefined && offset >= leadership.lastStableOffset) {
-      const job = { offset, state: "ready", deliveryCount: 0, dueMs: 0, priority: 0, expiresMs: 0 } as const;
-      return { job: offset < partition.log.logEnd ? summaryOf(job) : undefined, isRead: false };
-    }
+    const led = ledPartition(context, id);
+    if (offset !== undefined && offset >= led.leadership.lastStableOffset)
+      return { job: await previewUnstable(context, led, offset), isRead: false };
     const found = await registry
       .use(groupId, id, undefined, (queue) => readUpTo(context, queue, offset))
       .catch((error) => (failureOf(error).code === "GROUP_ID_NOT_FOUND" ? 0 : Promise.reject(error)));
@@ -60,7 +57,8 @@ export function inspectJobs(
 
 /**
  * Makes the queue read its log through `offset`, so that a lookup can report the state of the job there.
- * If `offset` is undefined, reads to the end of the log. Gives up after `readMsMax`.
+ * It also reads the later records that may cancel that job. If `offset` is undefined, reads to the end of the log.
+ * Gives up after `readMsMax`.
  * @returns the job's state, or the queue's read position if it did not get that far.
  */
 async function readUpTo(
@@ -75,6 +73,12 @@ async function readUpTo(
     queue.advance();
     await queue.scan({ isAhead: jobs.counts.jobs > jobs.counts.locked && queue.waiters.size === 0 });
     if (jobs.head.readOffset < end) await turn(clock);
+  }
+  const { backlogScanner } = queue.source;
+  const mayBeCancelled = () => offset !== undefined && jobs.has(offset) && queue.mayHaveUnreadCancels;
+  for (; mayBeCancelled() && clock.monotonicMs() < deadlineMs; await turn(clock)) {
+    queue.advance();
+    await (jobs.head.readOffset < backlogScanner.cancelEnd ? queue.scan({ isAhead: true }) : backlogScanner.step());
   }
   queue.advance();
   if (jobs.head.readOffset < end) return jobs.head.readOffset;
@@ -109,15 +113,33 @@ async function search(
     }
     const { runs, nextOffset } = await readCommittedRecords(partition, leadership, next, compression, clock);
     const run = runs.find(isWanted);
-    if (run !== undefined) {
-      const job = toJob(run, Number.POSITIVE_INFINITY, clock.wallMs());
-      const { cause, isDelayed, priority = 0, expiresMs = 0 } = job;
-      const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
-      return summaryOf({ ...job, offset: isById ? run.offset : wanted, state, deliveryCount: 0, priority, expiresMs });
-    }
+    if (run !== undefined) return previewOf(run, isById ? run.offset : wanted, clock.wallMs());
     next = Math.max(nextOffset, partition.history.logStart);
   }
   return undefined;
+}
+
+/** Previews a job that the queue cannot read yet: one in or behind an open transaction, or one that is not replicated. */
+async function previewUnstable(
+  { broker: { clock, compression } }: QueueContext,
+  { partition, leadership }: LedPartition,
+  offset: Offset,
+): Promise<JobSummary | undefined> {
+  if (offset >= partition.log.logEnd) return undefined;
+  const end = leadership.highWatermark;
+  const read =
+    offset < end ? await readUnabortedRecords(partition, leadership, offset, end, compression, clock) : undefined;
+  const run = read?.runs.find((run) => run.offset <= offset && offset < run.end);
+  if (run !== undefined) return previewOf(run, offset, clock.wallMs());
+  return summaryOf({ offset, state: "ready", deliveryCount: 0, dueMs: 0, priority: 0, expiresMs: 0 });
+}
+
+/** The state that the job at `offset` in `run` would have if it were read now, unless it is a duplicate. */
+function previewOf(run: RecordRun, offset: number, nowMs: number): JobSummary {
+  const job = toJob(run, Number.POSITIVE_INFINITY, nowMs);
+  const { cause, isDelayed, priority = 0, expiresMs = 0 } = job;
+  const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
+  return summaryOf({ ...job, offset, state, deliveryCount: 0, priority, expiresMs });
 }
 
 /** Describes the unread records that could change a lookup's result: the job itself, or its resent dead letter. */

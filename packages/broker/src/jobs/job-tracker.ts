@@ -13,6 +13,7 @@ import {
 } from "@varve/model";
 import { redriveMarkOf } from "@varve/record";
 import type { QueueContext, QueuePlace } from "../queues/queue-context.ts";
+import type { Cancel } from "../queues/reading/cancel-records.ts";
 import type { RecordRun } from "../queues/reading/record-run.ts";
 
 export interface JobTrackerOptions {
@@ -60,7 +61,8 @@ export class JobTracker {
    */
   #unclaimed = 0;
   #resets = 0;
-  #storedResets = 0;
+  /** Whether a reset or a cancel record has freed job ids, and the coordinator may not know that yet. */
+  #hasFreedIds = false;
 
   constructor(context: QueueContext, place: QueuePlace, options: JobTrackerOptions) {
     this.#context = context;
@@ -102,6 +104,7 @@ export class JobTracker {
    */
   reset(): void {
     this.#resets += 1;
+    this.#hasFreedIds = true;
     // The reset drops these jobs, and their records may be read again.
     for (const [offset, { entry, ending }] of this.#changes)
       if (entry !== undefined && ending === undefined) this.#changes.delete(offset);
@@ -129,6 +132,20 @@ export class JobTracker {
       }
     }
     return claims.length === 0 && this.#unclaimed < unclaimedMax ? jobs : this.#claimIds(claims, jobs);
+  }
+
+  /**
+   * Finds the jobs that newly read records cancel. Call after `claim` for the same read, and cancel the jobs before the
+   * next `claim`.
+   * @returns their offsets, or undefined if the records must be read again later.
+   * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE
+   */
+  async findCancelled(cancels: readonly Cancel[]): Promise<Iterable<number> | undefined> {
+    const unused = { timestamp: -1, keepsResult: false, isRedriven: false, isUndeliverable: false };
+    const claims = cancels.map(({ offset, jobId }) => ({ ...unused, ...this.#hash(jobId), offset: offset as Offset }));
+    const offsets = await this.#ask(claims, true);
+    if (offsets?.size) this.#hasFreedIds = true;
+    return offsets;
   }
 
   /**
@@ -243,19 +260,39 @@ export class JobTracker {
   }
 
   async #claimIds(claims: readonly JobClaim[], jobs: readonly NewJob[]): Promise<NewJob[] | undefined> {
+    const duplicates = await this.#ask(claims, false);
+    if (duplicates === undefined) return undefined;
+    this.#rejection = undefined;
+    this.#unclaimed = 0;
+    // A duplicate has no delivery that would cause a state write, and its sender may be waiting for the
+    // outcome.
+    if (duplicates.size > 0) this.#options.commit().catch(failureOf);
+    let next = 0;
+    return jobs.map((job) => {
+      if (claims[next]?.offset !== job.offset) return job;
+      next += 1;
+      return duplicates.has(job.offset) ? { ...job, ending: "deduplicated" } : { ...job, isTracked: true };
+    });
+  }
+
+  /** Calls `claimJobs`. @returns undefined if the coordinator is full, or the queue was reset meanwhile. */
+  async #ask(claims: readonly JobClaim[], areCancels: boolean): Promise<Set<number> | undefined> {
     const { broker, router } = this.#context;
     const { groupId, partition, signal } = this.#place;
     const { stateEpoch } = this.#options;
     const resets = this.#resets;
-    // The coordinator forgets the claims above a reset when it stores that.
-    if (this.#storedResets < resets) await this.#options.commit();
-    this.#storedResets = resets;
-    const duplicates = new Set<number>();
+    // The coordinator frees the ids of cancelled jobs, and forgets the claims above a reset, when it stores that.
+    if (this.#hasFreedIds) {
+      this.#hasFreedIds = false;
+      await this.#options.commit();
+    }
+    const offsets = new Set<number>();
     try {
       for (let at = 0; at === 0 || at < claims.length; at += jobClaimsMax) {
-        const request = { groupId, id: partition.id, stateEpoch, claims: claims.slice(at, at + jobClaimsMax) };
+        const part = claims.slice(at, at + jobClaimsMax);
+        const request = { groupId, id: partition.id, stateEpoch, claims: part, ...(areCancels && { areCancels }) };
         const send = router.toShard(router.shardOf(groupId), signal, (peer, within) => peer.claimJobs(request, within));
-        for (const offset of await send) duplicates.add(offset);
+        for (const offset of await send) offsets.add(offset);
       }
     } catch (error) {
       const { code, message } = failureOf(error);
@@ -266,17 +303,6 @@ export class JobTracker {
       return undefined;
     }
     signal.throwIfAborted();
-    this.#rejection = undefined;
-    this.#unclaimed = 0;
-    if (this.#resets !== resets) return undefined;
-    // A duplicate has no delivery that would cause a state write, and its sender may be waiting for the
-    // outcome.
-    if (duplicates.size > 0) this.#options.commit().catch(failureOf);
-    let next = 0;
-    return jobs.map((job) => {
-      if (claims[next]?.offset !== job.offset) return job;
-      next += 1;
-      return duplicates.has(job.offset) ? { ...job, ending: "deduplicated" } : { ...job, isTracked: true };
-    });
+    return this.#resets === resets ? offsets : undefined;
   }
 }

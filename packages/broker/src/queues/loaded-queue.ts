@@ -301,6 +301,13 @@ export class LoadedQueue {
     return this.source.hasUnread && this.capacity.canRead && !this.tracker.isBlocked;
   }
 
+  /** Whether a record that the queue could read ahead to may cancel a job. */
+  get mayHaveUnreadCancels(): boolean {
+    const { hasUnread, cancelEnd } = this.source.backlogScanner;
+    const isEnabled = this.#context.broker.metadata.image.featureLevel >= featureLevels.cancelRecords;
+    return isEnabled && (hasUnread || this.jobs.head.readOffset < cancelEnd) && this.canReadAhead;
+  }
+
   /**
    * Reads the next records of the log and adds them to the queue as jobs. Once many new jobs have
    * accumulated, it also stores the queue's state, so that no single write has to encode too many.

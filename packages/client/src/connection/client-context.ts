@@ -29,14 +29,17 @@ export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compres
 
 /** Carries a transaction through the asynchronous calls that its function starts. */
 export interface TransactionScope {
-  run<Result>(tx: ScopedTransaction, work: () => Result): Result;
-  getStore(): ScopedTransaction | undefined;
+  /** @param forCall is called at the start of each call that may have to wait for a transaction. */
+  run<Result>(forCall: () => ScopedTransaction, work: () => Result): Result;
+  getStore(): (() => ScopedTransaction) | undefined;
 }
 
 /** What a call may ask of the transaction whose function has made it. */
 export interface ScopedTransaction {
   /** Whether its function is still running, and has sent a record to the partition below this offset. */
   holdsBack(topic: string, partition: number, offset: number): boolean;
+  /** Aborts a pipeline's transaction, so that the pipeline repeats it. Other transactions leave that to their function. */
+  abortAndRepeat?(reason: string): void;
 }
 
 export interface Heap {

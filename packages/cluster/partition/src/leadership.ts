@@ -43,7 +43,7 @@ export interface LeadershipListener {
 export const lagChecks = 4;
 
 /** The headers that a queue must find before it reaches their records. */
-const lookAheadHeaders = [queueHeaders.priority, queueHeaders.expiresAt];
+const lookAheadHeaders = [queueHeaders.priority, queueHeaders.expiresAt, queueHeaders.cancel];
 const delayHeaders = [queueHeaders.deliverAt];
 const notedHeaders = [...lookAheadHeaders, ...delayHeaders];
 
@@ -52,7 +52,7 @@ export class Leadership {
   /** The log end at the start of the epoch. All records committed in earlier epochs lie below it. */
   readonly epochStart: Offset;
   /**
-   * No record at or above this offset has a job's priority or expiry, so no queue needs to search there. It is noted
+   * No record at or above this offset has a job's priority or expiry or cancels a job, so no queue needs to search there. It is noted
    * while the batches are in memory anyway. Otherwise every backlog would be read twice.
    */
   lookAheadEnd: number;

@@ -2,7 +2,7 @@
 
 import type { AcquiredRange, AcquireRequest } from "@varve/api";
 import { concurrencyMaxOf, hashText, type Instant, type Selection } from "@varve/coordinators";
-import { appended, failureOf, type Offset, type QueueSettings } from "@varve/model";
+import { appended, failureOf, type Offset, type QueueSettings, queueHeaders } from "@varve/model";
 import { attributesOf, baseOffsetOf, codecOf, lastOffsetOf } from "@varve/record";
 import { type Clock, isLeased, releaseAll, retain, slabBytesMin, type Task, turn } from "@varve/runtime";
 import type { LoadedQueue } from "../loaded-queue.ts";
@@ -94,6 +94,8 @@ export class PartitionAcquire {
   #listings = 0;
   /** The same count when this request arrived. */
   readonly #listingsAtStart: number;
+  /** Whether `lookAhead` has stopped early, so that an unread record may still cancel a job. */
+  #mayMissCancels = false;
   #isClosed = false;
   /**
    * The pooled buffers with the acquired records. This request keeps a reference to each, because the
@@ -169,6 +171,9 @@ export class PartitionAcquire {
         // The jobs before an unreadable record are still delivered.
         failureOf(error);
       }
+      // Only a queue object, whose topic has its name, can cancel in a transaction.
+      const { groupId, partition } = queue.place;
+      this.#mayMissCancels = budget.reads === 0 && groupId === partition.topicName && queue.mayHaveUnreadCancels;
       this.priority = this.#nextPriority(queue.advance());
     } catch (error) {
       this.fail(error);
@@ -199,6 +204,7 @@ export class PartitionAcquire {
         if (job.priority < priorityMin) return;
         const cached = source.cachedRun(job.offset);
         if (cached === undefined) break;
+        if (this.#mayMissCancels && cached.rules.some(({ key }) => key === queueHeaders.jobId)) return;
         if (budget.acquired > 0 && this.#fitting(cached, job.offset, 1, budget) === 0) {
           // A few more jobs from another partition would not pay for its state write.
           if (budget.acquired >= bulkRecordsMin) budget.records = 0;
@@ -322,8 +328,8 @@ export class PartitionAcquire {
   }
 
   /**
-   * Starts one read in search of a job with a higher priority than the next known job.
-   * @returns false if the unread records have no such job, or no more can be read.
+   * Starts one read in search of a cancel, or of a job with a higher priority than the next known job.
+   * @returns false if the unread records have neither, or no more can be read.
    */
   #readAhead(): Reading | false {
     const { queue } = this;
@@ -332,7 +338,7 @@ export class PartitionAcquire {
     if (queue.canScan && (!jobs.hasCandidates(now, this.selection.view) || this.#nextPriority(now) < 0))
       return this.#read(queue.slowRead, () => queue.scan());
     if (!queue.canReadAhead) return false;
-    if (jobs.head.readOffset < source.backlogScanner.priorityEnd)
+    if (jobs.head.readOffset < Math.max(source.backlogScanner.priorityEnd, source.backlogScanner.cancelEnd))
       return this.#read(queue.slowRead, () => queue.scan({ isAhead: true }));
     return source.backlogScanner.hasUnread && this.#read(queue.slowBacklogScan, () => source.backlogScanner.step());
   }

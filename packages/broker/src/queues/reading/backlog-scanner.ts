@@ -1,10 +1,11 @@
-// Looks through a queue's unread backlog for records with a priority or an expiry. The queue reads ahead,
+// Looks through a queue's unread backlog for priorities, expiries and cancels. The queue reads ahead,
 // and so tracks more jobs, only as far as it finds some.
 
 import { queueLimits, traitsOf } from "@varve/coordinators";
 import { featureLevels, type JobTag } from "@varve/model";
 import type { RecordHeader } from "@varve/record";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
+import { isCancel } from "./cancel-records.ts";
 import { scanHeaders } from "./header-scan.ts";
 
 /**
@@ -17,6 +18,8 @@ import { scanHeaders } from "./header-scan.ts";
 export class BacklogScanner {
   /** The offset after the last scanned record that has a priority above 0. */
   priorityEnd = 0;
+  /** The offset after the last scanned record that cancels a job. */
+  cancelEnd = 0;
   readonly #context: QueueContext;
   readonly #place: QueuePlace;
   readonly #readOffset: () => number;
@@ -98,6 +101,7 @@ export class BacklogScanner {
   #note(offset: number, headers: readonly RecordHeader[]): void {
     const { priority, expiresMs } = traitsOf(headers);
     if (priority > 0) this.priorityEnd = Math.max(this.priorityEnd, offset + 1);
+    if (isCancel({ rules: headers })) this.cancelEnd = Math.max(this.cancelEnd, offset + 1);
     if (expiresMs > 0) this.#expiries = { end: offset + 1, firstMs: Math.min(this.#expiries.firstMs, expiresMs) };
   }
 }

@@ -19,6 +19,7 @@ import type { LossCause } from "../monitoring/queue-metrics.ts";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import type { Reservation } from "../state/reservation.ts";
 import { BacklogScanner } from "./backlog-scanner.ts";
+import { isCancel, separateCancels } from "./cancel-records.ts";
 import { type RecordSelector, readBytes, readCommittedRecords } from "./committed-records.ts";
 import { hasRedriveMark, withoutForeignCopies } from "./foreign-copies.ts";
 import { NewJobRules, wholeFlowsCount } from "./new-job-rules.ts";
@@ -35,6 +36,7 @@ const bulkReadBytes = 1_048_576;
  * such a read would return more records than can be decoded in one step.
  */
 const bulkRecordBytesMin = 600;
+const noOffsets: Iterable<number> = [];
 
 /** The compiled form of the group's `share.filter` setting, which selects the records that become its jobs. */
 interface Filter {
@@ -189,7 +191,8 @@ export class QueueSource {
     const { runs, nextOffset } = await this.#readRuns(from, this.#filter.tag);
     this.#place.signal.throwIfAborted();
     const nowMs = this.#context.broker.clock.wallMs();
-    const added = this.#toJobs(runs.flatMap((run) => run.split()));
+    const hasCancels = this.#hasCancels(runs);
+    const added = this.#toJobs(runs.flatMap((run) => (hasCancels && isCancel(run) ? [] : run.split())));
     const jobs = added.flatMap(({ isDelayed, cause, ending, priority = 0, expiresMs = 0, ...job }) => {
       if (ending !== undefined || (expiresMs > 0 && expiresMs <= nowMs)) return [];
       const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
@@ -259,10 +262,11 @@ export class QueueSource {
     const read = yield* this.#read(from, tag, isBulk ? bulkReadBytes : readBytes);
     this.#hasLargeRecords = byteLengthOf(read.chunks ?? []) >= (read.nextOffset - from) * bulkRecordBytesMin;
     const { leaderEpoch, bytes, corruption, skipped = 0 } = read;
-    let { nextOffset } = read;
-    if (this.#jobs.head.readOffset !== from || nextOffset <= from) return;
+    if (this.#jobs.head.readOffset !== from || read.nextOffset <= from) return;
     if (tag !== undefined && tag !== this.#filter.tag) return;
-    let runs = this.#filter.matches === undefined ? read.runs : read.runs.flatMap((run) => run.split());
+    const separated = this.#hasCancels(read.runs) ? separateCancels(read) : undefined;
+    let { runs, nextOffset } = separated ?? read;
+    if (this.#filter.matches !== undefined) runs = runs.flatMap((run) => run.split());
     const found = this.#toJobs(runs, tag !== undefined);
     const count = wholeFlowsCount(found);
     if (count < found.length) {
@@ -273,13 +277,21 @@ export class QueueSource {
     const claimed = this.#tracker.claim(runs, found);
     const jobs = claimed instanceof Promise ? yield* awaited(claimed) : claimed;
     if (jobs === undefined || this.#jobs.head.readOffset !== from) return;
+    const cancels = separated?.cancels.filter(({ offset }) => offset < nextOffset);
+    const cancelled = cancels?.length ? yield* awaited(this.#tracker.findCancelled(cancels)) : noOffsets;
+    if (cancelled === undefined || this.#jobs.head.readOffset !== from) return;
     const isSoon = isAhead ? isUrgent : isDue;
     const soon = jobs.every(isSoon) ? runs : runs.filter((_, at) => isSoon(jobs[at]!));
     this.#reservation.exclude(jobs);
     this.#jobs.append(jobs, nextOffset, leaderEpoch);
     this.#jobs.countFiltered(skipped);
     this.#cache.add(soon, bytes, read.chunks);
+    for (const offset of cancelled) this.#jobs.edits.change(offset, "cancel", this.#context.broker.clock.wallMs());
     if (corruption !== undefined) this.reportLoss(nextOffset - from, "corrupt", corruption);
+  }
+
+  #hasCancels(runs: readonly RecordRun[]): boolean {
+    return runs.some(isCancel) && this.#context.broker.metadata.image.featureLevel >= featureLevels.cancelRecords;
   }
 
   *#fetch(offset: number): Task<void> {

@@ -217,12 +217,14 @@ function indexOf(runs: readonly RecordRun[], { header, isListed }: JobTag): Inde
   return index;
 }
 
+const commonHeaders: readonly string[] = [queueHeaders.jobId, queueHeaders.keepResult, queueHeaders.cancel];
+
 /**
  * Whether every group must see the record, whatever its filter. An unreadable record is dead-lettered in
- * every group, and a job with an id or a kept result can be looked up in every group.
+ * every group, and a job with an id or a kept result can be looked up and cancelled in every group.
  */
 export function isCommon({ defect, rules }: RecordRun): boolean {
-  return defect?.isOpaque || rules.some(({ key }) => key === queueHeaders.jobId || key === queueHeaders.keepResult);
+  return defect?.isOpaque || rules.some(({ key }) => commonHeaders.includes(key));
 }
 
 function memoryOf({ sizeBytes, rules }: RecordRun): number {

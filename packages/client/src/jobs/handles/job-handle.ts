@@ -11,6 +11,7 @@ import { ignoreMissingGroup } from "../../log/group-admin/queries.ts";
 import { decodeProgress } from "../../log/job-records/job-values.ts";
 import { InvalidValueError } from "../../log/typed/errors.ts";
 import { decodeStoredResult } from "../../log/typed/job-results.ts";
+import type { InTransaction, JobTransaction } from "../../log/typed/transactions.ts";
 import type { ValueFormat } from "../../log/typed/values.ts";
 import type { DeadLetterOptions } from "../dead-letters/dead-letter-owner.ts";
 import { inCurrentTopic } from "./current-topic.ts";
@@ -80,6 +81,8 @@ export interface JobHandleOptions {
    * replaced by a duplicate. Set for jobs of `varve.queue`, for which the broker records such moves.
    */
   readonly isTracked?: boolean;
+  /** Cancels a job by its id in a transaction. Only a queue object can, since it knows the job's partition. */
+  readonly transactions?: { cancel(tx: JobTransaction, jobId: string): Promise<void> };
 }
 
 /**
@@ -94,6 +97,7 @@ export class JobHandle<Result = unknown> {
   readonly #lookups: JobLookups;
   readonly #format: ValueFormat | undefined;
   readonly #isTracked: boolean;
+  readonly #transactions: JobHandleOptions["transactions"];
   readonly #position: JobPosition | undefined;
   readonly #timestamp: number | undefined;
   readonly #leaderEpoch: number | undefined;
@@ -102,13 +106,14 @@ export class JobHandle<Result = unknown> {
    * Checks the queue's name and the job reference. Applications call `varve.job` or `queue.job` instead.
    * @throws {ClusterError} INVALID_GROUP_ID or INVALID_REQUEST
    */
-  constructor(lookups: JobLookups, group: string, ref: JobRef, { format, isTracked = false }: JobHandleOptions = {}) {
+  constructor(lookups: JobLookups, group: string, ref: JobRef, options: JobHandleOptions = {}) {
     if (typeof group !== "string") throw invalidRef("the first argument is not the name of a queue");
     validateGroupId(group);
     this.group = group;
     this.#lookups = lookups;
-    this.#format = format;
-    this.#isTracked = isTracked;
+    this.#format = options.format;
+    this.#isTracked = options.isTracked ?? false;
+    this.#transactions = options.transactions;
     [this.jobId, this.#position, this.#timestamp, this.#leaderEpoch] = parseRef(ref);
   }
 
@@ -202,11 +207,25 @@ export class JobHandle<Result = unknown> {
   }
 
   /**
+   * Cancels the job of `queue.job(id)` as part of a transaction, which waits for the call and fails with it. The queue
+   * cancels the job after the commit, unless it is running or finished by then, so there is no outcome. The job may
+   * have been added earlier in the same transaction. Needs feature level 8.
+   */
+  cancel(options: InTransaction): Promise<void>;
+  /**
    * Cancels an unfinished job. No dead letter is written, and the job's id can be used again.
    * Cancelling a running job needs `force`.
    */
-  async cancel(options: CancelOptions = {}): Promise<JobChange> {
-    return this.#change(cancelJob, options);
+  cancel(options?: CancelOptions): Promise<JobChange>;
+  cancel(options: CancelOptions & Partial<InTransaction> = {}): Promise<unknown> {
+    if (options?.tx === undefined) return this.#change(cancelJob, options);
+    const { tx, ...others } = options;
+    const invalid = (problem: string) => Promise.reject(new ClusterError("INVALID_CONFIG", problem));
+    if (this.#transactions === undefined || this.#position !== undefined)
+      return invalid("a transaction cancels a job by its id, as in varve.queue(name).job(id).cancel({ tx })");
+    const other = Object.entries(others).find(([, value]) => value !== undefined)?.[0];
+    if (other !== undefined) return invalid(`cancel takes either tx or ${other}`);
+    return this.#transactions.cancel(tx, this.jobId!);
   }
 
   /**

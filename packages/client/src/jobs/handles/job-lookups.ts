@@ -49,7 +49,7 @@ export class JobLookups {
    * @throws {ClusterError} UNSUPPORTED_VERSION if the cluster is too old for job lookups.
    */
   async describe(lookup: JobLookup, signal: AbortSignal | undefined): Promise<JobDescription> {
-    const tx = this.context.ports.transactionScope?.getStore();
+    const tx = this.context.ports.transactionScope?.getStore()?.();
     await this.#acquireSlot(signal);
     let hasSlot = true;
     const releaseSlot = () => {

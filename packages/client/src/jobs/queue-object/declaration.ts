@@ -44,6 +44,13 @@ const policyKeys = (Object.keys(queueConfigTable) as QueueConfigKey[]).filter((k
 );
 const newQueue: Settings = { ...newWorkGroup, "share.history.jobs": "1000" };
 
+/** The calls that a cluster with queue objects may still lack, as errors name them. */
+export type QueueFeature = "deduplication.maxWaitMs" | "cancel({ tx })";
+const queueFeatures: Record<QueueFeature, number> = {
+  "deduplication.maxWaitMs": featureLevels.inheritedWaits,
+  "cancel({ tx })": featureLevels.cancelRecords,
+};
+
 /**
  * Creates the topic and share group behind `varve.queue` on first use, and stores the queue's limits
  * and retry rules. Concurrent callers share one attempt.
@@ -102,20 +109,20 @@ export class Declaration {
     return this.#declaring;
   }
 
-  /** Whether the cluster is known to support the job option `deduplication.maxWaitMs`. */
-  get supportsMaxWait(): boolean {
-    return this.#featureLevel >= featureLevels.inheritedWaits;
+  /** Whether the cluster is known to support the feature. */
+  supports(feature: QueueFeature): boolean {
+    return this.#featureLevel >= queueFeatures[feature];
   }
 
   /**
-   * Creates the queue if needed, and checks that the cluster supports `deduplication.maxWaitMs`.
+   * Creates the queue if needed, and checks that the cluster supports the feature.
    * @throws {ClusterError} UNSUPPORTED_VERSION
    */
-  async requireMaxWaitSupport(): Promise<void> {
+  async require(feature: QueueFeature): Promise<void> {
     // The level may have risen.
-    if (!this.supportsMaxWait) this.invalidate();
+    if (!this.supports(feature)) this.invalidate();
     await this.ensure();
-    requireFeature("deduplication.maxWaitMs", featureLevels.inheritedWaits, this.#featureLevel);
+    requireFeature(feature, queueFeatures[feature], this.#featureLevel);
   }
 
   /** Forgets that the queue exists, so that its next use creates it again. */

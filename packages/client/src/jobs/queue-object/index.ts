@@ -1,5 +1,6 @@
 // The public names of queue objects.
 
+export type { JobTransaction } from "../../log/typed/transactions.ts";
 export { defineQueue, type QueueDefinition } from "./define-queue.ts";
 export type { JobsOf, Queue, QueueJobOf } from "./queue.ts";
 export type { BatchHandlers, JobEnded, JobHandlers, QueueJob } from "./queue-job.ts";
@@ -15,7 +16,6 @@ export type {
   JobDefinition,
   JobDefinitions,
   JobToAdd,
-  JobTransaction,
   ListedData,
   QueueBatchWorkOptions,
   QueueJobList,

@@ -59,7 +59,9 @@ export class JobAdder {
     this.#host.adds.begin();
     try {
       const gate =
-        !this.#declaration.supportsMaxWait && jobs.some(hasMaxWait) && this.#declaration.requireMaxWaitSupport();
+        !this.#declaration.supports("deduplication.maxWaitMs") &&
+        jobs.some(hasMaxWait) &&
+        this.#declaration.require("deduplication.maxWaitMs");
       const gated = gate ? records.map((record) => gate.then(() => record)) : records;
       const receipts = await this.#store(gated, signal, (ready, sends) =>
         this.#host.send(this.#name, ready, signal, sends),

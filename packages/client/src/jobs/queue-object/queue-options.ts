@@ -132,20 +132,6 @@ type Named<Jobs, NameField extends string> = {
 
 export type JobToAdd<Jobs> = Named<Jobs, "name"> & AddOptions;
 
-/** A transaction in which jobs can be added: the `tx` of `varve.transaction`, or of a pipeline's handler. */
-export interface JobTransaction {
-  readonly signal: AbortSignal;
-  readonly send: (topic: never, records: never) => unknown;
-}
-
-export interface InTransaction {
-  /**
-   * The transaction in which to add the jobs, which exist only if it commits. It must belong to the
-   * same client as the queue.
-   */
-  readonly tx: JobTransaction;
-}
-
 /** The options of a call that adds jobs outside a transaction. */
 export interface AddCallOptions extends CallOptions {
   readonly tx?: undefined;

@@ -6,7 +6,7 @@ import { checkNames } from "../../base/options/option-names.ts";
 import { abandonable } from "../../base/retries/deadline.ts";
 import { closedError } from "../../connection/brokers/brokers.ts";
 import { ignoreMissingGroup } from "../../log/group-admin/queries.ts";
-import { isTransaction } from "../../log/typed/transactions.ts";
+import { type InTransaction, isTransaction, type JobTransaction } from "../../log/typed/transactions.ts";
 import type { EmptyOptions } from "../admin/empty.ts";
 import type { FlowStatus } from "../admin/flow.ts";
 import { type PausedKey, type PauseKeyOptions, pausedKeysOf } from "../admin/key-pauses.ts";
@@ -38,13 +38,11 @@ import type {
   AddOptions,
   AnyJobs,
   Flow,
-  InTransaction,
   JobCounts,
   JobDefinitions,
   JobInput,
   JobResultOf,
   JobToAdd,
-  JobTransaction,
   ListedData,
   QueueBatchWorkOptions,
   QueueJobList,
@@ -230,7 +228,11 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
   job<Name extends keyof Jobs & string>(ref: JobRef, name: Name): JobHandle<JobResultOf<Jobs[Name]>>;
   job(ref: JobRef, name?: string): JobHandle {
     const format = name === undefined ? undefined : this.#kinds.get(name).result;
-    return new JobHandle(this.#host.lookups, this.name, ref, { format, isTracked: true });
+    return new JobHandle(this.#host.lookups, this.name, ref, {
+      format,
+      isTracked: true,
+      transactions: this.#transactions,
+    });
   }
 
   /** Describes every job in the flow (tree of jobs) that this job belongs to. Undefined if the job is in no flow. */

@@ -1,7 +1,7 @@
-// Adds the jobs and flows of one queue object to transactions. Once the queue is known to exist, an add makes no
+// Adds the jobs, flows and cancels of one queue object to transactions. Once the queue is known to exist, an add makes no
 // request of its own, and the queue deduplicates the jobs when it reads them after the commit.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, queueHeaders } from "@varve/model";
 import { Backoff } from "@varve/runtime";
 import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import { DeliveryError } from "../../base/errors/errors.ts";
@@ -14,14 +14,13 @@ import { JobChecks } from "../../log/job-records/job-checks.ts";
 import { prepareJobs } from "../../log/job-records/prepare-jobs.ts";
 import { markRepeatable } from "../../log/transaction/errors.ts";
 import { wholeSend } from "../../log/transaction/open-transaction.ts";
-import { sendPrepared } from "../../log/typed/transactions.ts";
+import { type JobTransaction, sendPrepared } from "../../log/typed/transactions.ts";
 import { isTopicGone } from "../handles/job-status.ts";
-import type { Declaration } from "./declaration.ts";
+import type { Declaration, QueueFeature } from "./declaration.ts";
 import { FlowSender } from "./flow-sender.ts";
 import type { IdClashes } from "./id-clashes.ts";
-import { hasMaxWait, type JobRecord, type NewJobs } from "./job-records.ts";
+import { hasMaxWait, type JobRecord, jobPartition, type NewJobs } from "./job-records.ts";
 import type { QueueHost } from "./queue-host.ts";
-import type { JobTransaction } from "./queue-options.ts";
 
 export class TransactionAdder {
   readonly #context: ClientContext;
@@ -54,7 +53,8 @@ export class TransactionAdder {
       const encoded = records.some((record) => record instanceof Promise)
         ? Promise.all(records)
         : (records as JobRecord[]);
-      const checked = andThen(encoded, (ready) => this.#check(ready, jobs.some(hasMaxWait), tx.signal));
+      const feature = jobs.some(hasMaxWait) ? "deduplication.maxWaitMs" : undefined;
+      const checked = andThen(encoded, (ready) => this.#check(ready, feature, tx.signal));
       return andThen(checked, (ready) => {
         if (shape === "flow") this.#flows.check(ready);
         for (const job of jobs) this.#clashes.check(job, undefined);
@@ -62,6 +62,15 @@ export class TransactionAdder {
       });
     };
     return sendPrepared(this.#context, tx, this.#name, prepare, shape === "flow" ? wholeSend : undefined);
+  }
+
+  /** Adds a record to the transaction that cancels the job with this id. It fails as `add` does. */
+  cancel(tx: JobTransaction, jobId: string): Promise<void> {
+    const record = { value: null, headers: [[queueHeaders.cancel, jobId]], partition: jobPartition } as const;
+    return sendPrepared(this.#context, tx, this.#name, () => {
+      this.#watch(tx.signal);
+      return this.#check([record], "cancel({ tx })", tx.signal);
+    });
   }
 
   /**
@@ -84,17 +93,25 @@ export class TransactionAdder {
    * needed, and checks that the cluster supports those options. This happens before the send, because
    * a failed send would abort a pipeline's whole transaction rather than fail one input record.
    */
-  #check(given: readonly JobRecord[], hasWait: boolean, signal: AbortSignal): MaybePromise<ProducerRecord[]> {
+  #check(
+    given: readonly JobRecord[],
+    feature: QueueFeature | undefined,
+    signal: AbortSignal,
+  ): MaybePromise<ProducerRecord[]> {
     const context = this.#context;
     const declaration = this.#declaration;
     const jobs = prepareJobs(context, given, {});
     const records = jobs.map(({ record }) => record);
-    if (declaration.isDone && (!hasWait || declaration.supportsMaxWait) && this.#checks.passes(this.#name, jobs))
+    if (
+      declaration.isDone &&
+      (feature === undefined || declaration.supports(feature)) &&
+      this.#checks.passes(this.#name, jobs)
+    )
       return records;
     // An outage is no fault of a pipeline's record, so it ends the transaction by its timeout, and costs no attempt.
     const backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
     return retryIndefinitely(context, backoff, signal, async () => {
-      await abandonable(hasWait ? declaration.requireMaxWaitSupport() : declaration.ensure(), signal);
+      await abandonable(feature === undefined ? declaration.ensure() : declaration.require(feature), signal);
       await this.#checks.check(this.#name, jobs, signal).catch(async (error: unknown) => {
         if (!(error instanceof ClusterError && isTopicGone(error))) throw error;
         declaration.invalidate();

@@ -17,7 +17,7 @@ export async function callQueueLeader<Value>(
   signal: AbortSignal | undefined,
   call: (queues: QueueApi, id: PartitionId, signal: AbortSignal) => Promise<Value>,
 ): Promise<Value> {
-  const tx = context.ports.transactionScope?.getStore();
+  const tx = context.ports.transactionScope?.getStore()?.();
   const operation: LeaderCall<TopicPartition, PartitionId, Value> = {
     what,
     entryOf: (_, id) => id,

@@ -13,6 +13,8 @@ export function finalIfHeldBackBy(tx: ScopedTransaction | undefined, error: unkn
   const job = parseHeldBackJob(error.message);
   if (job === undefined || !tx.holdsBack(job.topic, job.partition, job.offset)) return error;
   const problem = heldBackJobText(job.topic, job.partition, job.offset);
-  const advice = "make the call before the transaction adds a job, or after its commit";
-  return new FinalError(new ClusterError(error.code, `${problem}, the caller's own; ${advice}`, { cause: error }));
+  const advice = "use cancel({ tx }), or make the call before the transaction adds a job or after its commit";
+  const message = `${problem}, the caller's own; ${advice}`;
+  tx.abortAndRepeat?.(message);
+  return new FinalError(new ClusterError(error.code, message, { cause: error }));
 }

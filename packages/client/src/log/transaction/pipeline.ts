@@ -5,7 +5,9 @@ import { ClusterError, codecs, transactionalIdLengthMax } from "@varve/model";
 import { Backoff, sleep } from "@varve/runtime";
 import { blendWithCause, HandlerError } from "../../base/errors/errors.ts";
 import { type Values, withDefaults } from "../../base/options/options.ts";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
+import type { ScopedTransaction } from "../../connection/client-context.ts";
 import { retryIndefinitely } from "../consumer/locator.ts";
 import { checkChoice } from "../group/group-options.ts";
 import { Member } from "../group/member.ts";
@@ -13,6 +15,7 @@ import { isFencing } from "../group/session.ts";
 import { FailurePolicy } from "../run/failure-policy.ts";
 import { toGroupRun } from "../run/group-run.ts";
 import { CommitUnknownError, isRepeatable } from "./errors.ts";
+import type { OpenTransaction } from "./open-transaction.ts";
 import { type Pipeline, type PipelineHandler, type PipelineOptions, pipelineBounds } from "./options.ts";
 import { PipelineAttempts } from "./pipeline-attempts.ts";
 import type { Feed, PipelineExtension, TransactionOutcome } from "./pipeline-extension.ts";
@@ -77,6 +80,8 @@ class PipelineRunner {
   #failures = 0;
   /** The number of transactions that timed out in the handler since the last commit. */
   #handlerTimeouts = 0;
+  /** The record whose handler has waited for its own transaction, which counts as a timeout. */
+  #selfWaiter: ConsumerRecord | undefined;
 
   constructor(
     context: TransactionContext,
@@ -145,7 +150,7 @@ class PipelineRunner {
         timeoutMs: this.#limits.timeoutMs,
         compression: this.#options.compression ?? "none",
         signal: inputs.failed,
-        body: (tx) => (filling = feed.fill(tx, inputs)),
+        body: (tx) => (filling = this.#fill(tx, inputs)),
         commitOffsets: (sender, signal) => inputs.commit(sender, signal),
       });
     } catch (error) {
@@ -163,6 +168,28 @@ class PipelineRunner {
     this.#handlerTimeouts = 0;
     inputs.committed();
     return "committed";
+  }
+
+  /**
+   * A handler's call may wait for a job behind the jobs that earlier records have added to the transaction. Then the
+   * transaction aborts at once instead of at its timeout, and its repetition adds them behind that job.
+   */
+  #fill(tx: OpenTransaction, inputs: PipelineInputs): Promise<void> {
+    const feed = this.#feed;
+    const forCall = (): ScopedTransaction => {
+      const caller = feed.inHand;
+      return {
+        // A call that its handler did not await just waits for the commit.
+        holdsBack: (...job) => caller !== undefined && feed.inHand === caller && tx.holdsBack(...job),
+        abortAndRepeat: (reason) => {
+          this.#selfWaiter = caller;
+          tx.fail(new ClusterError("TRANSACTION_ABORTABLE", reason));
+        },
+      };
+    };
+    this.#selfWaiter = undefined;
+    const fill = () => feed.fill(tx, inputs);
+    return this.#context.ports.transactionScope?.run(forCall, fill) ?? fill();
   }
 
   /** Whether the caller has left the handler's failures to its own `catch`. */
@@ -192,7 +219,7 @@ class PipelineRunner {
 
   async #recover(inputs: PipelineInputs, error: unknown): Promise<void> {
     const { member } = this;
-    const { timedOut } = this.#feed;
+    const timedOut = this.#feed.timedOut ?? this.#selfWaiter;
     if (timedOut !== undefined && ++this.#handlerTimeouts === handlerTimeoutsMax) {
       throw new HandlerError(timedOut, `the handler has outlasted ${handlerTimeoutsMax} transactions in a row`, error);
     }

@@ -68,7 +68,14 @@ export class Transactions {
       timeoutMs,
       compression,
       signal,
-      body: scope === undefined ? body : (tx) => scope.run(tx, () => body(tx)),
+      body:
+        scope === undefined
+          ? body
+          : (tx) =>
+              scope.run(
+                () => tx,
+                () => body(tx),
+              ),
     };
     const run = () => (id === undefined ? this.#runPooled(plan) : this.#runNamed(id, plan));
     return this.#track(this.#context.tracing.transaction(run));

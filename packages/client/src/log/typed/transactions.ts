@@ -37,6 +37,20 @@ export interface TypedPipelineTransaction extends PipelineTransaction {
   send<T extends TopicRef>(topic: T, records: OneOrMany<T>, options?: SendOptions): Promise<void>;
 }
 
+/** A transaction in which jobs can be added or cancelled: the `tx` of `varve.transaction`, or of a pipeline's handler. */
+export interface JobTransaction {
+  readonly signal: AbortSignal;
+  readonly send: (topic: never, records: never) => unknown;
+}
+
+export interface InTransaction {
+  /**
+   * The transaction in which to make the change, which takes effect only if it commits. It must belong to the
+   * same client as the queue.
+   */
+  readonly tx: JobTransaction;
+}
+
 export function typedBody<T>(
   context: ClientContext,
   body: (tx: TypedTransaction) => T | Promise<T>,

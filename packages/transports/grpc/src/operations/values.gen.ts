@@ -6456,12 +6456,14 @@ export type ClaimJobsRequest = {
   readonly id: PartitionId;
   readonly stateEpoch: number;
   readonly claims: readonly JobClaim[];
+  readonly areCancels?: boolean;
 };
 export type ClaimJobsRequestInput = {
   readonly groupId?: string | undefined;
   readonly id: PartitionId;
   readonly stateEpoch?: number | undefined;
   readonly claims?: readonly JobClaimInput[] | undefined;
+  readonly areCancels?: boolean | undefined;
 };
 export function toClaimJobsRequest(message: contract.ClaimJobsRequest, bounds: Bounds): ClaimJobsRequest {
 return {
@@ -6469,6 +6471,7 @@ return {
   id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
   stateEpoch: toSafeInteger(message.stateEpoch, "state_epoch"),
   claims: withinBound(message.claims, "claims", bounds.claims).map((item) => toJobClaim(item, bounds)),
+  ...(message.areCancels != null && { areCancels: message.areCancels }),
 };
 }
 export function fromClaimJobsRequest(value: ClaimJobsRequestInput): contract.ClaimJobsRequestInput {
@@ -6477,6 +6480,7 @@ return {
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   stateEpoch: value.stateEpoch,
   claims: value.claims === undefined ? undefined : value.claims.map((item) => fromJobClaim(item)),
+  areCancels: value.areCancels,
 };
 }
 

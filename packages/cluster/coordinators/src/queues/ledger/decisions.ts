@@ -72,6 +72,16 @@ export function claimJobs(
   return { records: edit.records(), response: duplicates };
 }
 
+/** The offsets of the partition's unfinished jobs whose ids the cancel records name, and which precede those records. */
+export function cancelledJobs(state: ShardState, { groupId, id, claims }: JobClaims): Offset[] {
+  const own = state.ledger.partition({ groupId, ...id });
+  return claims.flatMap((cancel) =>
+    liveJobsWithId(state, groupId, cancel)
+      .filter(({ partition, entry }) => partition === own && entry.ending === undefined && entry.offset < cancel.offset)
+      .map(({ entry }) => entry.offset as Offset),
+  );
+}
+
 /**
  * Finds the job that a new record with the same id duplicates: an unfinished job, or one sent within
  * `windowMs`.

@@ -8,7 +8,7 @@ import type { PartitionKey, QueueRecord } from "../coordinator/records.ts";
 import type { ShardState, StoredPartition } from "../coordinator/state.ts";
 import { type Head, headIndex } from "../partition/head-codec.ts";
 import { type Cleanup, endDropped, forgetFrom } from "./cleanup.ts";
-import { changeJobs, claimJobs } from "./decisions.ts";
+import { cancelledJobs, changeJobs, claimJobs } from "./decisions.ts";
 import { LedgerView } from "./descriptions.ts";
 import { ledgerBlockOf } from "./entries.ts";
 import { LedgerKeeper, type LedgerOptions } from "./ledger-keeper.ts";
@@ -56,12 +56,13 @@ export class JobLedger {
     return this.#keeper.evictedAtMs;
   }
 
-  /** Registers the ids of a leader's newly read jobs. Resolves to the offsets of the duplicates among them. */
+  /** Registers the ids of a leader's newly read jobs. See `JobPeerApi.claimJobs`. */
   claim(request: JobClaims): Promise<readonly Offset[]> {
     const { groupId, id, stateEpoch } = request;
     const nowMs = this.#nowMs;
     const response = this.#replicated.execute((state) => {
       requireEpoch(state, groupId, id, stateEpoch);
+      if (request.areCancels) return { records: [], response: cancelledJobs(state, request) };
       this.#keeper.requireCapacity(request, nowMs);
       return claimJobs(state, request, this.#keeper.timesOf({ groupId, ...id }), nowMs);
     });

@@ -1,0 +1,45 @@
+// Separates the records that cancel a job from those that are jobs. A transaction cancels a job with such a record.
+
+import { queueHeaders } from "@varve/model";
+import type { RecordHeader } from "@varve/record";
+import type { RecordRun } from "./record-run.ts";
+
+export interface Cancel {
+  readonly offset: number;
+  readonly jobId: Uint8Array;
+}
+
+export interface SeparatedRead {
+  readonly runs: readonly RecordRun[];
+  readonly cancels: readonly Cancel[];
+  readonly nextOffset: number;
+}
+
+export function isCancel({ rules }: { readonly rules: readonly RecordHeader[] }): boolean {
+  return rules.length > 0 && rules.some(({ key }) => key === queueHeaders.cancel);
+}
+
+/**
+ * Takes the cancels out of a log read. The read ends before a job whose id one of them names, because that job is no
+ * duplicate only once the cancel has been stored.
+ */
+export function separateCancels(read: Omit<SeparatedRead, "cancels">): SeparatedRead {
+  const runs: RecordRun[] = [];
+  const cancels: Cancel[] = [];
+  const cancelledIds = new Set<string>();
+  for (const run of read.runs) {
+    if (isCancel(run)) {
+      const jobId = headerOf(run, queueHeaders.cancel);
+      cancels.push({ offset: run.offset, jobId });
+      cancelledIds.add(jobId.join());
+    } else if (cancels.length > 0 && cancelledIds.has(headerOf(run, queueHeaders.jobId).join()))
+      return { runs, cancels, nextOffset: run.offset };
+    else runs.push(run);
+  }
+  return { runs, cancels, nextOffset: read.nextOffset };
+}
+
+/** A copy of the header's value, which is empty if there is none. */
+function headerOf({ rules }: RecordRun, name: string): Uint8Array {
+  return new Uint8Array(rules.findLast(({ key }) => key === name)?.value ?? []);
+}
