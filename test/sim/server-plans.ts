@@ -7,7 +7,7 @@ export type Roles = ServerConfig["roles"];
 
 export const bothRoles: Roles = ["broker", "controller"];
 const clientPort = 7070;
-const clusterPort = 7071;
+export const clusterPort = 7071;
 
 /**
  * @param clusterId UUID text.

@@ -157,7 +157,11 @@ export function createBroker(
   };
   const reports = new RemovalReports({ nodeId, clock, logger, link: { confirmRemoval }, closeSignal: lifetime.signal });
   const removed = (topicIds: readonly TopicId[]) => reports.add(topicIds);
-  const peers = new PeerLinks(cluster.connect, () => metadata.image);
+  const peers = new PeerLinks(
+    cluster.connect,
+    () => metadata.image,
+    () => controllers.endpoints,
+  );
   const repairs: Repairs | undefined =
     cluster.connect &&
     new Repairs({
@@ -192,7 +196,14 @@ export function createBroker(
   const remote = { clusterId, cluster, controllers, link, peerMonitor };
   const { feed, view, redirects } = brokerView({ ...local, ...remote, metadata, deadlines });
   const { objectStore } = ports;
-  const memory = new MemoryMonitor({ ...local, role: "broker", metadata, peers, capacity: options.memoryCapacity });
+  const memory = new MemoryMonitor({
+    ...local,
+    role: "broker",
+    metadata,
+    peers,
+    controllerIds: () => controllers.endpoints.map((one) => one.nodeId),
+    capacity: options.memoryCapacity,
+  });
   const archive =
     objectStore &&
     new BucketArchive(

@@ -21,6 +21,7 @@ function rig() {
       const leader = partition === 0 ? state.firstLeader : 1;
       return { leader: leader as NodeId, successor: (3 - leader) as NodeId };
     },
+    roleOf: () => "broker",
     onRejection() {},
   });
   return {
@@ -146,6 +147,22 @@ test("a successor's own connections do not stop those of this broker", () => {
   hold("groups", { heapBytes: 50 }, 1);
   receive(0, { resident: [{ owner: "gateways", heapBytes: 960, bufferBytes: 0 }] });
   expect(closedToNew()).toEqual([]);
+});
+
+test("a full peer stops the state that it copies, and no other", () => {
+  const { receive, closedToNew } = rig();
+  const resident = (owner: string, heapBytes: number) => ({ owner, heapBytes, bufferBytes: 0 });
+  receive(400, { resident: [resident("metadata", 350), resident("catalog", 310)] });
+  expect(closedToNew()).toEqual(["catalog", "metadata"]);
+  receive(0, { resident: [resident("metadata", 100)], led: [{ id: idOf(0), ...resident("catalog", 960) }] });
+  expect(closedToNew()).toEqual(["metadata"]);
+});
+
+test("a peer's copy of the metadata leaves space for what that peer would inherit", () => {
+  const { hold, receive, budget } = rig();
+  hold("groups", { heapBytes: 400 }, 1);
+  receive(0, { resident: [{ owner: "metadata", heapBytes: 600, bufferBytes: 0 }] });
+  expect(budget.gate("metadata").rejectionOfNew("x")?.message).toMatch(/broker 2 uses 100% .* if broker 1 fails/);
 });
 
 test("a successor without a recent report is presumed as full as this broker", () => {

@@ -34,7 +34,7 @@ export function peerApi(
       readIntactBatches: async (query) => requireRole(broker, "broker").readIntactBatches(query),
       verifyLog: async (query) => requireRole(broker, "broker").verifyLog(query),
       locateNode: async (nodeId) => addressesOf((controller ?? broker!).image, nodeId),
-      exchangeMemory: async (report) => requireRole(broker, "broker").exchangeMemory(report),
+      exchangeMemory: async (report) => (controllerBudget ?? requireRole(broker, "broker")).exchangeMemory(report),
       reportDuplicate: async (report) => requireRole(broker, "broker").reportDuplicate(report),
       logPositions: async (queries) => requireRole(broker, "broker").logPositions(queries),
       describeMirrors: async (...call) => mirrors().describeMirrors(...call),

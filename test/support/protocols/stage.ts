@@ -50,6 +50,8 @@ export class Stage implements Time {
   post: HttpPost = async () => 404;
   /** The memory budget of each node. A change takes effect within a second. */
   budgetBytes = 2 ** 31;
+  /** The budgets that differ from `budgetBytes`, by node. */
+  readonly nodeBudgets = new Map<number, number>();
   readonly #plans: ReturnType<typeof planServers>;
   readonly #running = new Map<number, RunningServer>();
   #modules!: Awaited<ReturnType<typeof loadProtocolModules>>;
@@ -58,13 +60,15 @@ export class Stage implements Time {
   #checkedMs = 0;
 
   private constructor(nodes: number, config: StageConfig, enabled: readonly ProtocolName[]) {
-    this.#plans = planServers(Array(nodes).fill(bothRoles), "AAAAAAAAAAAAAAAAAAAAAQ", (name) => ({
+    const configOf = (name: string) => (typeof config === "function" ? config(name) : config);
+    const shape = Array.from({ length: nodes }, (_, at) => configOf(`n${at + 1}`).roles ?? bothRoles);
+    this.#plans = planServers(shape, "AAAAAAAAAAAAAAAAAAAAAQ", (name) => ({
       ...settings,
       "journal.file.bytes": 4_194_304,
       "share.coordinator.state.topic.num.partitions": 1,
       "super.users": [superUser.username],
       ...Object.fromEntries(enabled.map((one) => [`${one}.listener`, `${name}:${protocols[one].defaultPort}`])),
-      ...(typeof config === "function" ? config(name) : config),
+      ...configOf(name),
     }));
   }
 
@@ -78,7 +82,8 @@ export class Stage implements Time {
     await stage.run(Promise.all(stage.#plans.map((_, at) => stage.boot(at + 1))));
     const isSecure = stage.#plans[0]!.config["access.control"] === "enforce";
     const isReady = ({ view }: RunningServer) => {
-      const { featureLevel, users } = view.broker!.metadata.image;
+      if (view.broker === undefined) return true;
+      const { featureLevel, users } = view.broker.metadata.image;
       return (
         featureLevel >= (config["feature.level.max"] ?? featureLevels.protocolGateways) && (users.size > 0 || !isSecure)
       );
@@ -126,7 +131,10 @@ export class Stage implements Time {
       loadNetwork: async () => ports.network,
     };
     const fatal = (_: unknown, error: Error) => void Promise.reject(error);
-    const memoryCapacity = () => ({ heapBytes: this.budgetBytes, totalBytes: 2 * this.budgetBytes });
+    const memoryCapacity = () => {
+      const heapBytes = this.nodeBudgets.get(node) ?? this.budgetBytes;
+      return { heapBytes, totalBytes: 2 * heapBytes };
+    };
     this.#running.set(
       node,
       await startServer({ ...config, ...overrides }, all, { fatal, memoryCapacity }, new AbortController().signal),

@@ -216,7 +216,7 @@ export interface NodeApi extends MirrorPeerApi {
   reportDuplicate(report: DuplicateReport, signal: AbortSignal): Promise<void>;
   /** The broker's own findings. An older release rejects the call. */
   healthFindings(signal: AbortSignal): Promise<readonly HealthFinding[]>;
-  /** Gives a broker the caller's report, and returns its own. An older release rejects the call. */
+  /** Gives a node the caller's report, and returns its own. An older release rejects the call. */
   exchangeMemory(report: MemoryReport, signal: AbortSignal): Promise<MemoryReport>;
   /** This and `brokerSample` are served from `featureLevels.nodeFigures`. */
   nodeDetails(signal: AbortSignal): Promise<NodeDetails>;

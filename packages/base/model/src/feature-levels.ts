@@ -167,6 +167,8 @@ export const featureLevels = {
   tableLimits: 8,
   /** The topic setting `restore.origins`. */
   restoreOrigins: 8,
+  /** Brokers exchange memory reports with all nodes, and not only with their successors. */
+  memoryRounds: 8,
 } as const;
 
 /** The run-time settings that a node does not know below a level. */

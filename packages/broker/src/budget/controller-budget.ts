@@ -1,17 +1,22 @@
 // The memory budget of a node that is only a controller. Its one owner is the metadata.
 
-import type { NodeApi } from "@varve/api";
-import type { LocalFinding } from "../health/health-sources.ts";
+import type { MemoryReport, NodeApi } from "@varve/api";
+import { gather, type LocalFinding, sourceMsMax } from "../health/health-sources.ts";
 import type { WaitingFindingsOptions } from "../health/waiting-findings.ts";
 import { MemoryMonitor, type MemoryMonitorOptions } from "./memory-monitor.ts";
 import { type MetadataChanges, MetadataMemory, type MetadataMemoryOptions } from "./metadata-memory.ts";
 
-export type ControllerBudgetOptions = Omit<MemoryMonitorOptions, "role" | "peers"> &
+/** One controller that is down must not cost the findings of the others. */
+const findingsWaitMsMax = 0.9 * sourceMsMax;
+
+export type ControllerBudgetOptions = Omit<MemoryMonitorOptions, "role" | "peers" | "controllerIds"> &
   Pick<MetadataMemoryOptions, "controller" | "settings">;
 
 export interface ControllerBudget extends Pick<NodeApi, "healthFindings"> {
   /** The controller's calls, which now reject what the node has no memory for. */
   readonly changes: MetadataChanges;
+  /** This node's response to `NodeApi.exchangeMemory`. */
+  exchangeMemory(): MemoryReport;
 }
 
 export function startControllerBudget(options: ControllerBudgetOptions): ControllerBudget {
@@ -29,23 +34,24 @@ export function startControllerBudget(options: ControllerBudgetOptions): Control
   };
   const healthFindings = async () =>
     (await monitor.findings()).map((finding) => ({ ...finding, brokerId: options.nodeId }));
-  return { changes, healthFindings };
+  return { changes, healthFindings, exchangeMemory: () => monitor.budget.current.report };
 }
 
-/** A broker's source of health: the findings of the active controller, unless that is a broker and reports its own. */
-export async function controllerBudgetFindings(
+/** A broker's source of health: the findings of the controllers that are not brokers, which report their own. */
+export function controllerBudgetFindings(
   {
+    clock,
     connect,
     controllers,
-    link,
     metadata,
-  }: Pick<WaitingFindingsOptions, "connect" | "controllers" | "link" | "metadata">,
+  }: Pick<WaitingFindingsOptions, "clock" | "connect" | "controllers" | "metadata">,
   signal: AbortSignal,
 ): Promise<readonly LocalFinding[]> {
-  const active = controllers.find(({ nodeId }) => nodeId === link.likelyId);
-  if (active === undefined || metadata.image.brokers.has(active.nodeId)) return [];
-  const connection = connect(active.address, active.nodeId);
-  const findings = await connection.node.healthFindings(signal).finally(() => void connection.close());
-  // A node whose broker is not registered responds with all of that broker's findings.
-  return findings.filter(({ kind }) => kind === "memory-budget" || kind === "largest-holders");
+  const apart = controllers.filter(({ nodeId }) => !metadata.image.brokers.has(nodeId));
+  return gather(clock, findingsWaitMsMax, signal, apart, async ({ address, nodeId }, within) => {
+    const connection = connect(address, nodeId);
+    const findings = await connection.node.healthFindings(within).finally(() => void connection.close());
+    // A node whose broker is not registered responds with all of that broker's findings.
+    return findings.filter(({ kind }) => kind === "memory-budget" || kind === "largest-holders");
+  });
 }

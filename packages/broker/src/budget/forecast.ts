@@ -4,9 +4,17 @@ import type { MemoryReport, OwnedMemory } from "@varve/api";
 import { effectiveMinInSync, type MetadataImage } from "@varve/metadata";
 import type { NodeId, PartitionId } from "@varve/model";
 
-/** One broker's state against one of its two budgets. */
+/** How messages name a node. A node with both roles has the budget of a broker. */
+export type NodeRole = "broker" | "controller";
+
+/** The owners of state that every node may copy. */
+export const copiedOwners: readonly string[] = ["metadata", "catalog"];
+
+/** One node's state against one of its two budgets. */
 export interface Forecast {
   readonly nodeId: NodeId;
+  /** Set for a peer whose role may differ from that of the local node. */
+  readonly role?: NodeRole;
   /** The broker whose failure the forecast assumes, if any. */
   readonly failedId: NodeId | undefined;
   readonly bound: "heap" | "total";
@@ -59,10 +67,7 @@ export function forecasts(
   peers: ReadonlyMap<NodeId, MemoryReport>,
   succession: (id: PartitionId) => Succession,
 ): Forecast[] {
-  // A report can be older than an election. Its entry must not count beside that of the new leader.
-  const stillLed = ({ nodeId, led }: MemoryReport) => led.filter(({ id }) => succession(id).leader === nodeId);
-  const bySuccessor = (report: MemoryReport) => Map.groupBy(stillLed(report), ({ id }) => succession(id).successor);
-  const held = (report: MemoryReport) => [...report.resident, ...stillLed(report)];
+  const { held, bySuccessor } = reportReaders(succession);
   const own = held(local);
   const all = measure(local, own, undefined, []);
   for (const peer of peers.values()) {
@@ -78,6 +83,61 @@ export function forecasts(
       all.push({ ...forecast, nodeId, localOwners });
   }
   return all.sort((one, other) => fillRatio(other) - fillRatio(one));
+}
+
+/**
+ * The peers' budgets, as they count for state that every node copies: the metadata, and the catalog if the
+ * peer keeps copies of its tables. Each peer has the present and its largest failover. Fullest first.
+ */
+export function copyForecasts(
+  local: MemoryReport,
+  peers: ReadonlyMap<NodeId, MemoryReport & { readonly localResident: readonly OwnedMemory[] }>,
+  succession: (id: PartitionId) => Succession,
+  roleOf: (nodeId: NodeId) => NodeRole,
+): Forecast[] {
+  const { held, bySuccessor } = reportReaders(succession);
+  const largest = new Map<NodeId | undefined, { failedId: NodeId; inherited: OwnedMemory[]; bytes: number }>();
+  for (const report of [local, ...peers.values()]) {
+    for (const [nodeId, inherited] of bySuccessor(report)) {
+      const bytes = inherited.reduce((sum, entry) => sum + bytesOf("total", entry), 0);
+      if (bytes > (largest.get(nodeId)?.bytes ?? 0)) largest.set(nodeId, { failedId: report.nodeId, inherited, bytes });
+    }
+  }
+  const all = [...peers.values()].flatMap((peer) => {
+    const copiesTables = peer.resident.some(({ owner, heapBytes }) => owner === "catalog" && heapBytes > 0);
+    const localOwners = new Set(copiesTables ? copiedOwners : ["metadata"]);
+    const role = roleOf(peer.nodeId);
+    // A broker's copies have grown since its report by as much as the local ones.
+    const unreported = role === "broker" ? growthOf(localOwners, peer.localResident, local.resident) : [];
+    const own = [...held(peer), ...unreported];
+    const failover = largest.get(peer.nodeId);
+    const cases = measure(peer, own, undefined, []);
+    if (failover !== undefined) cases.push(...measure(peer, own, failover.failedId, failover.inherited));
+    return cases.map((forecast) => ({ ...forecast, role, localOwners }));
+  });
+  return all.sort((one, other) => fillRatio(other) - fillRatio(one));
+}
+
+function growthOf(
+  owners: Iterable<string>,
+  before: readonly OwnedMemory[],
+  now: readonly OwnedMemory[],
+): OwnedMemory[] {
+  return Array.from(owners, (owner) => {
+    const sum = (entries: readonly OwnedMemory[], key: "heapBytes" | "bufferBytes") =>
+      entries.reduce((total, entry) => total + (entry.owner === owner ? entry[key] : 0), 0);
+    const growth = (key: "heapBytes" | "bufferBytes") => Math.max(0, sum(now, key) - sum(before, key));
+    return { owner, heapBytes: growth("heapBytes"), bufferBytes: growth("bufferBytes") };
+  });
+}
+
+function reportReaders(succession: (id: PartitionId) => Succession) {
+  // A report can be older than an election. Its entry must not count beside that of the new leader.
+  const stillLed = ({ nodeId, led }: MemoryReport) => led.filter(({ id }) => succession(id).leader === nodeId);
+  return {
+    held: (report: MemoryReport): OwnedMemory[] => [...report.resident, ...stillLed(report)],
+    bySuccessor: (report: MemoryReport) => Map.groupBy(stillLed(report), ({ id }) => succession(id).successor),
+  };
 }
 
 function measure(

@@ -15,7 +15,16 @@ import {
   RequestMemory,
   type StateMemory,
 } from "@varve/runtime";
-import { bytesOf, type Forecast, fillRatio, forecasts, type Succession } from "./forecast.ts";
+import {
+  bytesOf,
+  copiedOwners,
+  copyForecasts,
+  type Forecast,
+  fillRatio,
+  forecasts,
+  type NodeRole,
+  type Succession,
+} from "./forecast.ts";
 import {
   type Addition,
   closedRatio,
@@ -24,7 +33,6 @@ import {
   forbids,
   forecastText,
   harmlessShare,
-  type NodeRole,
   remedyText,
 } from "./pressure.ts";
 
@@ -41,6 +49,7 @@ export interface MemoryBudgetOptions {
   /** Without it, the budget is unlimited. */
   readonly capacity: MeasureCapacity | undefined;
   readonly succession: (id: PartitionId) => Succession;
+  readonly roleOf: (peerId: NodeId) => NodeRole;
   readonly onRejection: (owner: MemoryOwner) => void;
 }
 
@@ -51,14 +60,22 @@ export interface Assessment {
   readonly report: MemoryReport;
   /** Fullest first. */
   readonly forecasts: readonly Forecast[];
+  /** See `copyForecasts`. */
+  readonly copies: readonly Forecast[];
   /** The fullest forecast for this broker's own budget. */
   readonly own: Forecast;
+}
+
+interface ReceivedReport extends MemoryReport {
+  readonly atMs: number;
+  /** This broker's own resident state when the report arrived. */
+  readonly localResident: MemoryReport["resident"];
 }
 
 export class MemoryBudget implements StateMemory {
   readonly #options: MemoryBudgetOptions;
   readonly #sources: { readonly owner: MemoryOwner; readonly source: MemorySource }[] = [];
-  readonly #peers = new Map<NodeId, MemoryReport & { readonly atMs: number }>();
+  readonly #peers = new Map<NodeId, ReceivedReport>();
   readonly #requests: RequestMemory;
   #latest: Assessment | undefined;
   /** The use from which each owner's growth counts. Loading or unloading one of its partitions resets it. */
@@ -100,32 +117,40 @@ export class MemoryBudget implements StateMemory {
 
   /** A peer's report counts from the next assessment. */
   receive(report: MemoryReport): void {
-    this.#peers.set(report.nodeId, { ...report, atMs: this.#options.clock.monotonicMs() });
+    const localResident = this.current.report.resident;
+    this.#peers.set(report.nodeId, { ...report, atMs: this.#options.clock.monotonicMs(), localResident });
   }
 
   /** The latest assessment, unless the local state has changed much since. */
   get current(): Assessment {
     if (this.#latest === undefined) return this.assess();
-    const { use, report } = this.#latest;
+    const { use, report, copies } = this.#latest;
     const { heapBytes, bufferBytes } = this.use();
     const changedBytes = Math.abs(heapBytes - use.heapBytes) + Math.abs(bufferBytes - use.bufferBytes);
-    const budgetBytes = Math.min(report.heapBudgetBytes, report.totalBudgetBytes);
+    const budgetBytes = Math.min(
+      report.heapBudgetBytes,
+      report.totalBudgetBytes,
+      copies[0]?.budgetBytes ?? Number.POSITIVE_INFINITY,
+    );
     return changedBytes > reassessmentShare * budgetBytes ? this.assess() : this.#latest;
   }
 
   /** Takes time in proportion to the led partitions that have state. */
   assess(): Assessment {
-    const { nodeId, clock, capacity, succession } = this.#options;
+    const { nodeId, clock, capacity, succession, roleOf } = this.#options;
     for (const [peerId, { atMs }] of this.#peers)
       if (clock.monotonicMs() - atMs > reportAgeMsMax) this.#peers.delete(peerId);
     const use = this.use();
     const { heapBytes, totalBytes } = capacity?.(use) ?? unlimited;
     const report = { nodeId, heapBudgetBytes: heapBytes, totalBudgetBytes: totalBytes, ...this.#entries() };
     const all = forecasts(report, this.#peers, succession);
-    const isClosed = fillRatio(all[0]!) >= closedRatio;
-    if (!isClosed) this.#dependencies.clear();
-    const grown = new Map(memoryOwners.map((owner) => [owner, this.#growthOf(owner, report, isClosed)]));
-    this.#latest = { use, grown, report, forecasts: all, own: all.find((forecast) => forecast.nodeId === nodeId)! };
+    const copies = copyForecasts(report, this.#peers, succession, roleOf);
+    const closed = [all[0]!, ...copies].filter((forecast) => fillRatio(forecast) >= closedRatio);
+    if (closed.length === 0) this.#dependencies.clear();
+    const isClosed = (owner: MemoryOwner) => closed.some((one) => one === all[0] || one.localOwners!.has(owner));
+    const grown = new Map(memoryOwners.map((owner) => [owner, this.#growthOf(owner, report, isClosed(owner))]));
+    const own = all.find((forecast) => forecast.nodeId === nodeId)!;
+    this.#latest = { use, grown, report, forecasts: all, copies, own };
     return this.#latest;
   }
 
@@ -166,8 +191,9 @@ export class MemoryBudget implements StateMemory {
   }
 
   #forbidding(owner: MemoryOwner, kind: Addition["kind"], use?: MemoryUse): Forecast | undefined {
-    const { forecasts: all, grown } = this.current;
-    return all.find((forecast) => forbids(forecast, owner, { kind, use, grown }));
+    const { forecasts: all, copies, grown } = this.current;
+    const isForbidding = (forecast: Forecast) => forbids(forecast, owner, { kind, use, grown });
+    return all.find(isForbidding) ?? (copiedOwners.includes(owner) ? copies.find(isForbidding) : undefined);
   }
 
   #rejection(

@@ -1,7 +1,7 @@
-// Runs a node's memory budget: exchanges reports with its successors, sheds, logs, and serves metrics and health.
+// Runs a node's memory budget: exchanges reports with its peers, sheds, logs, and serves metrics and health.
 
 import type { MemoryReport } from "@varve/api";
-import { failureOf, type NodeId } from "@varve/model";
+import { failureOf, featureLevels, type NodeId } from "@varve/model";
 import {
   anySignal,
   type Logger,
@@ -15,29 +15,26 @@ import {
 import { attempt } from "../attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import type { LocalFinding } from "../health/health-sources.ts";
-import { bytesOf, fillRatio, successionOf } from "./forecast.ts";
+import { bytesOf, fillRatio, type NodeRole, successionOf } from "./forecast.ts";
 import { HolderSearch } from "./largest-holders.ts";
 import { type Assessment, MemoryBudget } from "./memory-budget.ts";
-import {
-  closedRatio,
-  forecastText,
-  largestOwner,
-  type NodeRole,
-  remedyText,
-  sheddingRatio,
-  sizeText,
-} from "./pressure.ts";
+import { closedRatio, forecastText, largestOwner, remedyText, sheddingRatio, sizeText } from "./pressure.ts";
 import { ShardLoads } from "./shard-loads.ts";
 
 const assessmentIntervalMs = 1_000;
 const exchangeTimeoutMs = 3_000;
+/** While nothing changes, a broker exchanges reports with all nodes once in so many assessments. */
+const assessmentsPerRound = 10;
+/** It does so at once if its state or budget has changed by this share of the smallest budget that it knows. */
+const roundShare = 0.01;
 const warningIntervalMs = 600_000;
 
 export interface MemoryMonitorOptions extends Pick<BrokerContext, "nodeId" | "clock"> {
   readonly role: NodeRole;
   readonly metadata: Pick<BrokerContext["metadata"], "image">;
-  /** A node that is only a controller leads nothing, and so has no successors to call. */
+  /** A node that is only a controller calls no peer. The brokers ask it for its report. */
   readonly peers?: BrokerContext["peers"];
+  readonly controllerIds?: () => readonly NodeId[];
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly capacity: MeasureCapacity | undefined;
@@ -50,6 +47,8 @@ export class MemoryMonitor {
   readonly #options: MemoryMonitorOptions;
   /** Whether the latest reports named enough state to matter. One more report then withdraws them. */
   #hasReported = false;
+  /** The assessments since the last exchange with all nodes, and this node's figures then. */
+  #round = { age: assessmentsPerRound, usedBytes: 0, budgetBytes: 0 };
 
   constructor(options: MemoryMonitorOptions) {
     const { metadata, metrics } = options;
@@ -61,6 +60,7 @@ export class MemoryMonitor {
     const budget = new MemoryBudget({
       ...options,
       succession: (id) => successionOf(metadata.image, id),
+      roleOf: (peerId) => (metadata.image.brokers.has(peerId) ? "broker" : "controller"),
       onRejection: (owner) => rejections.add(1, { owner }),
     });
     this.#options = options;
@@ -134,19 +134,40 @@ export class MemoryMonitor {
     }
   }
 
-  #report({ report, forecasts, own }: Assessment): void {
+  #report(assessment: Assessment): void {
+    const { report } = assessment;
+    for (const nodeId of new Set([...this.#dueSuccessors(assessment), ...this.#dueCopiers(assessment)]))
+      if (nodeId !== report.nodeId) this.#send(nodeId, report).catch(failureOf);
+  }
+
+  #dueSuccessors({ report, forecasts, own }: Assessment): NodeId[] {
     const ledBytes = report.led.reduce((sum, entry) => sum + bytesOf("total", entry), 0);
     const matters = ledBytes >= Math.min(memoryReporting.ledBytesMin, memoryReporting.ledShareMin * own.budgetBytes);
-    if (!matters && !this.#hasReported) return;
+    if (!matters && !this.#hasReported) return [];
     this.#hasReported = matters;
-    for (const nodeId of new Set(forecasts.map((forecast) => forecast.nodeId)))
-      if (nodeId !== report.nodeId) this.#send(nodeId, report).catch(failureOf);
+    return forecasts.map((forecast) => forecast.nodeId);
+  }
+
+  /** All nodes if a round is due, and otherwise those that are nearly full. */
+  #dueCopiers({ copies, own }: Assessment): NodeId[] {
+    const { metadata, controllerIds } = this.#options;
+    const { featureLevel, brokers } = metadata.image;
+    if (controllerIds === undefined || featureLevel < featureLevels.memoryRounds) return [];
+    const { usedBytes, budgetBytes } = own;
+    const changeBytesMax = roundShare * Math.min(budgetBytes, ...copies.map((copy) => copy.budgetBytes));
+    const last = this.#round;
+    const changedBytes = Math.abs(usedBytes - last.usedBytes) + Math.abs(budgetBytes - last.budgetBytes);
+    last.age += 1;
+    if (last.age < assessmentsPerRound && changedBytes < changeBytesMax)
+      return copies.filter((copy) => fillRatio(copy) >= limitWarningRatio).map(({ nodeId }) => nodeId);
+    this.#round = { age: 0, usedBytes, budgetBytes };
+    return [...brokers.keys(), ...controllerIds()].filter((nodeId) => !brokers.get(nodeId)?.isFenced);
   }
 
   async #send(nodeId: NodeId, report: MemoryReport): Promise<void> {
     const { clock, peers, closeSignal } = this.#options;
     const call = (signal: AbortSignal) => peers!.node(nodeId).exchangeMemory(report, signal);
-    // A derived signal keeps one listener per successor off the broker's own.
+    // A derived signal keeps one listener per peer off the broker's own.
     this.budget.receive(await attempt(clock, exchangeTimeoutMs, anySignal([closeSignal]), call));
   }
 }

@@ -1,7 +1,7 @@
 // The rules of a memory budget that fills up, and the words for them. Pure.
 
 import { type MemoryOwner, type MemoryUse, totalUse } from "@varve/runtime";
-import { bytesOf, type Forecast } from "./forecast.ts";
+import { bytesOf, type Forecast, type NodeRole } from "./forecast.ts";
 
 /** Owners drop what they can load again. At 1, the largest owner gets no new entities. */
 export const sheddingRatio = 0.9;
@@ -34,9 +34,6 @@ const remedies: Readonly<Record<MemoryOwner, string>> = {
   clients: "close unused clients, or spread them over more brokers",
 };
 
-/** How messages name the node. A node with both roles has the budget of a broker. */
-export type NodeRole = "broker" | "controller";
-
 export interface Addition {
   readonly kind: "new" | "growth" | "essential";
   /** The memory of a new entity, if it can take megabytes. */
@@ -50,7 +47,8 @@ export function forbids(forecast: Forecast, owner: MemoryOwner, addition: Additi
   const { bound, budgetBytes, usedBytes, owners, localOwners, failedId } = forecast;
   // The clients of a restarted node must all get back in, so a possible failover does not keep them out.
   if ((owner === "gateways" || owner === "clients") && failedId !== undefined) return false;
-  const addedBytes = addition.use === undefined ? 0 : bytesOf(bound, addition.use);
+  // A broker's estimate of an addition is mostly its replicas, of which a peer that is only a controller has none.
+  const addedBytes = addition.use === undefined || forecast.role === "controller" ? 0 : bytesOf(bound, addition.use);
   const ratio = (usedBytes + addedBytes) / budgetBytes;
   if (ratio < 1 || localOwners?.has(owner) === false) return false;
   const ownedBytes = (owners.get(owner) ?? 0) + addedBytes;
@@ -79,8 +77,8 @@ export function sizeText(bytes: number): string {
   return bytes < 10 * 1_048_576 ? `${Math.ceil(bytes / 1_024)} KiB` : `${Math.round(bytes / 1_048_576)} MiB`;
 }
 
-export function forecastText(forecast: Forecast, role: NodeRole): string {
-  const { nodeId, failedId, budgetBytes, usedBytes, inheritedBytes, owners } = forecast;
+export function forecastText(forecast: Forecast, localRole: NodeRole): string {
+  const { nodeId, role = localRole, failedId, budgetBytes, usedBytes, inheritedBytes, owners } = forecast;
   const percent = Math.floor((100 * usedBytes) / budgetBytes);
   const reserve =
     failedId === undefined ? "" : `, counting ${sizeText(inheritedBytes)} that it inherits if broker ${failedId} fails`;
@@ -88,8 +86,8 @@ export function forecastText(forecast: Forecast, role: NodeRole): string {
   return `${role} ${nodeId} uses ${percent}% of its memory budget of ${sizeText(budgetBytes)}${reserve}; the largest owner is ${owner}, with ${sizeText(owners.get(owner) ?? 0)}`;
 }
 
-export function remedyText(forecast: Forecast, role: NodeRole): string {
+export function remedyText(forecast: Forecast, localRole: NodeRole): string {
   const more = forecast.bound === "heap" ? "a larger heap with NODE_OPTIONS=--max-old-space-size=MIB" : "more memory";
   const remedy = remedies[largestOwner(forecast) as MemoryOwner] ?? "delete unused state";
-  return `${remedy}; or give the ${role}s ${more}`;
+  return `${remedy}; or give the ${forecast.role ?? localRole}s ${more}`;
 }

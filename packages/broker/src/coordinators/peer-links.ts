@@ -1,23 +1,31 @@
-// Long-lived connections to other brokers, for the calls between coordinators and partition leaders.
+// Long-lived connections to other nodes, for the calls between coordinators and partition leaders.
 
 import type { ConnectPeer, NodeApi, PeerConnection } from "@varve/api";
-import type { MetadataImage } from "@varve/metadata";
+import type { ControllerEndpoint, MetadataImage } from "@varve/metadata";
 import { ClusterError, type NodeId } from "@varve/model";
 
 export class PeerLinks {
   readonly #connect: ConnectPeer | undefined;
   readonly #image: () => MetadataImage;
+  readonly #controllers: () => readonly ControllerEndpoint[];
   readonly #connections = new Map<NodeId, PeerConnection>();
   #isClosed = false;
 
-  constructor(connect: ConnectPeer | undefined, image: () => MetadataImage) {
+  constructor(
+    connect: ConnectPeer | undefined,
+    image: () => MetadataImage,
+    controllers: () => readonly ControllerEndpoint[],
+  ) {
     this.#connect = connect;
     this.#image = image;
+    this.#controllers = controllers;
   }
 
-  /** Another broker. Its calls need a deadline from the caller. @throws {ClusterError} BROKER_NOT_AVAILABLE */
+  /** Another broker, or a controller. Its calls need a deadline from the caller. @throws {ClusterError} BROKER_NOT_AVAILABLE */
   node(nodeId: NodeId): NodeApi {
-    const address = this.#image().brokers.get(nodeId)?.clusterAddress;
+    const address =
+      this.#image().brokers.get(nodeId)?.clusterAddress ??
+      this.#controllers().find((one) => one.nodeId === nodeId)?.address;
     if (this.#connect === undefined || !address || this.#isClosed) {
       throw new ClusterError("BROKER_NOT_AVAILABLE", `there is no connection to broker ${nodeId}`);
     }
