@@ -124,6 +124,11 @@ export const stateLimits = {
     effect: "only users who hold little get more",
     remedy: "lower mqtt.session.expiry.max.ms, or raise mqtt.sessions.bytes",
   },
+  "mqtt-reader-bytes": {
+    counts: "bytes of readers for absent MQTT sessions",
+    effect: "they take turns, and a session ends if retention deletes records before its turn has read them",
+    remedy: "lower mqtt.session.expiry.max.ms, free memory, or add memory or MQTT nodes; until then, raise the topics' retention",
+  },
   "mqtt-retained-messages": {
     counts: "retained messages",
     effect: "only users who hold little get more",

@@ -88,6 +88,11 @@ export interface StateMemory {
   cacheBytes(bytesMax: number): number;
   /** The bound on this node for state that the budget counts and can shed, and that has `bytesMax` on a large one. */
   sheddableBytes(bytesMax: number): number;
+  /**
+   * The heap that such state may still take on this node, which is negative in a full budget.
+   * @param use "lasting" stops where the budget starts to shed; "brief" may take half of the reserve for existing work.
+   */
+  spareBytes(use: "lasting" | "brief"): number;
 }
 
 /** How much long-lived state a node may hold. */

@@ -34,6 +34,7 @@ import {
   forecastText,
   harmlessShare,
   remedyText,
+  sheddingRatio,
 } from "./pressure.ts";
 
 /** A gate assesses again once the state has changed by this share of the budget. */
@@ -113,6 +114,12 @@ export class MemoryBudget implements StateMemory {
 
   sheddableBytes(bytesMax: number): number {
     return this.#requests.sheddableBytes(bytesMax);
+  }
+
+  spareBytes(use: "lasting" | "brief"): number {
+    const ratio = use === "lasting" ? sheddingRatio : (closedRatio + exhaustedRatio) / 2;
+    const own = this.current.forecasts.filter(({ nodeId }) => nodeId === this.#options.nodeId);
+    return Math.min(...own.map(({ budgetBytes, usedBytes }) => ratio * budgetBytes - usedBytes));
   }
 
   /** A peer's report counts from the next assessment. */

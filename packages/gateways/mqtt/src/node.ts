@@ -5,15 +5,13 @@ import { LimitedLog } from "@varve/listener";
 import { ClusterError } from "@varve/model";
 import type { Counter } from "@varve/runtime";
 import { Admission } from "./admission.ts";
-import { parseTopicFilter } from "./codec/index.ts";
+import { anyTopic } from "./codec/index.ts";
 import { type Retained, RetainedStore } from "./retained/index.ts";
 import { Checkpoints } from "./session/checkpoints.ts";
 import { SharedGroups, type SharedSubscriptions } from "./shared/index.ts";
 import { OfflineQueues } from "./store/offline-queues.ts";
 import { SessionStore } from "./store/session-store.ts";
 import { Wills } from "./store/wills.ts";
-
-const anyTopic = parseTopicFilter("#")!.filter;
 
 export class MqttNode {
   readonly gateway: Gateway;

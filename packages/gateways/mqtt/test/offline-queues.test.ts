@@ -1,7 +1,7 @@
 // The memory of the readers for absent sessions, with a budget that the test controls.
 
 import type { BusCaller, Gateway } from "@varve/gateway";
-import type { MemorySource } from "@varve/runtime";
+import type { LimitUse, MemorySource } from "@varve/runtime";
 import { allPermissions, gatewayNodePrincipal } from "@varve/security";
 import { expect, test } from "vitest";
 import { OfflineQueues } from "../src/store/offline-queues.ts";
@@ -13,7 +13,14 @@ const limitBytes = 4 * mebibyte;
 
 /** Sessions are named by their index, and each has that many filters. */
 function setUp(filterCounts: readonly number[]) {
-  const budget = { isFull: false, source: undefined as unknown as MemorySource };
+  const budget = {
+    spareBytes: { lasting: 2 ** 30, brief: 2 ** 30 },
+    source: undefined as unknown as MemorySource,
+    readLimit: undefined as unknown as () => LimitUse[],
+  };
+  /** Every reader is at `readTo` as soon as it starts. */
+  const log = { end: 100, readTo: 100 };
+  const cursorAt = (offset: number) => [{ topicId: "mqtt", offsets: [offset] }];
   const followed = new Set<string>();
   const clock = {
     nowMs: 0,
@@ -27,13 +34,17 @@ function setUp(filterCounts: readonly number[]) {
     permissionsOf: () => allPermissions,
     memory: {
       add: (_, source) => Object.assign(budget, { source }),
-      gate: () => ({ wouldReject: () => budget.isFull }),
+      spareBytes: (use) => budget.spareBytes[use] - budget.source.use().heapBytes,
       sheddableBytes: () => limitBytes,
     },
+    limits: { watch: (_, readLimit) => Object.assign(budget, { readLimit }) },
+    routes: { topicsOf: () => [] },
+    topicOf: () => ({}),
     bus: {
+      bounds: async () => ({ starts: cursorAt(0), ends: cursorAt(log.end) }),
       open({ clientId }: BusCaller) {
         followed.add(clientId);
-        return { add() {}, cursor: () => [], close: () => followed.delete(clientId) };
+        return { add() {}, cursor: () => cursorAt(log.readTo), close: () => followed.delete(clientId) };
       },
     },
   };
@@ -56,7 +67,7 @@ function setUp(filterCounts: readonly number[]) {
       return [key, { key, value, version: 1 }];
     }),
   );
-  const store = { mirror: entries, servingNodes: async () => [1] };
+  const store = { mirror: entries, servingNodes: async () => [1], write: async () => ({ version: 1 }) };
   const queues = new OfflineQueues(gateway as unknown as Gateway, store as unknown as SessionStore, true);
   const { signal } = new AbortController();
   async function adopt() {
@@ -68,7 +79,7 @@ function setUp(filterCounts: readonly number[]) {
     clock.nowMs += afterMs;
     await queues.pass([], signal);
   }
-  return { budget, followed, queues, adopt, pass, bytes: () => budget.source.use().heapBytes };
+  return { budget, log, followed, queues, adopt, pass, bytes: () => budget.source.use().heapBytes };
 }
 
 const fleet = Array<number>(40).fill(100);
@@ -80,8 +91,7 @@ test("sessions that exceed the memory for readers take turns, and all are follow
   expect(bytes()).toBeLessThan(limitBytes);
   const first = [...followed];
   expect(first.length).toBeLessThan(fleet.length);
-  await pass(600_000);
-  await pass(30_000);
+  await pass(2_000);
   expect(new Set([...first, ...followed]).size).toBe(fleet.length);
   queues.close();
   expect(bytes()).toBe(0);
@@ -89,7 +99,7 @@ test("sessions that exceed the memory for readers take turns, and all are follow
 
 test("a full budget leaves the readers a mebibyte", async () => {
   const { budget, followed, adopt, bytes } = setUp(fleet);
-  budget.isFull = true;
+  budget.spareBytes = { lasting: 0, brief: 0 };
   await adopt();
   expect(followed.size).toBeGreaterThan(0);
   expect(bytes()).toBeLessThanOrEqual(mebibyte);
@@ -102,12 +112,46 @@ test("readers yield their memory under pressure, and regain it gradually", async
   for (let second = 0; second < 3; second += 1) budget.source.shed!();
   await pass(30_000);
   expect(bytes()).toBeLessThan(before / 2);
-  for (let count = 0; count < 15; count += 1) await pass(30_000);
+  for (let count = 0; count < 20; count += 1) await pass(30_000);
   expect(bytes()).toBe(before);
 });
 
-test("a session that exceeds the memory for readers by itself does not hold up the others", async () => {
-  const { followed, adopt } = setUp([3_000, 1]);
+test("a turn lasts until its reader has caught up, and turns pause until the log has grown", async () => {
+  const { log, followed, queues, adopt, pass } = setUp(fleet);
+  log.readTo = 50;
   await adopt();
+  const first = [...followed];
+  await pass(2_000);
+  expect([...followed]).toEqual(first);
+  log.readTo = 100;
+  await pass(2_000);
+  await pass(2_000);
+  const second = [...followed];
+  expect(second).toContain("39");
+  await pass(30_000);
+  expect(queues.isCrowded).toBe(false);
+  expect([...followed]).toEqual(second);
+  Object.assign(log, { end: 300, readTo: 300 });
+  await pass(30_000);
+  expect([...followed]).toEqual(expect.arrayContaining(first.filter((name) => !second.includes(name))));
+});
+
+test("a session that exceeds the memory for readers has a turn by itself, also under pressure", async () => {
+  const { budget, followed, adopt, pass } = setUp([1, 4_000, 1]);
+  await adopt();
+  await pass(2_000);
+  budget.source.shed!();
   expect([...followed]).toEqual(["1"]);
+  await pass(2_000);
+  expect([...followed]).toEqual(["2", "0"]);
+});
+
+test("a session that the budget cannot hold does not hold up the others, and fills the limit", async () => {
+  const { budget, followed, adopt, pass } = setUp([4_000, 1]);
+  budget.spareBytes = { lasting: mebibyte, brief: 2 * mebibyte };
+  await adopt();
+  await pass(2_000);
+  expect([...followed]).toEqual(["1"]);
+  const [{ used, max }] = budget.readLimit();
+  expect(used).toBeGreaterThan(max);
 });

@@ -11,4 +11,4 @@ export {
   type Recipient,
 } from "./encode.ts";
 export type * from "./packets.ts";
-export { isTopicName, parseTopicFilter } from "./topics.ts";
+export { anyTopic, isTopicName, parseTopicFilter } from "./topics.ts";

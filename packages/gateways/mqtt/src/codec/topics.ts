@@ -1,6 +1,6 @@
 // Topic names and topic filters (MQTT 5, sections 4.7 and 4.8).
 
-import { parseFilter } from "@varve/gateway";
+import { parseFilter, type SubjectFilter } from "@varve/gateway";
 import type { Subject } from "@varve/model";
 import type { TopicFilter } from "./packets.ts";
 import { isMqttString } from "./strings.ts";
@@ -33,3 +33,6 @@ export function parseTopicFilter(text: Subject): TopicFilter | undefined {
   if (filter === undefined || filter.levels.length > filterLevelsMax) return undefined;
   return { text, shareName, filter: wildcard.test(rest[0]!) ? { ...filter, test: isOrdinaryTopic } : filter };
 }
+
+/** The filter `#`. */
+export const anyTopic: SubjectFilter = parseTopicFilter("#")!.filter;

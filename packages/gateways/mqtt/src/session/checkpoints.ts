@@ -23,7 +23,7 @@ const sessionOverheadBytes = 512;
 const ticksPerProbe = 5;
 const ticksPerAdoption = 2;
 const ticksPerLookup = 2;
-/** A pass comes earlier whenever retention has deleted records, since it may soon reach the stored cursors. */
+/** A pass comes earlier while sessions await their turn, and whenever retention may be near the stored cursors. */
 const ticksPerPass = 30;
 
 type Task = "probe" | "adopt" | "pass";
@@ -112,7 +112,11 @@ export class Checkpoints {
       this.#bus.subscribedLogStarts(signal),
     ).catch((): BusCursor => []);
     const last = this.#lastPass;
-    if (this.#ticks - last.tick < ticksPerPass && aheadOf(logStarts, last.logStarts).length === 0) return;
+    const isDue = this.#offline.isCrowded || this.#ticks - last.tick >= ticksPerPass;
+    if (isDue || aheadOf(logStarts, last.logStarts).length > 0) await this.#pass(logStarts);
+  }
+
+  async #pass(logStarts: BusCursor): Promise<void> {
     this.#lastPass = { tick: this.#ticks, logStarts };
     const nowMs = this.#clock.monotonicMs();
     await forEachInSlices(this.#clock, this.#sessions, (session) => {

@@ -111,6 +111,16 @@ export function latestOf(one: BusCursor, other: BusCursor): BusCursor {
   return Array.from(byTopic, ([topicId, offsets]) => ({ topicId, offsets }));
 }
 
+/** The cursor, moved back so that it has passed none of these records. */
+export function rewoundTo(cursor: BusCursor, positions: readonly RecordPosition[]): BusCursor {
+  const rewound = cursor.map(({ topicId, offsets }) => ({ topicId, offsets: [...offsets] }));
+  for (const { topicId, partition, offset } of positions) {
+    const offsets = rewound.find((topic) => topic.topicId === topicId)?.offsets;
+    if (offsets !== undefined && offset < (offsets[partition] ?? 0)) offsets[partition] = offset;
+  }
+  return rewound;
+}
+
 /** Whether the cursor has passed `end` in all the partitions that it has entered. */
 export function hasReached(cursor: BusCursor, end: BusCursor): boolean {
   return cursor.every(({ topicId, offsets }) => offsets.every((offset, at) => offset >= offsetIn(end, topicId, at)));

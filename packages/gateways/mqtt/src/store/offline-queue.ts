@@ -7,13 +7,14 @@ import {
   type BusReader,
   type BusSubscriber,
   type Gateway,
+  type RecordPosition,
   type SubjectFilter,
   subscriptionBytes,
 } from "@varve/gateway";
 import { failureOf } from "@varve/model";
 import { parseTopicFilter } from "../codec/index.ts";
 import { deliverableOf } from "../mapping/index.ts";
-import { copiesOf, isWorthStoring, type Match } from "../session/matching.ts";
+import { copiesOf, hasReached, isWorthStoring, type Match, rewoundTo } from "../session/matching.ts";
 import { offlineChange } from "./claim.ts";
 import type { SessionStore } from "./session-store.ts";
 import {
@@ -78,6 +79,8 @@ export class OfflineQueue implements BusSubscriber<Match> {
   bytes: number;
   /** Whether this queue has stopped reading for lack of memory. */
   isStarved = false;
+  /** False if its last write failed. */
+  isSaved = true;
   /** The version of the session's catalog entry that this queue continues. */
   version: number;
   readonly key: string;
@@ -128,6 +131,11 @@ export class OfflineQueue implements BusSubscriber<Match> {
     return !this.isStarved && this.#deliveries.size < queuedMax;
   }
 
+  /** Whether it has read up to these offsets, or has stopped for good. */
+  hasFinished(ends: BusCursor): boolean {
+    return this.#isClosed || this.#deliveries.size >= queuedMax || hasReached(this.#reader.cursor(), ends);
+  }
+
   /** The stored cursor stays before the gap, so the session ends when its client returns. */
   skipped(): void {
     this.close();
@@ -135,14 +143,15 @@ export class OfflineQueue implements BusSubscriber<Match> {
 
   /** Stores its progress if that saves enough work, or any at all if `isLast`. One call at a time. */
   async save(store: SessionStore, nowMs: number, logStarts: BusCursor, isLast: boolean): Promise<void> {
-    // The log has the messages, so positions only save time.
-    if (this.#deliveries.size > this.#storedCount && !store.mirror.isHalfEmpty) return;
-    const cursor = this.#reader.cursor();
+    const deliveries = [...this.#deliveries.values()];
+    // The log has the messages, so positions only save time. Without them, the cursor stops at the first one.
+    const omitted = store.mirror.isHalfEmpty ? [] : deliveries.splice(this.#storedCount);
+    const cursor = rewoundTo(this.#reader.cursor(), omitted.map(({ source }) => source as RecordPosition));
     const ageMs = isLast ? Number.POSITIVE_INFINITY : nowMs - this.#storedAtMs;
     if (this.#isClosed || !isWorthStoring(this.#storedCursor, cursor, ageMs, logStarts)) return;
-    const deliveries = [...this.#deliveries.values()];
     const session = { ...this.#session, cursor, deliveries, lastPacketId: this.#lastPacketId };
     const result = await store.write(offlineChange(this.key, session, this.version)).catch(failureOf);
+    this.isSaved = "version" in result;
     if (!("version" in result)) return;
     this.version = result.version;
     this.#storedCursor = cursor;

@@ -1,77 +1,85 @@
 // Follows the log for sessions that stay offline, and stores their cursors now and then with the
 // positions of the messages that matched. A client that returns after weeks then reads only those.
+// A session ends once retention passes its stored cursor, so if not all fit into memory, they take turns.
 
 import type { CatalogEntry } from "@varve/api";
 import type { BusCursor, Gateway } from "@varve/gateway";
 import { failureOf, type NodeId } from "@varve/model";
-import { forEachInSlices, type MemoryGate, TimeSlicer, turn } from "@varve/runtime";
+import { forEachInSlices, type LimitUse, TimeSlicer, turn } from "@varve/runtime";
+import { anyTopic } from "../codec/index.ts";
 import { withDeadline } from "../deadline.ts";
+import { isWorthStoring } from "../session/matching.ts";
 import { type Followable, followableOf, OfflineQueue, type QueueHost, queuedMax } from "./offline-queue.ts";
+import { followedLevelsMax, ReaderSpace, type Size } from "./reader-space.ts";
 import type { SessionStore } from "./session-store.ts";
 import { decodeSession, hashOf } from "./stored-session.ts";
 
-/** The most filter levels that one node follows at a time. Beyond these, or its memory, sessions take turns of `turnMs`. */
-const followedLevelsMax = 250_000;
-/** The heap of the running queues on a large node, and what they may take even if the budget is full. */
-const followedBytesMax = 335_544_320;
-const followedBytesMin = 1_048_576;
-/** Queues start in this share of their memory, and the rest is for the messages that they find. */
-const startingShare = 0.75;
-/** Under memory pressure, the queues keep this share of their memory each second. */
-const keptShare = 0.75;
-/** Each pass gives them back this share of their limit. */
-const regainedShare = 0.05;
-const turnMs = 600_000;
+/** A turn ends once its reader has caught up, or else after this long. */
+const turnMsMax = 60_000;
 const writesMax = 100;
+
+/** The bounds of the logs at a monotonic time. */
+interface LogBounds {
+  readonly starts: BusCursor;
+  readonly ends: BusCursor;
+  readonly atMs: number;
+}
+
+/** What one of this node's sessions needs for a reader, as of a version of its entry. */
+interface Need extends Size {
+  readonly version: number;
+  /** The ends that its last turn reached and stored, if it did. */
+  readonly reached?: LogBounds | undefined;
+}
 
 export class OfflineQueues {
   readonly #gateway: Gateway;
   readonly #store: SessionStore;
-  /** Entries without an owner that are not known to need nothing. */
-  readonly #offline = new Set<string>();
+  /** Entries without an owner that are not known to need nothing, in the order of their turns. */
+  readonly #offline = new Map<string, Need | undefined>();
+  /** The sum of the needs. */
+  readonly #needed = { bytes: 0, levels: 0 };
   /** Those that have just become offline, and whether the last `adopt` saw them so. Many return at once. */
   readonly #recent = new Map<string, boolean>();
   readonly #queues = new Map<string, OfflineQueue>();
   readonly #host: QueueHost;
-  readonly #gate: MemoryGate;
-  readonly #bytesLimit: number;
-  /** What the queues may take now. It falls below the limit under memory pressure. */
-  #bytesMax: number;
-  #bytes = 0;
-  #levels = 0;
-  /** Whether a session has had to wait for its turn since the last pass began. */
+  readonly #space: ReaderSpace;
   #isCrowded = false;
+  /** From the last pass, if it looked them up. A reader of a busy log may never reach the newest ends. */
+  #lastBounds: LogBounds | undefined;
 
   constructor(gateway: Gateway, store: SessionStore, copiesPerIdentifier: boolean) {
-    const { memory } = gateway;
+    const { memory, limits, ports } = gateway;
+    const space = new ReaderSpace(memory, ports.clock);
     this.#gateway = gateway;
     this.#store = store;
-    this.#host = { gateway, copiesPerIdentifier, grow: (bytes) => this.#grow(bytes) };
-    this.#gate = memory.gate("catalog");
-    this.#bytesLimit = memory.sheddableBytes(followedBytesMax);
-    this.#bytesMax = this.#bytesLimit;
+    this.#space = space;
+    // The only queue must be able to finish its turn, however large it is.
+    this.#host = { gateway, copiesPerIdentifier, grow: (bytes) => space.grow(bytes) || this.#queues.size === 1 };
     memory.add("catalog", {
-      use: () => ({ heapBytes: this.#bytes }),
-      holders: () => (this.#bytes > 0 ? [{ name: "the readers for absent MQTT sessions", amount: this.#bytes }] : []),
+      use: () => ({ heapBytes: space.bytes }),
+      holders: () => (space.bytes > 0 ? [{ name: "the readers for absent MQTT sessions", amount: space.bytes }] : []),
       shed: () => this.#shed(),
     });
+    limits.watch("mqtt-reader-bytes", () => [this.#limitUse()]);
   }
 
   get isIdle(): boolean {
     return this.#offline.size === 0;
   }
 
+  /** Whether a turn is waiting to start or to end, so that the next pass should come soon. */
+  get isCrowded(): boolean {
+    return this.#isCrowded && !this.isIdle;
+  }
+
   /** Call it when a key's entry has changed. */
   review(key: string): void {
     const entry = this.#store.mirror.get(key);
-    if (entry !== undefined && entry.owner === undefined) {
-      if (!this.#offline.has(key)) this.#recent.set(key, false);
-      this.#offline.add(key);
-    } else {
-      this.#offline.delete(key);
-      this.#recent.delete(key);
-      this.#stop(key);
-    }
+    if (entry === undefined || entry.owner !== undefined) return this.#forget(key);
+    if (this.#offline.has(key)) return;
+    this.#recent.set(key, false);
+    this.#offline.set(key, undefined);
   }
 
   /** Starts to follow this node's share of the sessions that have stayed offline since the last call. */
@@ -81,28 +89,40 @@ export class OfflineQueues {
     const visit = ([key, wasOffline]: [string, boolean]) => {
       if (!wasOffline) return void this.#recent.set(key, true);
       this.#recent.delete(key);
-      this.#follow(key, nodes);
+      if (this.#update(key, nodes) !== undefined) this.#startTurn(key);
     };
     await this.#visitSessions(this.#recent, visit, signal);
   }
 
-  /** Spreads the adopted sessions over the MQTT nodes, and stores their progress. */
+  /** Spreads the adopted sessions over the MQTT nodes, stores their progress, and gives turns to those that wait. */
   async pass(logStarts: BusCursor, signal: AbortSignal): Promise<void> {
-    const { clock } = this.#gateway.ports;
     const nodes = await this.#servingNodes(signal);
-    const running: OfflineQueue[] = [];
-    this.#isCrowded = false;
-    this.#bytesMax = Math.min(this.#bytesLimit, this.#bytesMax + regainedShare * this.#bytesLimit);
+    const waiting = new Map<string, Need>();
     const visit = (key: string) => {
-      const queue = this.#recent.has(key) ? undefined : this.#follow(key, nodes);
-      if (queue !== undefined) running.push(queue);
+      const need = this.#recent.has(key) ? undefined : this.#update(key, nodes);
+      if (need !== undefined && !this.#queues.has(key)) waiting.set(key, need);
     };
-    await this.#visitSessions(this.#offline, visit, signal);
-    // All queues fall due together. In groups, they neither delay other writes nor outrun the mirror's count.
-    for (let at = 0; at < running.length && !signal.aborted; at += writesMax) {
-      await Promise.all(running.slice(at, at + writesMax).map((queue) => this.#save(queue, logStarts)));
-      await turn(clock);
-    }
+    await this.#visitSessions(this.#offline.keys(), visit, signal);
+    this.#space.regain();
+    const bounds = waiting.size > 0 || this.#space.isExceeded ? await this.#lookUpBounds(signal) : undefined;
+    const due: string[] = [];
+    const wanted = { bytes: 0, levels: 0 };
+    const sort = ([key, need]: [string, Need]) => {
+      // A session that the budget cannot hold even alone must not hold up the others.
+      if (!isDue(need, bounds!) || !this.#space.fitsAlone(need)) return;
+      due.push(key);
+      waiting.delete(key);
+      wanted.bytes += need.bytes;
+      wanted.levels += need.levels;
+    };
+    await this.#visitSessions(waiting, sort, signal);
+    await this.#saveAll(logStarts, bounds, wanted, signal);
+    this.#lastBounds = bounds;
+    this.#isCrowded = false;
+    await this.#visitSessions(due, (key) => this.#startTurn(key), signal);
+    const startIfFree = ([key, need]: [string, Need]) => !this.#isCrowded && this.#space.fits(need) && this.#start(key);
+    await this.#visitSessions(waiting, startIfFree, signal);
+    this.#isCrowded ||= this.#space.isExceeded;
   }
 
   close(): void {
@@ -119,30 +139,59 @@ export class OfflineQueues {
     }
   }
 
-  #grow(bytes: number): boolean {
-    this.#bytes += bytes;
-    return this.#bytes < this.#bytesMax;
+  #limitUse(): LimitUse {
+    const { bytes, levels } = this.#needed;
+    const max = Math.min(this.#space.startingBytesMax, levels === 0 ? Number.POSITIVE_INFINITY : (bytes * followedLevelsMax) / levels);
+    return { place: `node ${this.#gateway.nodeId}`, used: bytes, max: Math.floor(max) };
   }
 
   /** Ends the oldest turns. Their sessions continue later from their stored cursors. */
   #shed(): void {
-    this.#bytesMax = Math.max(followedBytesMin / startingShare, keptShare * Math.min(this.#bytesMax, this.#bytes));
-    const fits = () => this.#bytes <= this.#bytesMax;
-    void forEachInSlices(this.#gateway.ports.clock, this.#queues.keys(), (key) => this.#endTurn(key), fits);
+    this.#space.shrink();
+    const fits = () => !this.#space.isFull || this.#queues.size <= 1;
+    const end = (key: string) => fits() || this.#endTurn(key, undefined);
+    void forEachInSlices(this.#gateway.ports.clock, this.#queues.keys(), end, fits);
   }
 
-  /** Ends the queue's turn if others wait, since a session that is never followed ends with the topic's retention. */
-  async #save(queue: OfflineQueue, logStarts: BusCursor): Promise<void> {
-    const nowMs = this.#gateway.ports.clock.monotonicMs();
-    const isLast = queue.isStarved || (this.#isCrowded && nowMs - queue.startedAtMs >= turnMs);
-    await queue.save(this.#store, nowMs, logStarts, isLast);
-    if (isLast && this.#queues.get(queue.key) === queue) this.#endTurn(queue.key);
+  /** Also ends as many finished turns as it takes to start what is `wanted`. */
+  async #saveAll(logStarts: BusCursor, bounds: LogBounds | undefined, wanted: Size, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#gateway.ports;
+    const excess = this.#space.excessWith(wanted);
+    const goals = bounds === undefined ? [] : [bounds, this.#lastBounds ?? bounds];
+    const save = async (queue: OfflineQueue) => {
+      const nowMs = clock.monotonicMs();
+      const isInTheWay = excess.bytes > 0 || excess.levels > 0;
+      const reached = isInTheWay ? goals.find(({ ends }) => queue.hasFinished(ends)) : undefined;
+      const isLast = queue.isStarved || reached !== undefined || (isInTheWay && nowMs - queue.startedAtMs >= turnMsMax);
+      if (isLast) {
+        excess.bytes -= queue.bytes;
+        excess.levels -= queue.levels;
+      }
+      await queue.save(this.#store, nowMs, logStarts, isLast);
+      if (isLast && this.#queues.get(queue.key) === queue) this.#endTurn(queue.key, queue.isSaved ? reached : undefined);
+    };
+    const running = [...this.#queues.values()];
+    // All queues fall due together. In groups, they neither delay other writes nor outrun the mirror's count.
+    for (let at = 0; at < running.length && !signal.aborted; at += writesMax) {
+      await Promise.all(running.slice(at, at + writesMax).map(save));
+      await turn(clock);
+    }
   }
 
-  #endTurn(key: string): void {
-    this.#stop(key);
-    // A pass starts the sessions in this order.
-    if (this.#offline.delete(key)) this.#offline.add(key);
+  #startTurn(key: string): void {
+    const need = this.#offline.get(key);
+    // Once one session waits, so do those behind it, or small ones would keep a large one out for ever.
+    if (need === undefined || this.#isCrowded) return;
+    if (this.#space.fits(need) || (this.#queues.size === 0 && this.#space.fitsAlone(need))) this.#start(key);
+    else this.#isCrowded = true;
+    this.#isCrowded ||= this.#space.isExceeded;
+  }
+
+  #endTurn(key: string, reached: LogBounds | undefined): void {
+    const { version, bytes, levels } = this.#queues.get(key)!;
+    this.#forget(key);
+    this.#setNeed(key, { version, bytes, levels, reached });
+    this.#isCrowded = true;
   }
 
   #servingNodes(signal: AbortSignal): Promise<readonly NodeId[]> {
@@ -150,35 +199,49 @@ export class OfflineQueues {
     return withDeadline(clock, "calling nodes", signal, (within) => this.#store.servingNodes(within));
   }
 
-  /** Starts or stops the session's queue as needed. @returns it if it was running already. */
-  #follow(key: string, nodes: readonly NodeId[]): OfflineQueue | undefined {
-    if (nodes[hashOf(key) % nodes.length] !== this.#gateway.nodeId) return void this.#stop(key);
-    const entry = this.#store.mirror.get(key)!;
-    const queue = this.#queues.get(key);
-    if (queue !== undefined && queue.version >= entry.version) return queue;
-    this.#stop(key);
-    // Once one session waits, so do those behind it, or small ones would keep a large one out for ever.
-    this.#isCrowded ||= this.#levels >= followedLevelsMax;
-    if (!this.#isCrowded) this.#start(entry);
-    return undefined;
+  async #lookUpBounds(signal: AbortSignal): Promise<LogBounds> {
+    const { bus, routes, topicOf, ports } = this.#gateway;
+    const names = [...new Set(["mqtt", ...routes.topicsOf("mqtt", anyTopic)])].filter((name) => topicOf(name) !== undefined);
+    const atMs = ports.clock.monotonicMs();
+    return { atMs, ...(await withDeadline(ports.clock, "looking up offsets", signal, (within) => bus.bounds(names, within))) };
   }
 
-  #start(entry: CatalogEntry): void {
-    const followable = readFollowable(entry);
-    if (followable === undefined || followable.bytes > startingShare * this.#bytesLimit) {
-      this.#offline.delete(entry.key);
-      return;
-    }
-    const bytesMax = this.#gate.wouldReject("new") ? followedBytesMin : startingShare * this.#bytesMax;
-    if (this.#bytes + followable.bytes > bytesMax) {
-      // A session that does not fit even alone must not hold up the others.
-      this.#isCrowded = followable.bytes <= bytesMax;
-      return;
-    }
+  /** Stops the session's queue if it is out of date. @returns what the session needs, if this node has to follow it. */
+  #update(key: string, nodes: readonly NodeId[]): Need | undefined {
+    const entry = this.#store.mirror.get(key)!;
+    const isOwn = nodes[hashOf(key) % nodes.length] === this.#gateway.nodeId;
+    const known = this.#offline.get(key);
+    if (isOwn && known !== undefined && (this.#queues.get(key) ?? known).version >= entry.version) return known;
+    this.#stop(key);
+    const followable = isOwn ? readFollowable(entry) : undefined;
+    if (isOwn && followable === undefined) return void this.#forget(key);
+    const need = followable && { version: entry.version, bytes: followable.bytes, levels: followable.levels };
+    this.#setNeed(key, need);
+    return need;
+  }
+
+  #setNeed(key: string, need: Need | undefined): void {
+    const old = this.#offline.get(key);
+    this.#needed.bytes += (need?.bytes ?? 0) - (old?.bytes ?? 0);
+    this.#needed.levels += (need?.levels ?? 0) - (old?.levels ?? 0);
+    this.#offline.set(key, need);
+  }
+
+  #forget(key: string): void {
+    this.#stop(key);
+    this.#setNeed(key, undefined);
+    this.#offline.delete(key);
+    this.#recent.delete(key);
+  }
+
+  #start(key: string): void {
+    // The client may have returned since the pass saw its session.
+    if (this.#offline.get(key) === undefined || this.#queues.has(key)) return;
+    const followable = readFollowable(this.#store.mirror.get(key)!);
+    if (followable === undefined) return this.#forget(key);
     const queue = new OfflineQueue(this.#host, followable);
-    this.#queues.set(entry.key, queue);
-    this.#levels += queue.levels;
-    this.#bytes += queue.bytes;
+    this.#queues.set(key, queue);
+    this.#space.take(queue);
   }
 
   #stop(key: string): void {
@@ -186,9 +249,13 @@ export class OfflineQueues {
     if (queue === undefined) return;
     queue.close();
     this.#queues.delete(key);
-    this.#levels -= queue.levels;
-    this.#bytes -= queue.bytes;
+    this.#space.release(queue);
   }
+}
+
+/** Whether the logs have moved so far since a session's last turn that it needs another. */
+function isDue({ reached }: Need, { starts, ends, atMs }: LogBounds): boolean {
+  return reached === undefined || isWorthStoring(reached.ends, ends, atMs - reached.atMs, starts);
 }
 
 /** Undefined if there is nothing to follow, or if a newer release has stored the session. */
