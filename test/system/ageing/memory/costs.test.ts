@@ -1,13 +1,18 @@
 // Compares the budget's estimate for each kind of state with the growth of a real node's memory, and prints both.
 
 import { setTimeout as delay } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
+import { compileDenies } from "../../../../packages/gateways/sqs/src/access/deny-statements.ts";
+import { compiledBytesPerCharacter } from "../../../../packages/gateways/sqs/src/access/policies.ts";
 import { grpcConnections, grpcStreams, httpConnections, kafkaConnections } from "./client-kinds.ts";
 import { groups, producers, transactionalIds } from "./coordinator-kinds.ts";
 import { absentSessions, headerBindings, queueGroups, redisPatterns, topicBindings } from "./gateway-kinds.ts";
-import { fill, type Kind } from "./kind.ts";
+import { fill, type Kind, numbers } from "./kind.ts";
 import { acls, partitions, schedules, segments, topicSettings, topics, users } from "./metadata-kinds.ts";
 import { connections, retainedMessages, subscriptions } from "./mqtt-kinds.ts";
+import { pulsarConnections, pulsarConsumers, pulsarProducers, pulsarReaders, stompConnections, stompQueueSubscriptions, stompTopicSubscriptions, zeromqConnections, zeromqSubscriptions } from "./protocol-kinds.ts";
 import { jobs, queues } from "./queue-kinds.ts";
 import { startSmallCluster } from "./small-cluster.ts";
 
@@ -33,6 +38,15 @@ const samples: [Kind, number, number?][] = [
   [redisPatterns, 10, 2],
   [topicBindings, 60, 20],
   [headerBindings, 60, 6],
+  [stompConnections, 600],
+  [stompTopicSubscriptions, 12],
+  [stompQueueSubscriptions, 16],
+  [zeromqConnections, 600],
+  [zeromqSubscriptions, 48, 16],
+  [pulsarConnections, 600],
+  [pulsarProducers, 16],
+  [pulsarConsumers, 8],
+  [pulsarReaders, 8],
   [grpcConnections, 500],
   [grpcStreams, 40],
   [kafkaConnections, 1_000],
@@ -67,4 +81,30 @@ test.for(cases)("the estimate covers the heap of $title", async ({ kind, title, 
   console.log(`${title}: ${heap} B of heap and ${buffers} B of buffers each; the estimate is ${estimate} B`);
   await state.free?.([]);
   expect(estimate).toBeGreaterThan(0.8 * heap);
+});
+
+setFlagsFromString("--expose-gc");
+const collectGarbage = runInNewContext("gc");
+const deny = { Effect: "Deny", Principal: "*", Action: "*" };
+const sourceArns = (patterns: unknown[]) => ({ ...deny, Condition: { ArnLike: { "aws:SourceArn": patterns } } });
+
+// Compiled policies are in a cache, which no metric shows. A queue's policy may have 8,192 characters.
+test.for([
+  ["one usual statement", { ...sourceArns(["arn:aws:sns:eu-west-1:000000000000:orders"]), Action: "sqs:SendMessage" }],
+  ["many statements", numbers(150).map(() => deny)],
+  ["many resources", { ...deny, Resource: numbers(2_000).map(() => "*") }],
+  ["many one-digit patterns", sourceArns(numbers(4_000).map((at) => at % 10))],
+  ["many wildcards", sourceArns(["ab*".repeat(2_600)])],
+] as const)("the estimate covers the heap of an SQS policy with %s", ([title, Statement]) => {
+  const policy = JSON.stringify({ Statement });
+  const heapBytes = () => {
+    collectGarbage();
+    return process.memoryUsage().heapUsed;
+  };
+  expect(compileDenies(policy).unsupported).toBeUndefined();
+  const before = heapBytes();
+  const compiled = numbers(Math.ceil(500_000 / policy.length)).map(() => compileDenies(policy));
+  const perCharacter = (heapBytes() - before) / (compiled.length * policy.length);
+  console.log(`an SQS policy with ${title}: ${perCharacter.toFixed(1)} B of heap for each of ${policy.length} characters`);
+  expect(compiledBytesPerCharacter).toBeGreaterThan(0.8 * perCharacter);
 });

@@ -1,35 +1,18 @@
 // The connections, subscriptions and retained messages of MQTT clients.
 
-import { connect } from "node:net";
-import { setTimeout as delay } from "node:timers/promises";
 import { expect } from "vitest";
 import { MqttClient } from "../../../../packages/gateways/mqtt/test/driver.ts";
 import { each, type Kind, numbers } from "./kind.ts";
+import { realTime, wireTo } from "./raw-connection.ts";
 import type { SmallCluster } from "./small-cluster.ts";
-
-const realTime = {
-  async until(condition: () => boolean, withinMs = 60_000) {
-    for (const endMs = performance.now() + withinMs; !condition() && performance.now() < endMs; ) await delay(5);
-    return condition();
-  },
-};
 
 /** A name decides which of the running nodes its client connects to. */
 async function logIn({ nodeIds, supervisor, portsOf }: SmallCluster, name: string): Promise<MqttClient> {
   const client = new MqttClient(realTime, 5);
   const running = nodeIds.filter((nodeId) => supervisor.stateOf(nodeId).kind === "serving");
-  const socket = connect(portsOf(running[Number.parseInt(name.slice(0, 4), 16) % running.length]!).mqtt!, "127.0.0.1")
-    .on("data", (chunk: Buffer) => client.data(chunk.toString("latin1")))
-    .on("error", () => {})
-    .on("close", () => client.closed());
-  client.wire = {
-    write: (bytes) => void socket.write(bytes, "latin1"),
-    pause: () => void socket.pause(),
-    resume: () => void socket.resume(),
-    destroy: () => void socket.destroy(),
-  };
+  wireTo(client, portsOf(running[Number.parseInt(name.slice(0, 4), 16) % running.length]!).mqtt!);
   if (await client.logIn({ clientId: name })) return client;
-  socket.destroy();
+  client.wire.destroy();
   throw new Error(`no login: ${client.errors}`);
 }
 

@@ -11,11 +11,14 @@ export const indexBytes = { source: 450, destination: 200, virtualHost: 850 } as
 /** A node of the routing trie with its word. Patterns that share a start take less. */
 const wordBytes = 80;
 const directKeyBytes = 160;
+/** The acks and the reader of an exclusive queue. Only its owner has them, but it may be any node. */
+const exclusiveQueueBytes = 1_500;
 const patternBytes = { base: 12_000, perCharacter: 100 };
 
 /** The entry's part of the routing indexes, and its compiled selector or pattern. */
 export function derivedBytesOf(entry: Entry): number {
   if (entry.kind === "policy") return patternBytes.base + patternBytes.perCharacter * expandedSize(entry.pattern);
+  if (entry.kind === "queue") return entry.storage.kind === "exclusive" ? exclusiveQueueBytes : 0;
   if (entry.kind !== "binding") return 0;
   const { routing, routingKey, selector } = entry;
   const compiled = selector === undefined ? 0 : selectorBytesOf(selector);

@@ -10,7 +10,8 @@ import { compileDenies, type Denies, type PolicyRequest } from "./deny-statement
 const remedy = "correct or remove that statement; to deny a user or an address, use a deny ACL";
 /** The heap of the compiled policies on a large node. */
 const compiledBytesMax = 33_554_432;
-const compiledBytesPerCharacter = 32;
+/** Of a policy that is a long list of the shortest patterns. A usual one takes far less. */
+export const compiledBytesPerCharacter = 80;
 
 /** An SQS queue or an SNS topic. */
 export type Resource = Named<{ readonly attributes: { readonly Policy?: string } }>;
