@@ -60,7 +60,7 @@ import { Partitions } from "./partitions.ts";
 import { ProducerIds } from "./producer-ids.ts";
 import { createQueues } from "./queues/queues.ts";
 import { Repairs } from "./repair/repairs.ts";
-import { Replication } from "./replication/replication.ts";
+import { Replication, replicationBytesMax } from "./replication/replication.ts";
 import { RequestDeadlines } from "./request-deadlines.ts";
 import { createSchedules } from "./schedules/schedules.ts";
 import { securityStore } from "./security-store.ts";
@@ -138,6 +138,20 @@ export function createBroker(
     heartbeatIntervalMs,
     closeSignal: lifetime.signal,
   });
+  const peers = new PeerLinks(
+    cluster.connect,
+    () => metadata.image,
+    () => controllers.endpoints,
+  );
+  const local = { nodeId, clock, entropy, logger, metrics, heartbeatIntervalMs, closeSignal: lifetime.signal };
+  const memory = new MemoryMonitor({
+    ...local,
+    role: "broker",
+    metadata,
+    peers,
+    controllerIds: () => controllers.endpoints.map((one) => one.nodeId),
+    capacity: options.memoryCapacity,
+  });
   const replication = new Replication({
     nodeId,
     incarnation,
@@ -149,6 +163,7 @@ export function createBroker(
     alterInSync: (changes, signal) => link.alterInSync(nodeId, membership.epoch, changes, signal),
     lagTimeMaxMs,
     heard: (leader) => peerMonitor.heard(leader),
+    memory: memory.budget.allowance(replicationBytesMax),
     settings: options.settings,
   });
   const confirmRemoval: typeof link.confirmRemoval = async (brokerId, topicIds, signal) => {
@@ -157,11 +172,6 @@ export function createBroker(
   };
   const reports = new RemovalReports({ nodeId, clock, logger, link: { confirmRemoval }, closeSignal: lifetime.signal });
   const removed = (topicIds: readonly TopicId[]) => reports.add(topicIds);
-  const peers = new PeerLinks(
-    cluster.connect,
-    () => metadata.image,
-    () => controllers.endpoints,
-  );
   const repairs: Repairs | undefined =
     cluster.connect &&
     new Repairs({
@@ -192,18 +202,9 @@ export function createBroker(
   });
   const deadlines = new RequestDeadlines(clock);
   const { clusterId } = logs.identity;
-  const local = { nodeId, clock, entropy, logger, metrics, heartbeatIntervalMs, closeSignal: lifetime.signal };
   const remote = { clusterId, cluster, controllers, link, peerMonitor };
   const { feed, view, redirects } = brokerView({ ...local, ...remote, metadata, deadlines });
   const { objectStore } = ports;
-  const memory = new MemoryMonitor({
-    ...local,
-    role: "broker",
-    metadata,
-    peers,
-    controllerIds: () => controllers.endpoints.map((one) => one.nodeId),
-    capacity: options.memoryCapacity,
-  });
   const archive =
     objectStore &&
     new BucketArchive(

@@ -19,5 +19,6 @@ export type {
   MetadataLogListener,
   ProposalOutcome,
 } from "./metadata-log.ts";
-export { openQuorum } from "./quorum/open-quorum.ts";
+export { openQuorum, raftLimits } from "./quorum/open-quorum.ts";
 export type { Quorum, QuorumOptions, QuorumPorts, Voter } from "./quorum/quorum.ts";
+export { logBytesMin } from "./snapshots.ts";

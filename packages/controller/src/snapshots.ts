@@ -12,7 +12,7 @@ import type { StateMachine } from "./state-machine.ts";
 /** A value of this size is read, checked and decoded in a few milliseconds. */
 const partBytesMin = 65_536;
 /** The log since the last snapshot stays in memory, and a single record can have a megabyte of settings. */
-const logBytesMin = 8_388_608;
+export const logBytesMin = 8_388_608;
 
 export class Snapshots {
   private readonly log: MetadataLog;

@@ -1,6 +1,7 @@
 // Adds up all that a broker with every protocol may hold by default, and compares it with its container.
 
 import { exhaustedRatio, recordCacheBytesMax, recordCacheBytesMin } from "@varve/broker";
+import { logBytesMin, raftLimits } from "@varve/controller";
 import { deferredBytesMax, indexCacheBytesMax } from "@varve/log";
 import { defaults, type ProtocolName, protocols, serverConfigTable } from "@varve/model";
 import { cacheScale, overdraftFactor, RequestMemory } from "@varve/runtime";
@@ -37,6 +38,8 @@ test.for([768, 1_024, 1_536, 2_048, 4_096, 16_384])("every limit can be reached 
     pool: overdraftFactor * config["memory.pool.bytes"],
     // One group commit is written while the next is collected.
     journal: 2 * config["journal.waiting.bytes"],
+    // A longer log is no larger than the last snapshot, which is a small part of the metadata's estimate.
+    metadataLog: logBytesMin + raftLimits.keptBytesMax,
     tail: config["tail.bytes"],
     cleaner: config["log.cleaner.dedupe.buffer.size"],
     caches: cacheScale(capacity) * sum([...caches, indexCacheBytesMax, deferredBytesMax]),

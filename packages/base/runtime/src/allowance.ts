@@ -3,6 +3,8 @@
 /** A limit with its use. The owner keeps `held` up to date, and compares it with `max` each time. */
 export class Allowance {
   held = 0;
+  /** How many streams or loops divide the limit between them, if the owner uses `share`. */
+  sharers = 0;
   readonly #max: number;
   readonly #available: (() => number) | undefined;
 
@@ -14,5 +16,9 @@ export class Allowance {
 
   get max(): number {
     return this.#available === undefined ? this.#max : Math.min(this.#max, this.#available());
+  }
+
+  get share(): number {
+    return Math.floor(this.max / Math.max(1, this.sharers));
   }
 }

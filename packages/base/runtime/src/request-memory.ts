@@ -8,7 +8,7 @@ const mebibyte = 1_048_576;
 /** State takes half of a container, and up to 115% of that. This is the rest, per byte of the budget. */
 const outsideShare = 0.85;
 /** The caches and fixed buffers take `fixed`, and `scaled` times `cacheScale`. A test adds them up. */
-const cacheBytes = { fixed: 96 * mebibyte, scaled: 368 * mebibyte };
+const cacheBytes = { fixed: 96 * mebibyte, scaled: 380 * mebibyte };
 /** The heap's budget with a heap of 1 GiB, rounded down. Below it, limits shrink in proportion. */
 const largeHeapBytes = 640 * mebibyte;
 /** The largest message fits into this. */

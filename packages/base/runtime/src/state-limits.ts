@@ -127,7 +127,8 @@ export const stateLimits = {
   "mqtt-reader-bytes": {
     counts: "bytes of readers for absent MQTT sessions",
     effect: "they take turns, and a session ends if retention deletes records before its turn has read them",
-    remedy: "lower mqtt.session.expiry.max.ms, free memory, or add memory or MQTT nodes; until then, raise the topics' retention",
+    remedy:
+      "lower mqtt.session.expiry.max.ms, free memory, or add memory or MQTT nodes; until then, raise the topics' retention",
   },
   "mqtt-retained-messages": {
     counts: "retained messages",

@@ -24,7 +24,7 @@ import {
   type ServerConfig,
 } from "@varve/model";
 import type { Partition } from "@varve/partition";
-import type { Logger } from "@varve/runtime";
+import type { Allowance, Logger } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { callLeader } from "../coordinators/call-leader.ts";
 import { loadedShard } from "../coordinators/loaded-shard.ts";
@@ -67,6 +67,10 @@ export interface MirrorHost extends MirrorChanges, Pick<BrokerContext, "metadata
   readonly nodeId: NodeId;
   readonly settings: ServerConfig;
   readonly partitions: Pick<BrokerContext["partitions"], "get" | "all">;
+  /** For the fetched batches and the compared keys of all mirrors. */
+  readonly memory: Allowance;
+  /** The heap for the keys of one partition, while they are compared with the source's. */
+  readonly comparedBytesMax: number;
   /** Aborts when the broker closes. */
   readonly signal: AbortSignal;
   copyTo(partition: Partition, problem: () => string | undefined, signal: AbortSignal): LogCopy;
@@ -104,6 +108,9 @@ export interface BrokerMirrors {
 }
 
 const callMsMax = 8_000;
+/** On a large node. See `MirrorHost`. */
+const mirrorBytesMax = 268_435_456;
+const comparedBytesMax = 67_108_864;
 
 export function hostMirrors(
   context: BrokerContext,
@@ -135,6 +142,8 @@ export function hostMirrors(
     metadata,
     settings: context.settings,
     partitions: context.partitions,
+    memory: context.memory.allowance(mirrorBytesMax),
+    comparedBytesMax: context.memory.sheddableBytes(comparedBytesMax),
     signal,
     alterMirror: (change, within) => link.alterMirror(change, within),
     copyTo: (partition, problem, within) => new LogCopy(context, partition, problem, within),

@@ -3,7 +3,7 @@
 import type { ConnectPeer, PeerConnection } from "@varve/api";
 import { type ClusterError, type NodeId, type PartitionId, partitionKey } from "@varve/model";
 import { FollowerStream, type Followership } from "@varve/partition";
-import { type Clock, forEachInSlices, type Logger, type Timer } from "@varve/runtime";
+import { type Allowance, type Clock, forEachInSlices, type Logger, type Timer } from "@varve/runtime";
 import { observed } from "../observed-stream.ts";
 
 /** Bounds of the reconnect backoff, which doubles after each short-lived stream. */
@@ -15,6 +15,7 @@ export interface LeaderLinkOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly connect: ConnectPeer;
+  readonly memory: Allowance;
   /** Called for each message from the leader. */
   readonly heard?: ((leader: NodeId) => void) | undefined;
 }
@@ -74,13 +75,14 @@ export class LeaderLink {
   #open(): void {
     this.#reopening = undefined;
     if (this.#endpoint === undefined) return;
-    const { leader, clock, logger, connect, heard } = this.#options;
+    const { leader, clock, logger, connect, memory, heard } = this.#options;
     this.#connection ??= connect(this.#endpoint.address, leader);
     const connection = this.#connection;
     this.#openedMs = clock.monotonicMs();
     const stream: FollowerStream = new FollowerStream({
       clock,
       logger,
+      memory,
       open: (events) => connection.openReplication(observed(events, () => heard?.(leader))),
       closed: (error) => {
         if (this.#stream === stream) this.#ended(error);

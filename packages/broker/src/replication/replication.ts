@@ -14,13 +14,16 @@ import type {
 import { type MetadataImage, type PartitionImage, unseatedBrokers } from "@varve/metadata";
 import { ClusterError, type NodeId, type PartitionId } from "@varve/model";
 import { type CopyThrottle, LeaderStream, type Partition, PartitionMap } from "@varve/partition";
-import type { Clock, Logger, Metrics } from "@varve/runtime";
+import type { Allowance, Clock, Logger, Metrics } from "@varve/runtime";
 import type { LocalFinding } from "../health/health-sources.ts";
 import type { Partitions } from "../partitions.ts";
 import { IsrUpdater } from "./isr-updater.ts";
 import { LeaderLink } from "./leader-link.ts";
 import { createThrottle, outpacedFinding } from "./throttle.ts";
 import { ThrottledReplicas, type ThrottleSettings } from "./throttled-replicas.ts";
+
+/** The size of `ReplicationOptions.memory` on a large node. */
+export const replicationBytesMax = 268_435_456;
 
 export interface ReplicationOptions {
   readonly nodeId: NodeId;
@@ -42,6 +45,8 @@ export interface ReplicationOptions {
   /** Called for each message from a leader. */
   readonly heard?: (leader: NodeId) => void;
   readonly settings: ThrottleSettings;
+  /** For the batches on their way to followers and from leaders. */
+  readonly memory: Allowance;
 }
 
 export class Replication {
@@ -159,6 +164,7 @@ export class Replication {
       find: (id) => partitions.get(id),
       evaluateIsr: (partition) => this.#isrUpdater.evaluate(partition),
       throttle: this.#throttle,
+      memory: this.#options.memory,
       ratesOf: (id) => this.#image && this.#throttled.ratesOf(this.#image, id, from.nodeId),
     });
     this.#served.set(from.nodeId, { incarnation: from.incarnation, stream: served });
@@ -213,10 +219,10 @@ export class Replication {
   }
 
   #linkTo(leader: NodeId): LeaderLink | undefined {
-    const { connect, clock, logger } = this.#options;
+    const { connect, clock, logger, memory } = this.#options;
     const known = this.#links.get(leader);
     if (known !== undefined || connect === undefined) return known;
-    const link = new LeaderLink({ heard: this.#options.heard, leader, clock, logger, connect });
+    const link = new LeaderLink({ heard: this.#options.heard, leader, clock, logger, connect, memory });
     this.#links.set(leader, link);
     return link;
   }

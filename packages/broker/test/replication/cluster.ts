@@ -18,7 +18,7 @@ import {
 } from "@varve/model";
 import { Partition } from "@varve/partition";
 import { BatchBuilder } from "@varve/record";
-import { sleep } from "@varve/runtime";
+import { Allowance, sleep } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
 import {
   createWorld,
@@ -300,6 +300,7 @@ export class ReplicaCluster {
       accept: (from, stream) => replication.accept(from, stream),
     };
     const replication: Replication = new Replication({
+      memory: new Allowance(2 ** 30),
       nodeId: id,
       incarnation,
       clock: ports.clock,

@@ -3,6 +3,7 @@
 import type { ConnectPeer, FollowerMessage, LeaderMessage, PeerStreamEvents } from "@varve/api";
 import { ClusterError, defaults, toOffset, topicConfigTable, toTopicId } from "@varve/model";
 import { Partition } from "@varve/partition";
+import { Allowance } from "@varve/runtime";
 import { busyClock, createWorld } from "@varve/sim";
 import { expect, test } from "vitest";
 import { LeaderLink, reopenMsMax } from "../../src/replication/leader-link.ts";
@@ -29,7 +30,13 @@ function linking(isBusy = false) {
     },
     close: async () => {},
   })) as unknown as ConnectPeer;
-  const link = new LeaderLink({ leader: 2, clock: isBusy ? busyClock(clock) : clock, logger, connect });
+  const link = new LeaderLink({
+    leader: 2,
+    clock: isBusy ? busyClock(clock) : clock,
+    logger,
+    connect,
+    memory: new Allowance(2 ** 30),
+  });
   const end = toOffset(0);
   const followershipOf = (partition: number) => {
     const log = {

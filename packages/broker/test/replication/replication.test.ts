@@ -2,6 +2,7 @@
 
 import { emptyImage, replayAll } from "@varve/metadata";
 import { defaults, serverConfigTable } from "@varve/model";
+import { Allowance } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { Partitions } from "../../src/partitions.ts";
 import { inSyncRetryMsMax } from "../../src/replication/isr-updater.ts";
@@ -113,6 +114,7 @@ test("a single broker leads without scheduling follower checks", () =>
       return { cancel: () => {} };
     };
     const replication = new Replication({
+      memory: new Allowance(2 ** 30),
       nodeId: 1,
       incarnation: "first",
       clock: { wallMs: () => 0, monotonicMs: () => 0, setTimer, defer: () => {} },

@@ -4,7 +4,7 @@ import type { FollowerMessage, LeaderEntry, LeaderMessage, PeerStreamEvents } fr
 import { ClusterError, toOffset } from "@varve/model";
 import { FollowerStream } from "@varve/partition";
 import { stampBatch } from "@varve/record";
-import { release, retain, slabs } from "@varve/runtime";
+import { Allowance, release, retain, slabs } from "@varve/runtime";
 import { describe, expect, test } from "vitest";
 import { replicationOverdraftBytesMax, replicationWindowBytes } from "../src/replication/follower-stream.ts";
 import { linkWindowBytesMin } from "../src/replication/link-window.ts";
@@ -19,7 +19,10 @@ function copying(count = 1, ...epochs: readonly number[]) {
   const sent = new SentMessages<FollowerMessage>();
   let events: PeerStreamEvents<LeaderMessage> | undefined;
   const ends: unknown[] = [];
+  const available = { bytes: 2 ** 30 };
+  const memory = new Allowance(2 ** 30, () => available.bytes);
   const stream = new FollowerStream({
+    memory,
     clock: ports.clock,
     logger: ports.logger,
     open: (given) => {
@@ -56,6 +59,8 @@ function copying(count = 1, ...epochs: readonly number[]) {
     return { kind: "batches", ...subject(number, generation, leaderEpoch), ...marks, chunks, byteLength };
   };
   return {
+    available,
+    memory,
     held,
     log: held[0]!.log,
     partition: held[0]!.partition,
@@ -203,6 +208,20 @@ describe("a log under backpressure", () => {
     await pass();
     expect(log.logEnd).toBe(count + 1);
     expect(sent.take()).toMatchObject([{ entries: [], creditBytes: log.byteLength }]);
+  });
+
+  test("grants only its share of the node's memory, and counts what it buffers until the stream ends", async () => {
+    const { available, memory, log, sent, hear, batches, pass, stream } = copying();
+    available.bytes = replicationWindowBytes / 2;
+    memory.sharers += 1;
+    await pass();
+    log.full = new Promise(() => {});
+    hear(batches(0, 0, 1, { bytes: replicationWindowBytes / 4 }));
+    await pass();
+    expect(sent.take().reduce((sum, { creditBytes }) => sum + creditBytes, 0)).toBe(replicationWindowBytes / 4);
+    expect(memory.held).toBe(replicationWindowBytes / 4);
+    stream.close();
+    expect(memory).toMatchObject({ held: 0, sharers: 1 });
   });
 
   test("eventually leaves the stream to free its credit, then rejoins", async () => {

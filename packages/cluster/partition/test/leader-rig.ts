@@ -3,6 +3,7 @@
 import type { FollowerEntry, LeaderEntry, LeaderMessage } from "@varve/api";
 import { toOffset } from "@varve/model";
 import { LeaderStream, type Partition } from "@varve/partition";
+import { Allowance } from "@varve/runtime";
 import { CopyThrottle } from "../src/replication/copy-throttle.ts";
 import { batchBytes, clientBatch } from "./log-in-memory.ts";
 import { partitionOf, SentMessages, stage } from "./stream-rig.ts";
@@ -11,7 +12,7 @@ export const state = { leader: 1, leaderEpoch: 5, partitionEpoch: 0, replicas: [
 export const follower = { clusterId: "cluster", nodeId: 2, incarnation: "first" };
 
 /** Some partitions that are led here, and the stream of a broker that copies them. */
-export function served(count = 1) {
+export function served(count = 1, memory = new Allowance(2 ** 30)) {
   const { ports, pass } = stage();
   const held = Array.from({ length: count }, (_, number) => partitionOf(number));
   for (const { partition } of held) partition.lead(state);
@@ -24,6 +25,7 @@ export function served(count = 1) {
     find: (id) => held[id.partition]?.partition,
     evaluateIsr: (partition) => joining.push(partition),
     throttle: new CopyThrottle({ clock: ports.clock, readBytesMax: 1, onCopied() {}, onOutpaced() {} }),
+    memory,
     ratesOf: () => undefined,
   });
   const at = (number: number, generation = 1, leaderEpoch = 5) => ({

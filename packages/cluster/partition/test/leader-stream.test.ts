@@ -1,7 +1,7 @@
 // The leader end of a replication stream.
 
 import { CorruptionError, toOffset } from "@varve/model";
-import { release, retain, slabs } from "@varve/runtime";
+import { Allowance, release, retain, slabs } from "@varve/runtime";
 import { describe, expect, test } from "vitest";
 import {
   coldReadsMax,
@@ -119,6 +119,22 @@ describe("batches", () => {
     await pass();
     expect(reads()).toBe(cold.length);
     expect(bytesOf(sent.take()).flat().sort()).toEqual(cold.map((_, at) => `${at + 1}: ${batchBytes}`));
+  });
+
+  test("on disk are read one at a time while the node is short of memory", async () => {
+    const memory = new Allowance(1);
+    const { held, sent, position, say, pass } = served(3, memory);
+    const { promise: disk, resolve: arrive } = Promise.withResolvers<void>();
+    for (const { log } of held) log.fill(4).disk = disk;
+    say(10_000, ...held.map((_, at) => position(at, 0, undefined)));
+    await pass();
+    sent.take();
+    expect(held.map(({ log }) => log.reads)).toEqual([1, 0, 0]);
+    expect(memory.held).toBe(topicConfig["max.message.bytes"]);
+    arrive();
+    await pass();
+    expect(bytesOf(sent.take()).flat()).toHaveLength(3);
+    expect(memory.held).toBe(0);
   });
 
   test("on disk are still read when partitions ahead in the queue leave", async () => {

@@ -9,7 +9,7 @@ import { QuorumStore } from "./store.ts";
 /** Raft ticks per election timeout. */
 const electionTicks = 10;
 
-const raftLimits: Omit<RaftOptions, "id" | "keptEntries" | "random"> = {
+export const raftLimits: Omit<RaftOptions, "id" | "keptEntries" | "random"> = {
   electionTicks,
   heartbeatTicks: 2,
   snapshotTicksMax: 60 * electionTicks,

@@ -54,10 +54,10 @@ type Comparison =
   | { readonly kind: "done"; readonly currentAtMs: number };
 
 /**
- * For each mirror, the last queued comparison of a partition's keys with the source's. The next
+ * For each broker, the last queued comparison of a partition's keys with the source's. The next
  * comparison waits for it, since each holds a partition's keys in memory.
  */
-const lastComparisons = new WeakMap<MirrorContext, Promise<void>>();
+const lastComparisons = new WeakMap<MirrorContext["host"], Promise<void>>();
 
 export class CompactionGuard {
   readonly #context: MirrorContext;
@@ -209,7 +209,8 @@ export class CompactionGuard {
       throw new ClusterError(code, `comparing its keys with the source's: ${message}`);
     }
     this.#comparison = { kind: "running" };
-    lastComparisons.set(this.#context, this.#compare(source, lastComparisons.get(this.#context)));
+    const { host } = this.#context;
+    lastComparisons.set(host, this.#compare(source, lastComparisons.get(host)));
     throw new ClusterError("OFFSET_NOT_AVAILABLE", "it waits while its keys are compared with the source's");
   }
 

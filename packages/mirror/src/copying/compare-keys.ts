@@ -28,11 +28,6 @@ interface KeyVersion {
 }
 
 const readBytes = 1_048_576;
-/**
- * The memory limit for a mirrored partition's keys while they are compared with the source's. The keys
- * of open transactions have a separate limit of the same size.
- */
-const heldBytesMax = 67_108_864;
 const bytesPerVersion = 96;
 /**
  * Decodes keys for use in a map. Latin-1 gives each byte its own character, so different binary
@@ -57,12 +52,17 @@ class Incomparable extends Error {}
 export async function compareKeys(context: MirrorContext, copy: LogCopy, source: SourceLog): Promise<number> {
   // The source may also have removed the marker that ends such a transaction.
   if ([...copy.partition.log.openTransactions()].length > 0) return 0;
+  const { memory, comparedBytesMax } = context.host;
+  // The keys of open transactions have a separate limit of the same size.
+  memory.held += 2 * comparedBytesMax;
   try {
     const { logStart } = await source.bounds();
     return await findInSource(context, copy, source, await liveKeys(context, copy, logStart));
   } catch (error) {
     if (error instanceof Incomparable) return 0;
     throw error;
+  } finally {
+    memory.held -= 2 * comparedBytesMax;
   }
 }
 
@@ -78,7 +78,7 @@ async function liveKeys(context: MirrorContext, copy: LogCopy, sourceStart: Offs
   const versions = new CommittedVersions(context, ({ key, offset, isTombstone }) => {
     if (offset < (live.get(key) ?? start)) return;
     heldBytes += costOf(key) * (Number(!isTombstone) - Number(live.has(key)));
-    if (heldBytes > heldBytesMax) throw new Incomparable();
+    if (heldBytes > context.host.comparedBytesMax) throw new Incomparable();
     if (isTombstone) live.delete(key);
     else live.set(key, offset);
   });
@@ -132,10 +132,12 @@ class CommittedVersions {
   readonly #reader: RecordReader;
   /** The records of each undecided transaction, by producer id. */
   readonly #pending = new Map<number, KeyVersion[]>();
+  readonly #pendingBytesMax: number;
   #pendingBytes = 0;
 
-  constructor({ ports }: MirrorContext, visit: (version: KeyVersion) => void) {
+  constructor({ host, ports }: MirrorContext, visit: (version: KeyVersion) => void) {
     this.#ports = ports;
+    this.#pendingBytesMax = host.comparedBytesMax;
     this.#visit = visit;
     this.#reader = new RecordReader(ports.compression);
   }
@@ -173,7 +175,7 @@ class CommittedVersions {
 
   #hold(producerId: number, version: KeyVersion): void {
     this.#pendingBytes += costOf(version.key);
-    if (this.#pendingBytes > heldBytesMax) throw new Incomparable();
+    if (this.#pendingBytes > this.#pendingBytesMax) throw new Incomparable();
     if (!this.#pending.has(producerId)) this.#pending.set(producerId, []);
     this.#pending.get(producerId)!.push(version);
   }

@@ -28,10 +28,11 @@ const lanePartitionsMax = 500;
 const lanesMin = 2;
 /**
  * The byte limits of fetches from the source: `all` is shared by the fetches in flight, and `min`
- * and `max` bound each.
+ * and `max` bound each. The fetches of all mirrors also share the broker's memory for mirrors.
  */
 const fetchBytes = { all: 33_554_432, min: 262_144, max: 6_291_456 };
 const internalReadsMax = 16;
+const internalReadBytes = 1_048_576;
 
 export class Copier {
   readonly #context: MirrorContext;
@@ -175,15 +176,18 @@ export class Copier {
   }
 
   async #runLane(key: string, lane: Lane): Promise<void> {
+    const { memory } = this.#context.host;
     this.#lanes.set(key, lane);
+    memory.sharers += 1;
     for (let round = 0; lane.targets.length > 0 && !this.#context.signal.aborted; round += 1) {
       const ready = lane.targets.filter(({ copy }) => copy.isReady);
       // Earlier entries are served first, so each gets its turn at the front.
       const rotated = [...ready.slice(round % ready.length), ...ready.slice(0, round % ready.length)];
-      const targets = boundInternalReads(rotated);
+      const { share } = memory;
+      const targets = boundInternalReads(rotated, share);
       const maxBytes = Math.min(
         fetchBytes.max,
-        Math.max(fetchBytes.min, Math.floor(fetchBytes.all / this.#lanes.size)),
+        Math.max(fetchBytes.min, Math.min(share, Math.floor(fetchBytes.all / this.#lanes.size))),
       );
       for (const { copy } of targets) copy.isBusy = true;
       const hasFetched = await copyOnce(this.#context, lane.leader, targets, maxBytes);
@@ -191,6 +195,7 @@ export class Copier {
       if (!hasFetched && !this.#context.signal.aborted) await this.#planned.promise;
     }
     this.#lanes.delete(key);
+    memory.sharers -= 1;
   }
 }
 
@@ -198,9 +203,8 @@ export class Copier {
  * Limits how many partitions of internal topics a mirror fetches at once, since each needs a request
  * of its own.
  */
-function boundInternalReads(targets: readonly FetchTarget[]): readonly FetchTarget[] {
+function boundInternalReads(targets: readonly FetchTarget[], bytesMax: number): readonly FetchTarget[] {
+  const readsMax = Math.min(internalReadsMax, Math.max(1, Math.floor(bytesMax / internalReadBytes)));
   let reads = 0;
-  return targets.filter(
-    ({ copy, below, isInternal }) => !isInternal || !copy.needsFetch(below) || ++reads <= internalReadsMax,
-  );
+  return targets.filter(({ copy, below, isInternal }) => !isInternal || !copy.needsFetch(below) || ++reads <= readsMax);
 }

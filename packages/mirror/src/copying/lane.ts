@@ -39,7 +39,7 @@ export async function copyOnce(
   targets: readonly FetchTarget[],
   maxBytes: number,
 ): Promise<boolean> {
-  const { source, ports, signal } = context;
+  const { host, source, ports, signal } = context;
   await verify(context, leader, targets);
   const limitedTargets = targets.filter(({ below }) => below !== undefined);
   await forEach(limitedTargets, ({ copy }) => copy.compaction.closeTornRange());
@@ -62,7 +62,12 @@ export async function copyOnce(
     const batches = unwrap(outcomes[at]);
     const sourceLog = new SourceLog(context, leader, partition, isInternal);
     copy.compaction.noteFetch(askedMs);
-    await copy.append(batches, below, sourceLog).finally(() => releaseAll(batches.chunks));
+    const bytes = batches.chunks.reduce((sum, { length }) => sum + length, 0);
+    host.memory.held += bytes;
+    await copy.append(batches, below, sourceLog).finally(() => {
+      host.memory.held -= bytes;
+      releaseAll(batches.chunks);
+    });
     if (below === undefined) copy.compaction.noteSourceEnd(batches.highWatermark, askedMs);
   });
   const replicated = () => Promise.all(reading.map(({ copy }) => copy.whenReplicated().catch(failureOf)));

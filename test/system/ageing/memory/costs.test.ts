@@ -12,7 +12,17 @@ import { absentSessions, headerBindings, queueGroups, redisPatterns, topicBindin
 import { fill, type Kind, numbers } from "./kind.ts";
 import { acls, partitions, schedules, segments, topicSettings, topics, users } from "./metadata-kinds.ts";
 import { connections, retainedMessages, subscriptions } from "./mqtt-kinds.ts";
-import { pulsarConnections, pulsarConsumers, pulsarProducers, pulsarReaders, stompConnections, stompQueueSubscriptions, stompTopicSubscriptions, zeromqConnections, zeromqSubscriptions } from "./protocol-kinds.ts";
+import {
+  pulsarConnections,
+  pulsarConsumers,
+  pulsarProducers,
+  pulsarReaders,
+  stompConnections,
+  stompQueueSubscriptions,
+  stompTopicSubscriptions,
+  zeromqConnections,
+  zeromqSubscriptions,
+} from "./protocol-kinds.ts";
 import { jobs, queues } from "./queue-kinds.ts";
 import { startSmallCluster } from "./small-cluster.ts";
 
@@ -105,6 +115,8 @@ test.for([
   const before = heapBytes();
   const compiled = numbers(Math.ceil(500_000 / policy.length)).map(() => compileDenies(policy));
   const perCharacter = (heapBytes() - before) / (compiled.length * policy.length);
-  console.log(`an SQS policy with ${title}: ${perCharacter.toFixed(1)} B of heap for each of ${policy.length} characters`);
+  console.log(
+    `an SQS policy with ${title}: ${perCharacter.toFixed(1)} B of heap for each of ${policy.length} characters`,
+  );
   expect(compiledBytesPerCharacter).toBeGreaterThan(0.8 * perCharacter);
 });

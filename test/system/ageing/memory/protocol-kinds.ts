@@ -34,7 +34,9 @@ function rawKind(
           wireTo(client, cluster.portsOf(1)[driver.protocol]!);
           await client.logIn({ user: auth.username, password: auth.password, isSubscriber: true });
           if (subscribe !== undefined)
-            await Promise.all(numbers(subscriptionsPerConnection).map((at) => subscribe(client, `${at}${name}`, isLarge)));
+            await Promise.all(
+              numbers(subscriptionsPerConnection).map((at) => subscribe(client, `${at}${name}`, isLarge)),
+            );
           if (!client.isLoggedIn || client.isRejected) throw new Error(`rejected or closed: ${client.errors}`);
         },
         verify: async () => void (await cluster.retry(() => cluster.varve.admin.listTopics())),
@@ -74,7 +76,10 @@ function pulsarKind(
           const connection = await client.connect();
           if (endpoint === undefined) return;
           await each(numbers(subscriptionsPerConnection), 1, async (id) => {
-            connection.send(endpoint.request, { 1: "persistent://public/default/orders", ...endpoint.fieldsOf(id, name) });
+            connection.send(endpoint.request, {
+              1: "persistent://public/default/orders",
+              ...endpoint.fieldsOf(id, name),
+            });
             await expectFrame(connection, endpoint.response);
             if (endpoint.request === types.subscribe) connection.send(types.flow, { 1: id, 2: 1_000 });
           });

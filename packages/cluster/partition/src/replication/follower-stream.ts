@@ -3,7 +3,7 @@
 
 import type { FollowerEntry, FollowerMessage, LeaderMessage, PeerStream, PeerStreamEvents } from "@varve/api";
 import { ClusterError, type PartitionId, topicConfigTable } from "@varve/model";
-import type { Clock, Logger } from "@varve/runtime";
+import type { Allowance, Clock, Logger } from "@varve/runtime";
 import type { Followership } from "../followership.ts";
 import { replicationEntriesMax } from "./leader-stream.ts";
 import { LinkWindow } from "./link-window.ts";
@@ -14,12 +14,16 @@ import { type FetcherStream, ReplicaFetcher } from "./replica-fetcher.ts";
 export const replicationWindowBytes = 4_194_304;
 /** A leader sends while it has any credit, so it can overdraw by one batch of the maximum size. */
 export const replicationOverdraftBytesMax: number = topicConfigTable["max.message.bytes"].max;
-/** Credit is returned once this much is free, or along with other entries. */
-const creditPieceBytes = replicationWindowBytes / 8;
+/** The window shrinks to this while the node is short of memory. */
+export const replicationWindowBytesMin = 262_144;
+/** Credit is returned once this share of the window is free, or along with other entries. */
+const creditPieceShare = 1 / 8;
 
 export interface FollowerStreamOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  /** For the batches that wait for the disk. The streams from all leaders share it. */
+  readonly memory: Allowance;
   readonly open: (events: PeerStreamEvents<LeaderMessage>) => PeerStream<FollowerMessage>;
   /** Called once if the stream ends other than by `close`. */
   readonly closed: (error: ClusterError | undefined) => void;
@@ -31,6 +35,11 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, FetcherS
   readonly #stream: PeerStream<FollowerMessage>;
   readonly #closed: (error: ClusterError | undefined) => void;
   readonly #link: LinkWindow;
+  readonly #memory: Allowance;
+  /** This stream's share of the memory, as of the last flush. */
+  #windowBytes = replicationWindowBytes;
+  /** Received and not yet consumed. They count in the memory until the stream closes. */
+  #heldBytes = 0;
   readonly #fetchers = new PartitionMap<ReplicaFetcher>();
   /** Unsent "position" and "leave" entries, in order. */
   #outbox: FollowerEntry[] = [];
@@ -46,12 +55,14 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, FetcherS
   #isFlushScheduled = false;
   #isClosed = false;
 
-  constructor({ clock, logger, open, closed }: FollowerStreamOptions) {
+  constructor({ clock, logger, memory, open, closed }: FollowerStreamOptions) {
     this.clock = clock;
     this.logger = logger;
     this.#closed = closed;
     this.#link = new LinkWindow(clock.monotonicMs());
+    this.#memory = memory;
     this.#stream = open(this);
+    memory.sharers += 1;
   }
 
   /** Starts replicating a partition, replacing any earlier fetcher. */
@@ -75,6 +86,7 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, FetcherS
     let bytes = 0;
     for (const entry of entries) if (entry.kind === "batches") bytes += entry.byteLength;
     this.#unusedBytes -= bytes;
+    this.#hold(bytes);
     this.#link.received(bytes, this.clock.monotonicMs());
     // Enforce the credit: it is the only bound on memory while the disk stalls.
     if (this.#unusedBytes + this.#creditBytes < -replicationOverdraftBytesMax) {
@@ -123,15 +135,22 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, FetcherS
 
   consumed(bytes: number): void {
     this.#creditBytes += bytes;
+    if (!this.#isClosed) this.#hold(-bytes);
     if (this.#isGrantDue) this.#scheduleFlush();
   }
 
   get #grantBytes(): number {
-    return Math.max(0, Math.min(this.#creditBytes, this.#link.bytes - this.#unusedBytes));
+    const withheldBytes = replicationWindowBytes - this.#windowBytes;
+    return Math.max(0, Math.min(this.#creditBytes - withheldBytes, this.#link.bytes - this.#unusedBytes));
   }
 
   get #isGrantDue(): boolean {
-    return this.#grantBytes >= Math.min(creditPieceBytes, this.#link.bytes / 2);
+    return this.#grantBytes >= Math.min(creditPieceShare * this.#windowBytes, this.#link.bytes / 2);
+  }
+
+  #hold(bytes: number): void {
+    this.#heldBytes += bytes;
+    this.#memory.held += bytes;
   }
 
   #end(id: PartitionId): void {
@@ -144,6 +163,8 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, FetcherS
 
   #stop(): void {
     this.#isClosed = true;
+    this.#hold(-this.#heldBytes);
+    this.#memory.sharers -= 1;
     for (const fetcher of this.#fetchers.values()) fetcher.end();
   }
 
@@ -158,6 +179,7 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, FetcherS
   }
 
   #flush(): void {
+    this.#windowBytes = Math.min(replicationWindowBytes, Math.max(replicationWindowBytesMin, this.#memory.share));
     while (!this.#isFull && !this.#isClosed) {
       const entries = this.#outbox.splice(0, replicationEntriesMax);
       for (const fetcher of this.#secured) {

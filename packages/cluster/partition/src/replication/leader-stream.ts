@@ -22,7 +22,7 @@ import {
   type PartitionId,
   partitionKey,
 } from "@varve/model";
-import { type Clock, DiskError, releaseAll, type Timer } from "@varve/runtime";
+import { type Allowance, type Clock, DiskError, releaseAll, type Timer } from "@varve/runtime";
 import { comparePosition } from "../divergence.ts";
 import type { FollowerEnds } from "../follower-report.ts";
 import type { Partition } from "../partition.ts";
@@ -53,6 +53,8 @@ export interface LeaderStreamOptions {
   /** Called when the follower could join the partition's ISR, or should leave it. */
   readonly evaluateIsr: (partition: Partition) => void;
   readonly throttle: CopyThrottle;
+  /** For the disk reads of all streams. Each stream may always have one. */
+  readonly memory: Allowance;
   /** The throttle of the follower's replica, if it has one. */
   readonly ratesOf: (id: PartitionId) => CopyRates | undefined;
 }
@@ -69,7 +71,8 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
   readonly #queue = new SenderQueue();
   /** Lagging senders waiting for a disk read slot. */
   readonly #cold = new SenderQueue();
-  #reads = 0;
+  /** The senders that have a disk read slot, each with the memory that its read may take. */
+  readonly #reads = new Map<ReplicaSender, number>();
   #stale: ReplicaSender[] = [];
   #staleTimer: Timer | undefined;
   #creditBytes = 0;
@@ -104,6 +107,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
       this.#detach(sender);
       releaseFetched(sender);
     }
+    for (const sender of this.#reads.keys()) this.#forgetRead(sender);
     for (const sender of this.#message) releaseAll(sender.chunks.splice(0));
   }
 
@@ -298,7 +302,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
       if (fetched.kind === "failed") return this.#reject(sender, fetched.failure);
       return this.#serveResult(sender, fetched);
     }
-    if (this.#reads >= coldReadsMax && log.isOnDiskOnly(sender.next)) {
+    if (!this.#hasReadSlot(sender) && log.isOnDiskOnly(sender.next)) {
       this.#cold.add(sender);
       return;
     }
@@ -307,7 +311,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
     const admittedBytes = this.#options.throttle.admit(sender);
     invariant(admittedBytes > 0 || !sender.isAwaited, "the throttle holds a follower that a write may wait for");
     // A held sender passes on the read slot that it may have been woken for.
-    if (admittedBytes === 0) return this.#reads < coldReadsMax ? this.#nextCold() : undefined;
+    if (admittedBytes === 0) return this.#reads.size < coldReadsMax ? this.#nextCold() : undefined;
     sender.isHeld = false;
     try {
       // Cap reads at `segment.bytes`, so that the follower rolls segments near where the leader
@@ -346,7 +350,9 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
 
   async #fetch(sender: ReplicaSender, read: Promise<ReadResult>): Promise<void> {
     sender.isReading = true;
-    this.#reads += 1;
+    const bytes = readBytesOf(sender);
+    this.#reads.set(sender, bytes);
+    this.#options.memory.held += bytes;
     try {
       sender.fetched = await read;
     } catch (error) {
@@ -361,10 +367,21 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
     else this.enqueue(sender);
   }
 
+  #hasReadSlot(sender: ReplicaSender): boolean {
+    const { size } = this.#reads;
+    const { memory } = this.#options;
+    return size === 0 || (size < coldReadsMax && memory.held + readBytesOf(sender) <= memory.max);
+  }
+
   #releaseReadSlot(sender: ReplicaSender): void {
     releaseFetched(sender);
-    this.#reads -= 1;
+    this.#forgetRead(sender);
     this.#nextCold();
+  }
+
+  #forgetRead(sender: ReplicaSender): void {
+    this.#options.memory.held -= this.#reads.get(sender) ?? 0;
+    this.#reads.delete(sender);
   }
 
   #nextCold(): void {
@@ -386,6 +403,11 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
     if (entries.length > 0) this.#isFull = !this.#options.stream.send({ entries });
     releaseAll(chunks);
   }
+}
+
+/** The most that one disk read returns, which is at least a whole batch. */
+function readBytesOf({ partition }: ReplicaSender): number {
+  return Math.max(replicationMessageBytesMax, partition.config["max.message.bytes"]);
 }
 
 /** Drops the result of a disk read that will not be sent. */

@@ -94,7 +94,9 @@ export class SubjectBus {
   /** The starts and ends of these topics, which must exist. Leaves out those whose lookup fails. */
   async bounds(names: readonly string[], signal: AbortSignal): Promise<{ starts: BusCursor; ends: BusCursor }> {
     const topics = names.map((name) => this.#topic(name));
-    const lookups = topics.map((topic) => Promise.all([topic.starts(signal), topic.ends(signal)]).catch(() => undefined));
+    const lookups = topics.map((topic) =>
+      Promise.all([topic.starts(signal), topic.ends(signal)]).catch(() => undefined),
+    );
     const found = (await Promise.all(lookups)).filter((pair) => pair !== undefined);
     return { starts: found.map(([start]) => start), ends: found.map(([, end]) => end) };
   }

@@ -146,7 +146,10 @@ export class OfflineQueue implements BusSubscriber<Match> {
     const deliveries = [...this.#deliveries.values()];
     // The log has the messages, so positions only save time. Without them, the cursor stops at the first one.
     const omitted = store.mirror.isHalfEmpty ? [] : deliveries.splice(this.#storedCount);
-    const cursor = rewoundTo(this.#reader.cursor(), omitted.map(({ source }) => source as RecordPosition));
+    const cursor = rewoundTo(
+      this.#reader.cursor(),
+      omitted.map(({ source }) => source as RecordPosition),
+    );
     const ageMs = isLast ? Number.POSITIVE_INFINITY : nowMs - this.#storedAtMs;
     if (this.#isClosed || !isWorthStoring(this.#storedCursor, cursor, ageMs, logStarts)) return;
     const session = { ...this.#session, cursor, deliveries, lastPacketId: this.#lastPacketId };

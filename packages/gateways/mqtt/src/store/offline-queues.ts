@@ -141,7 +141,10 @@ export class OfflineQueues {
 
   #limitUse(): LimitUse {
     const { bytes, levels } = this.#needed;
-    const max = Math.min(this.#space.startingBytesMax, levels === 0 ? Number.POSITIVE_INFINITY : (bytes * followedLevelsMax) / levels);
+    const max = Math.min(
+      this.#space.startingBytesMax,
+      levels === 0 ? Number.POSITIVE_INFINITY : (bytes * followedLevelsMax) / levels,
+    );
     return { place: `node ${this.#gateway.nodeId}`, used: bytes, max: Math.floor(max) };
   }
 
@@ -154,7 +157,12 @@ export class OfflineQueues {
   }
 
   /** Also ends as many finished turns as it takes to start what is `wanted`. */
-  async #saveAll(logStarts: BusCursor, bounds: LogBounds | undefined, wanted: Size, signal: AbortSignal): Promise<void> {
+  async #saveAll(
+    logStarts: BusCursor,
+    bounds: LogBounds | undefined,
+    wanted: Size,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { clock } = this.#gateway.ports;
     const excess = this.#space.excessWith(wanted);
     const goals = bounds === undefined ? [] : [bounds, this.#lastBounds ?? bounds];
@@ -168,7 +176,8 @@ export class OfflineQueues {
         excess.levels -= queue.levels;
       }
       await queue.save(this.#store, nowMs, logStarts, isLast);
-      if (isLast && this.#queues.get(queue.key) === queue) this.#endTurn(queue.key, queue.isSaved ? reached : undefined);
+      if (isLast && this.#queues.get(queue.key) === queue)
+        this.#endTurn(queue.key, queue.isSaved ? reached : undefined);
     };
     const running = [...this.#queues.values()];
     // All queues fall due together. In groups, they neither delay other writes nor outrun the mirror's count.
@@ -201,9 +210,14 @@ export class OfflineQueues {
 
   async #lookUpBounds(signal: AbortSignal): Promise<LogBounds> {
     const { bus, routes, topicOf, ports } = this.#gateway;
-    const names = [...new Set(["mqtt", ...routes.topicsOf("mqtt", anyTopic)])].filter((name) => topicOf(name) !== undefined);
+    const names = [...new Set(["mqtt", ...routes.topicsOf("mqtt", anyTopic)])].filter(
+      (name) => topicOf(name) !== undefined,
+    );
     const atMs = ports.clock.monotonicMs();
-    return { atMs, ...(await withDeadline(ports.clock, "looking up offsets", signal, (within) => bus.bounds(names, within))) };
+    return {
+      atMs,
+      ...(await withDeadline(ports.clock, "looking up offsets", signal, (within) => bus.bounds(names, within))),
+    };
   }
 
   /** Stops the session's queue if it is out of date. @returns what the session needs, if this node has to follow it. */
