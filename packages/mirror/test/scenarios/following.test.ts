@@ -1,6 +1,7 @@
 // What a mirror copies, what it rejects, and when it pauses a topic.
 
-import { expect, onTestFinished, test } from "vitest";
+import { Allowance } from "@varve/runtime";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { VarveSource } from "../../src/sources/varve-source.ts";
 import { twoSiteWorld, values } from "./world.ts";
 
@@ -278,4 +279,18 @@ test("a leader that is deposed while it compares its log does not pause the topi
   await run(source.varve.send("orders", values(10)));
   await m.world.runFor(15_000);
   expect(await target.status()).toMatchObject({ lag: 0, topics: [{ state: "copying" }] });
+});
+
+test("the fetches of a mirror divide the memory that the node has for them", async () => {
+  using m = await mirrored("url");
+  const max = vi.spyOn(Allowance.prototype, "max", "get").mockReturnValue(2_000_000);
+  const fetch = vi.spyOn(VarveSource.prototype, "fetch");
+  onTestFinished(() => {
+    max.mockRestore();
+    fetch.mockRestore();
+  });
+  await m.run(m.target.mirrors.create(m.spec));
+  await m.caughtUp();
+  // Each of the two partitions has a fetch loop.
+  expect(fetch.mock.lastCall![2].maxBytes).toBe(1_000_000);
 });
