@@ -188,7 +188,8 @@ test("one user's flood of connections leaves space for those of another", async 
 test("groups are rejected while there is still space for a failover, and each node can then fail", async () => {
   const commit = (groupId: string) => admin.groups.seek(groupId, "end", { topics: ["orders"] });
   await stage.run(commit("billing"));
-  await setBudget(2.6 * metric(1, "varve_memory_state_bytes", { owner: "metadata" }));
+  // The groups must outgrow the metadata also on the broker that has all the clients.
+  await setBudget(3.2 * metric(1, "varve_memory_state_bytes", { owner: "metadata" }));
   const { names, error } = await fill(commit, 250);
   expect(error).toMatchObject(noMemory("inherits if broker \\d fails; the largest owner is groups"));
   expect(await findings("memory-budget")).toContainEqual(
