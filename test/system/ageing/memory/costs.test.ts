@@ -1,11 +1,8 @@
 // Compares the budget's estimate for each kind of state with the growth of a real node's memory, and prints both.
 
 import { setTimeout as delay } from "node:timers/promises";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
-import { compileDenies } from "../../../../packages/gateways/sqs/src/access/deny-statements.ts";
-import { compiledBytesPerCharacter } from "../../../../packages/gateways/sqs/src/access/policies.ts";
+import { policyCost } from "../../../../packages/gateways/sqs/test/policy-cost.ts";
 import { grpcConnections, grpcStreams, httpConnections, kafkaConnections } from "./client-kinds.ts";
 import { groups, producers, transactionalIds } from "./coordinator-kinds.ts";
 import { absentSessions, headerBindings, queueGroups, redisPatterns, topicBindings } from "./gateway-kinds.ts";
@@ -93,12 +90,10 @@ test.for(cases)("the estimate covers the heap of $title", async ({ kind, title, 
   expect(estimate).toBeGreaterThan(0.8 * heap);
 });
 
-setFlagsFromString("--expose-gc");
-const collectGarbage = runInNewContext("gc");
 const deny = { Effect: "Deny", Principal: "*", Action: "*" };
 const sourceArns = (patterns: unknown[]) => ({ ...deny, Condition: { ArnLike: { "aws:SourceArn": patterns } } });
 
-// Compiled policies are in a cache, which no metric shows. A queue's policy may have 8,192 characters.
+// A queue's policy may have 8,192 characters.
 test.for([
   ["one usual statement", { ...sourceArns(["arn:aws:sns:eu-west-1:000000000000:orders"]), Action: "sqs:SendMessage" }],
   ["many statements", numbers(150).map(() => deny)],
@@ -107,16 +102,7 @@ test.for([
   ["many wildcards", sourceArns(["ab*".repeat(2_600)])],
 ] as const)("the estimate covers the heap of an SQS policy with %s", ([title, Statement]) => {
   const policy = JSON.stringify({ Statement });
-  const heapBytes = () => {
-    collectGarbage();
-    return process.memoryUsage().heapUsed;
-  };
-  expect(compileDenies(policy).unsupported).toBeUndefined();
-  const before = heapBytes();
-  const compiled = numbers(Math.ceil(500_000 / policy.length)).map(() => compileDenies(policy));
-  const perCharacter = (heapBytes() - before) / (compiled.length * policy.length);
-  console.log(
-    `an SQS policy with ${title}: ${perCharacter.toFixed(1)} B of heap for each of ${policy.length} characters`,
-  );
-  expect(compiledBytesPerCharacter).toBeGreaterThan(0.8 * perCharacter);
+  const { heap, estimate } = policyCost(policy);
+  console.log(`an SQS policy with ${title}: ${heap.toFixed(1)} B of heap for each of ${policy.length} characters`);
+  expect(estimate).toBeGreaterThan(0.8 * heap);
 });
