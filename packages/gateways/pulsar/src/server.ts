@@ -2,6 +2,7 @@
 
 import type { ProtocolContext } from "@varve/gateway";
 import type { ProtocolServer } from "@varve/listener";
+import { connectionMemory } from "@varve/runtime";
 import { Subscriptions, subscriptionsTable } from "./consuming/subscriptions.ts";
 import { serveLeaderCalls } from "./leader-calls.ts";
 import { Lookup } from "./lookup.ts";
@@ -11,6 +12,9 @@ import { TopicEpochs, topicEpochsTable } from "./producing/topic-epochs.ts";
 import { Schemas, schemasTable } from "./schemas.ts";
 import { PulsarSession } from "./session.ts";
 import { type NamespaceConfig, Topics } from "./topics.ts";
+
+/** What a session takes beyond the connection host's estimate. */
+const sessionBytes = { heap: 4_000, native: 0 };
 
 export function pulsarNodeOf(context: ProtocolContext, namespaceConfig?: NamespaceConfig): PulsarNode {
   const { gateway, broker, catalog, version } = context;
@@ -32,10 +36,15 @@ export function pulsarNodeOf(context: ProtocolContext, namespaceConfig?: Namespa
 export function serveBinary(node: PulsarNode): ProtocolServer {
   const leaderCalls = serveLeaderCalls(node);
   const queues = node.producers.serveQueues(node.gateway, node.broker);
+  const sessions = new Set<PulsarSession>();
+  node.gateway.memory.add(
+    "gateways",
+    connectionMemory("Pulsar", () => sessions.size, sessionBytes),
+  );
   return {
     tls: "first",
     listening: (address, listenerName) => node.lookup.advertise(address, listenerName === "external"),
-    accept: (connection) => new PulsarSession(node, connection),
+    accept: (connection) => new PulsarSession(node, connection, sessions),
     async close() {
       leaderCalls[Symbol.dispose]();
       queues[Symbol.dispose]();

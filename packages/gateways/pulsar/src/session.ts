@@ -32,13 +32,16 @@ export class PulsarSession implements ConnectionHandler {
   readonly #connection: Connection;
   /** Set by the login. */
   #commands: Commands | undefined;
+  readonly #open: Set<PulsarSession>;
   #ended: Promise<void> | undefined;
   #isBehind = false;
   #unfinishedBytes = 0;
   #resume: (() => void) | undefined;
   #keepAlive: Timer | undefined;
 
-  constructor(node: PulsarNode, connection: Connection) {
+  /** @param open has this session until its connection closes. */
+  constructor(node: PulsarNode, connection: Connection, open: Set<PulsarSession>) {
+    this.#open = open.add(this);
     this.#node = node;
     this.#connection = connection;
     connection.limitFrames(pulsarMessageBytesMax + pulsarFramePaddingBytes);
@@ -81,6 +84,7 @@ export class PulsarSession implements ConnectionHandler {
   }
 
   closed(): void {
+    this.#open.delete(this);
     void this.#end();
   }
 

@@ -2,8 +2,8 @@
 
 import { ConnectionShares, type MemoryGate, type StateMemory } from "@varve/runtime";
 
-/** An idle connection with its session. The protocols take from 8.7 to 13.2 kB. */
-const connectionBytes = { heap: 11_500, native: 4_000 };
+/** An idle connection with its session. A protocol that takes much more counts the rest itself. */
+const connectionBytes = { heap: 9_000, native: 4_000 };
 
 export class ConnectionBudget<Connection> extends ConnectionShares<Connection> {
   readonly #gate: MemoryGate;
