@@ -44,8 +44,7 @@ export class StopGuard {
   readonly #options: StopGuardOptions;
   #phase: "waiting" | "leaving" | undefined;
   #shared: { readonly survey: Promise<Survey>; expiresMs: number } | undefined;
-  /** The last scans, which hold until the topics or the peers change. */
-  /** Both caches hold their topics weakly, since the next use may be months away. */
+  /** The last scans, valid until the topics or the peers change. They keep the topics weakly, since the next use may be months away. */
   #peers: { readonly topics: WeakSet<MetadataImage["topics"]>; readonly ids: ReadonlySet<NodeId> } | undefined;
   #risk:
     | { readonly topics: WeakSet<MetadataImage["topics"]>; readonly key: string; readonly risk: ReplicaRisk }

@@ -1,22 +1,21 @@
 // The producer's public API. Records flow through accumulator.ts, batch-queue.ts and sender.ts.
 
 import { ClusterError, type Failure, type TopicId, toFailure } from "@varve/model";
-import { recordBytesBound } from "@varve/record";
 import type { DeliveryError } from "../../base/errors/errors.ts";
 import { hasJobOptions, hasOwnJobOptions } from "../../base/records/job-options.ts";
-import { checkedHeaders, checkIsRecord, copyOf, type ProducerRecord } from "../../base/records/producer-record.ts";
+import { checkIsRecord, copyOf, type ProducerRecord } from "../../base/records/producer-record.ts";
 import type { Receipt, Settled } from "../../base/records/receipt.ts";
 import { abandonable } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { Accumulator } from "./accumulator.ts";
-import { BufferWaiters, type WaitingSend } from "./buffer-waiters.ts";
+import type { WaitingSend } from "./buffer-waiters.ts";
 import { JobSends } from "./job-sends.ts";
 import type { ProducerOptions, SendOptions, WaitOptions } from "./producer-options.ts";
 import { type ProducerSettings, producerSettingsOf } from "./producer-settings.ts";
 import { createSendPath } from "./send-path.ts";
 import type { Sender } from "./sender.ts";
-import { unplacedError } from "./settlement.ts";
 import type { TransactionLink } from "./transaction-link.ts";
+import { WaitingSends } from "./waiting-sends.ts";
 import { traceWhole, type WholeBatch, wholeBatchOf } from "./whole-batch.ts";
 
 const ignoredJobOptions = "post: a record's jobOptions are ignored; use send or varve.delayed";
@@ -32,7 +31,7 @@ export class Producer implements AsyncDisposable {
   readonly #settings: ProducerSettings;
   readonly #accumulator: Accumulator;
   readonly #sender: Sender;
-  readonly #waiters: BufferWaiters;
+  readonly #waiting: WaitingSends;
   readonly #ending = new AbortController();
   readonly #onClosed: (producer: Producer) => void;
   readonly #onUnreported: (error: DeliveryError) => void;
@@ -65,23 +64,30 @@ export class Producer implements AsyncDisposable {
       this.#unreported ??= error;
       transaction?.failed(error);
     };
-    this.#waiters = new BufferWaiters(settings.waitingSendsMax);
+    const progressMs = () => this.#progressMs;
     const path = createSendPath(context, settings, {
       reportLoss: options.reportLoss,
       transaction,
       recordBytesMax,
       ending: this.#ending.signal,
-      progressMs: () => this.#progressMs,
+      progressMs,
       progressed: () => {
         if (settings.extendOnProgress) this.#progressMs = context.ports.clock.monotonicMs();
       },
-      released: () => this.#released(),
+      released: () => this.#waiting.released(),
       unreported: this.#onUnreported,
       failed: (failure) => this.#fail(failure),
       onTimer: (nowMs) => this.#onTimer(nowMs),
     });
     this.#accumulator = path.accumulator;
     this.#sender = path.sender;
+    this.#waiting = new WaitingSends({
+      ...path,
+      clock: context.ports.clock,
+      settings,
+      ending: this.#ending.signal,
+      progressMs,
+    });
   }
 
   /** Buffer memory used by unacknowledged records. */
@@ -165,10 +171,7 @@ export class Producer implements AsyncDisposable {
 
   #addWhole(topic: string, partition: number, whole: WholeBatch, settled: Settled, generation: number): void {
     // These records cannot wait for space one by one, and must not overtake the sends that do.
-    this.#waiters.released(
-      () => this.#waiters.hasSends,
-      (waiting) => this.#admit(waiting),
-    );
+    this.#waiting.admitAll();
     this.#accumulator.addWhole(topic, partition, whole, settled, generation);
     // If the records wait for metadata, no batch queue has a timer for them.
     this.#sender.setDeadline(this.#context.ports.clock.monotonicMs() + this.#settings.deliveryTimeoutMs);
@@ -199,10 +202,7 @@ export class Producer implements AsyncDisposable {
       signal?.throwIfAborted();
       let waiting: WaitingSend | undefined;
       const abort = () => {
-        if (waiting !== undefined && this.#waiters.withdraw(waiting)) {
-          this.#accumulator.flushes.leave(waiting.generation);
-          this.#accumulator.stop(topic, toFailure(signal?.reason));
-        }
+        if (waiting !== undefined) this.#waiting.withdraw(waiting, signal?.reason);
         reject(signal?.reason);
       };
       const settled: Settled = (error, receipt) => {
@@ -212,11 +212,11 @@ export class Producer implements AsyncDisposable {
       };
       const generation = acceptedIn ?? this.#accumulator.flushes.generation;
       if (acceptedIn === undefined && this.#jobSends?.isHolding(topic)) {
-        this.#follow(this.#jobSends, topic, record, settled);
-      } else if (this.#accumulator.hasSpace && !this.#waiters.hasSends) {
+        this.#waiting.follow(this.#jobSends, topic, record, settled);
+      } else if (this.#waiting.canAdd) {
         this.#add(topic, record, settled, generation);
       } else {
-        waiting = this.#waitToAdd(topic, record, settled, generation);
+        waiting = this.#waiting.add(topic, record, settled, generation);
       }
       signal?.addEventListener("abort", abort, { once: true });
     });
@@ -240,7 +240,7 @@ export class Producer implements AsyncDisposable {
     // Not an error, since an application's records may have such a field for reasons of its own.
     if (hasOwnJobOptions(record)) this.#context.unknownOptions.warnOnce(ignoredJobOptions);
     const accumulator = this.#accumulator;
-    if (!accumulator.hasSpace || this.#waiters.hasSends) {
+    if (!this.#waiting.canAdd) {
       throw new ClusterError(
         "THROTTLING_QUOTA_EXCEEDED",
         `topic ${topic}: the buffer is full; await ready() when post() returns false`,
@@ -249,7 +249,8 @@ export class Producer implements AsyncDisposable {
     const { tracing } = this.#context;
     if (tracing.wants(record, accumulator.usedBytes === 0))
       return tracing.post(this, topic, record, settled, this.#onUnreported);
-    if (this.#jobSends?.isHolding(topic)) this.#follow(this.#jobSends, topic, record, settled ?? this.#reportLater);
+    if (this.#jobSends?.isHolding(topic))
+      this.#waiting.follow(this.#jobSends, topic, record, settled ?? this.#reportLater);
     else this.#add(topic, record, settled, accumulator.flushes.generation);
     return accumulator.hasSpace;
   }
@@ -261,8 +262,7 @@ export class Producer implements AsyncDisposable {
   async ready(options: WaitOptions = {}): Promise<void> {
     this.#assertOpen();
     options.signal?.throwIfAborted();
-    if (this.#accumulator.hasSpace && !this.#waiters.hasSends) return;
-    await this.#waiters.waitUntilReady(options.signal);
+    if (!this.#waiting.canAdd) await this.#waiting.ready(options.signal);
   }
 
   /**
@@ -338,87 +338,14 @@ export class Producer implements AsyncDisposable {
     if (wasEmpty) this.#sender.setDeadline(this.#context.ports.clock.monotonicMs() + this.#settings.deliveryTimeoutMs);
   }
 
-  #waitToAdd(topic: string, record: ProducerRecord, settled: Settled, generation: number): WaitingSend {
-    return this.#wait(topic, this.#copyToWait(topic, record, 0), settled, generation);
-  }
-
-  /** Takes a record without job options while earlier ones of its topic wait for their check. */
-  #follow(jobSends: JobSends, topic: string, record: ProducerRecord, settled: Settled): void {
-    const copy = this.#copyToWait(topic, record, this.#accumulator.hasSpace ? undefined : jobSends.waiting);
-    const bytes = recordBytesBound(copy.key ?? null, copy.value, copy.headers && checkedHeaders(copy.headers));
-    // The record goes through the waiting sends, which `follow` wakes as it frees these bytes.
-    jobSends.follow(topic, bytes, (generation) => {
-      if (this.#ending.signal.aborted)
-        settled(this.#rejectRecord(topic, this.#ending.signal.reason as ClusterError), undefined);
-      else this.#wait(topic, copy, settled, generation);
-    });
-  }
-
-  /** @param waitingCount the sends that wait outside `#waiters`; undefined if the buffer has space for this one. */
-  #copyToWait(topic: string, record: ProducerRecord, waitingCount: number | undefined): ProducerRecord {
-    this.#accumulator.register(topic);
-    try {
-      const copy = copyOf(record);
-      if (waitingCount !== undefined) this.#waiters.checkCapacity(topic, waitingCount);
-      return copy;
-    } catch (error) {
-      this.#accumulator.stop(topic, toFailure(error));
-      throw error;
-    }
-  }
-
-  #wait(topic: string, record: ProducerRecord, settled: Settled, generation: number): WaitingSend {
-    const deadlineMs = this.#context.ports.clock.monotonicMs() + this.#settings.deliveryTimeoutMs;
-    const waiting = { topic, record, settled, generation, deadlineMs };
-    this.#waiters.waitToSend(waiting);
-    this.#accumulator.flushes.enter(generation);
-    this.#sender.setDeadline(deadlineMs);
-    return waiting;
-  }
-
   readonly #reportLater: Settled = (error) => {
     if (error !== undefined) this.#onUnreported(error);
   };
 
-  #rejectRecord(topic: string, cause: ClusterError): DeliveryError {
-    this.#accumulator.stop(topic, cause);
-    return unplacedError(topic, cause);
-  }
-
-  /** No waiting send times out before this. */
-  get #extendedMs(): number {
-    return this.#progressMs + this.#settings.deliveryTimeoutMs;
-  }
-
-  #released(): void {
-    if (this.#accumulator.usedBytes === 0 && !this.#waiters.hasSends) this.#sender.cancelTimer();
-    if (!this.#waiters.hasWaiters) return;
-    this.#waiters.released(
-      () => this.#accumulator.hasSpace,
-      (send) => this.#admit(send),
-    );
-  }
-
-  #admit(send: WaitingSend): void {
-    const { topic, record, settled, generation, deadlineMs } = send;
-    try {
-      this.#accumulator.add(topic, record, settled, generation, Math.max(deadlineMs, this.#extendedMs));
-    } catch (error) {
-      if (!(error instanceof ClusterError)) throw error;
-      settled(this.#rejectRecord(topic, error), undefined);
-    } finally {
-      this.#accumulator.flushes.leave(generation);
-    }
-  }
-
   #onTimer(nowMs: number): number | undefined {
-    for (const { topic, settled, generation } of nowMs < this.#extendedMs ? [] : this.#waiters.expired(nowMs)) {
-      const message = `topic ${topic}: no buffer space became free within ${this.#settings.deliveryTimeoutMs} ms`;
-      settled(this.#rejectRecord(topic, new ClusterError("REQUEST_TIMED_OUT", message)), undefined);
-      this.#accumulator.flushes.leave(generation);
-    }
+    this.#waiting.expire(nowMs);
     const heldMs = this.#accumulator.expireHeld(nowMs);
-    const waitingMs = this.#waiters.hasSends ? Math.max(this.#waiters.deadlineMs!, this.#extendedMs) : undefined;
+    const waitingMs = this.#waiting.deadlineMs;
     if (heldMs === undefined || waitingMs === undefined) return heldMs ?? waitingMs;
     return Math.min(heldMs, waitingMs);
   }
@@ -439,10 +366,7 @@ export class Producer implements AsyncDisposable {
     const error = new ClusterError(code, message);
     this.#ending.abort(error);
     this.#sender.close();
-    for (const { topic, settled, generation } of this.#waiters.close(error)) {
-      settled(this.#rejectRecord(topic, error), undefined);
-      this.#accumulator.flushes.leave(generation);
-    }
+    this.#waiting.close(error);
     this.#accumulator.failAll(error);
     this.#accumulator.close();
   }
