@@ -9,7 +9,7 @@ import * as values from "../../packages/base/schemas/src/values/value.ts";
 import * as jobs from "../../packages/broker/src/queues/limits.ts";
 import * as remoteFetches from "../../packages/broker/src/tiering/remote-fetches.ts";
 import { concurrentUploadsMax } from "../../packages/broker/src/tiering/tiering.ts";
-import { flowBytesMax } from "../../packages/client/src/jobs/queue-object/flow-sender.ts";
+import { flowBytesMax } from "../../packages/client/src/jobs/queue-object/flow-size.ts";
 import { pendingRequestsMax } from "../../packages/client/src/jobs/request-reply/requester.ts";
 import { producerTopicsMax, rememberedTopicsMax } from "../../packages/client/src/log/producer/idle-topics.ts";
 import { schemaCacheLimits } from "../../packages/client/src/log/schemas/schema-cache.ts";

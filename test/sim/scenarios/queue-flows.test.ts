@@ -195,3 +195,23 @@ test("retrying a failed parent first retries the dead letters that it needs, and
   expect(world.ran).toEqual(["leaf 2", "sum", "sum"]);
   expect((await world.run(world.queue.deadLetters())).jobs).toHaveLength(4);
 });
+
+test("jobs and flows are stored in call order, whatever their options", async () => {
+  await using world = await flowWorld();
+  const { queue } = world;
+  await world.run(queue.add("leaf", 0));
+  const flow = (options) => queue.addFlow({ name: "sum", children: [leaf(1)], ...options });
+  const calls = [flow({}), queue.add("leaf", 2), flow({ delayMs: 5 }), queue.add("leaf", 3), flow({})];
+  const added = await world.run(Promise.all(calls));
+  expect(added.map(({ position }) => position.offset)).toEqual([1, 3, 4, 6, 7]);
+});
+
+test("a flow that its topic rejects fails only its own call", async () => {
+  await using world = await flowWorld();
+  const { queue, varve, run } = world;
+  await run(varve.admin.createTopic({ name: "q", partitions: 1, config: { "max.message.bytes": 2_000 } }));
+  const flow = (size) => queue.addFlow({ name: "sum", children: Array(size).fill(leaf(1)) });
+  const outcomes = await run(Promise.allSettled([flow(2), flow(200), flow(2)]));
+  expect(outcomes.map(({ reason }) => reason?.code)).toEqual([undefined, "MESSAGE_TOO_LARGE", undefined]);
+  await run(varve.close());
+});

@@ -73,13 +73,13 @@ export class ClientResources {
     this.#queueHost ??= {
       context: this.#context,
       admin: this.admin,
-      raw: this.raw,
       lookups: this.lookups,
       queues: this.queues,
       adds: new PendingAdds(),
       isClosing: () => this.#closing !== undefined,
       send: (topic, records, signal, sends) =>
         this.producers.send(topic, records, { signal }, sends) as Promise<readonly Receipt[]>,
+      sendWhole: (topic, records) => this.producers.sendWhole(topic, records),
     };
     if (!(name instanceof QueueDefinition))
       return new Queue(this.#queueHost, new QueueDefinition(name, options === undefined ? {} : options));

@@ -8,13 +8,12 @@ import type { Receipt } from "../../base/records/receipt.ts";
 import { abandonable } from "../../base/retries/deadline.ts";
 import { JobChecks } from "../../log/job-records/job-checks.ts";
 import { prepareJobs } from "../../log/job-records/prepare-jobs.ts";
-import { traceWhole } from "../../log/producer/whole-batch.ts";
 import { isTopicGone } from "../handles/job-status.ts";
 import { AddedJobHandle } from "./added-job.ts";
 import { Admissions } from "./admissions.ts";
 import type { Declaration } from "./declaration.ts";
 import type { FlatJob } from "./flow-records.ts";
-import { FlowSender, type StoredFlow } from "./flow-sender.ts";
+import { checkFlowSize } from "./flow-size.ts";
 import type { IdClashes } from "./id-clashes.ts";
 import { hasMaxWait, type JobRecord, jobPartition, type NewJob } from "./job-records.ts";
 import type { QueueHost } from "./queue-host.ts";
@@ -25,6 +24,14 @@ import type { AddedFlow, AddedJob } from "./queue-options.ts";
  * its offset. No real job has this offset.
  */
 const unknownOffset = Number.MAX_SAFE_INTEGER as Offset;
+
+/** How the records of one add are sent. */
+interface AddSteps<T> {
+  /** Changes the records once the queue exists. Later adds wait for it. */
+  readonly prepare?: (records: readonly JobRecord[]) => Promise<readonly ProducerRecord[]>;
+  /** Starts the sends before it returns. It appends their promises to `sends` if some may be stored without the others. */
+  readonly pass: (records: readonly ProducerRecord[], sends: Promise<Receipt>[]) => Promise<T>;
+}
 
 /**
  * Implements a queue's `add`, `addBulk` and `addFlow` outside transactions. Jobs are sent in call order
@@ -37,7 +44,6 @@ export class JobAdder {
   readonly #declaration: Declaration;
   readonly #admissions: Admissions;
   readonly #clashes: IdClashes;
-  readonly #flows: FlowSender;
   readonly #checks: JobChecks;
   readonly #order = new CallOrder();
 
@@ -47,7 +53,6 @@ export class JobAdder {
     this.#name = name;
     this.#declaration = declaration;
     this.#admissions = new Admissions(host.lookups, name);
-    this.#flows = new FlowSender(host.context, host.raw, name);
     this.#checks = new JobChecks(host.context);
   }
 
@@ -63,9 +68,9 @@ export class JobAdder {
         jobs.some(hasMaxWait) &&
         this.#declaration.require("deduplication.maxWaitMs");
       const gated = gate ? records.map((record) => gate.then(() => record)) : records;
-      const receipts = await this.#store(gated, signal, (ready, sends) =>
-        this.#host.send(this.#name, ready, signal, sends),
-      );
+      const receipts = await this.#store(gated, signal, {
+        pass: (ready, sends) => this.#host.send(this.#name, ready, signal, sends),
+      });
       const mayBeDuplicate = ({ options }: NewJob) => (options.id ?? options.deduplication) !== undefined;
       const outcomes = jobs.some(mayBeDuplicate)
         ? await Promise.all(
@@ -94,7 +99,13 @@ export class JobAdder {
   ): Promise<AddedFlow> {
     this.#host.adds.begin();
     try {
-      const { offset, timestamp } = await this.#store(records, signal, (ready) => this.#sendFlow(ready, signal));
+      const { offset, timestamp } = await this.#store(records, signal, {
+        prepare: (ready) => this.#prepareFlow(ready, signal),
+        pass: (ready) => {
+          signal?.throwIfAborted();
+          return abandonable(this.#host.sendWhole(this.#name, ready), signal);
+        },
+      });
       const outcome = jobId === undefined ? "added" : await this.#outcomeOf(offset);
       const handles = new Array<AddedFlow>(jobs.length);
       for (let at = jobs.length - 1; at >= 0; at -= 1) {
@@ -102,7 +113,7 @@ export class JobAdder {
         const stored = {
           topic: this.#name,
           partition: jobPartition,
-          offset: (offset + at) as Offset,
+          offset: offset === undefined ? unknownOffset : ((offset + at) as Offset),
           timestamp,
           jobId: at === 0 ? jobId : undefined,
         };
@@ -128,17 +139,15 @@ export class JobAdder {
   /**
    * Sends the records of one add, after those of earlier adds. If another client has deleted the queue
    * and no record was stored, this creates the queue again and retries once.
-   * @param pass does the sending. It appends each send's promise to `sends`, which shows whether any
-   * record was stored.
    */
   async #store<T>(
     records: readonly MaybePromise<JobRecord>[],
     signal: AbortSignal | undefined,
-    pass: (records: readonly JobRecord[], sends: Promise<Receipt>[]) => Promise<T>,
+    steps: AddSteps<T>,
   ): Promise<T> {
     const sends: Promise<Receipt>[] = [];
     try {
-      return await this.#passInOrder(records, signal, (ready) => pass(ready, sends));
+      return await this.#passInOrder(records, signal, steps, sends);
     } catch (error) {
       if (!(error instanceof ClusterError && isTopicGone(error))) throw error;
       this.#declaration.invalidate();
@@ -147,7 +156,7 @@ export class JobAdder {
         if (results.some(({ status }) => status === "fulfilled")) throw error;
       });
       const again = records.map((record) => noneStored.then(() => record));
-      return await this.#passInOrder(again, signal, (ready) => pass(ready, []));
+      return await this.#passInOrder(again, signal, steps, []);
     }
   }
 
@@ -158,17 +167,21 @@ export class JobAdder {
   #passInOrder<T>(
     records: readonly MaybePromise<JobRecord>[],
     signal: AbortSignal | undefined,
-    pass: (records: readonly JobRecord[]) => Promise<T>,
+    { prepare, pass }: AddSteps<T>,
+    sends: Promise<Receipt>[],
   ): Promise<T> {
     const isReady = this.#declaration.isDone && !records.some((record) => record instanceof Promise);
-    if (isReady && !this.#order.hasWaiting(this.#name)) return pass(records as readonly JobRecord[]);
-    const prepared = Promise.all([Promise.all(records), this.#declaration.ensure()]);
-    const sent = this.#order.enqueue(this.#name, prepared, { pass: (_, [ready]) => pass(ready), signal });
+    if (isReady && prepare === undefined && !this.#order.hasWaiting(this.#name))
+      return pass(records as readonly JobRecord[], sends);
+    const encoded = Promise.all([Promise.all(records), this.#declaration.ensure()]);
+    const prepared = encoded.then<readonly ProducerRecord[]>(([ready]) => prepare?.(ready) ?? ready);
+    const sent = this.#order.enqueue(this.#name, prepared, { pass: (_, ready) => pass(ready, sends), signal });
     // An invalid job fails at once, without waiting for earlier calls.
     return Promise.all([sent, prepared]).then(([result]) => result);
   }
 
-  async #sendFlow(given: readonly JobRecord[], signal: AbortSignal | undefined): Promise<StoredFlow> {
+  /** Turns a flow's job options into headers, and checks them. The producer does that only for single jobs. */
+  async #prepareFlow(given: readonly JobRecord[], signal: AbortSignal | undefined): Promise<readonly ProducerRecord[]> {
     const { context } = this.#host;
     let records: readonly ProducerRecord[] = given;
     if (given.some(({ jobOptions }) => jobOptions !== undefined)) {
@@ -176,12 +189,7 @@ export class JobAdder {
       await this.#checks.check(this.#name, prepared, signal);
       records = prepared.map(({ record }) => record);
     }
-    signal?.throwIfAborted();
-    const sent = traceWhole(context.tracing, this.#name, records, async (traced) => ({
-      topic: this.#name,
-      partition: jobPartition,
-      ...(await this.#flows.send(traced)),
-    }));
-    return abandonable(sent, signal);
+    checkFlowSize(context, this.#name, records);
+    return records;
   }
 }

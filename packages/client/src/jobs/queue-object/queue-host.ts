@@ -4,7 +4,6 @@ import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import type { Receipt } from "../../base/records/receipt.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicAdmin } from "../../log/admin/topic-admin.ts";
-import type { RawLog } from "../../log/producer/raw-log.ts";
 import type { QueueAdmin } from "../admin/queue-admin.ts";
 import type { Queues } from "../client-calls/queues.ts";
 import type { JobLookups } from "../handles/job-lookups.ts";
@@ -18,7 +17,6 @@ export interface QueueHost {
     readonly queues: QueueAdmin;
     readonly schedules: ScheduleAdmin;
   };
-  readonly raw: RawLog;
   readonly lookups: JobLookups;
   readonly queues: Queues;
   readonly adds: PendingAdds;
@@ -30,4 +28,6 @@ export interface QueueHost {
     signal: AbortSignal | undefined,
     sends: Promise<Receipt>[],
   ) => Promise<readonly Receipt[]>;
+  /** Stores records at consecutive offsets, in order with those of `send`. Resolves to the first one's receipt. */
+  readonly sendWhole: (topic: string, records: readonly ProducerRecord[]) => Promise<Receipt>;
 }

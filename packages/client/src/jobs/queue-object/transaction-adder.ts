@@ -17,7 +17,7 @@ import { wholeSend } from "../../log/transaction/open-transaction.ts";
 import { type JobTransaction, sendPrepared } from "../../log/typed/transactions.ts";
 import { isTopicGone } from "../handles/job-status.ts";
 import type { Declaration, QueueFeature } from "./declaration.ts";
-import { FlowSender } from "./flow-sender.ts";
+import { checkFlowSize } from "./flow-size.ts";
 import type { IdClashes } from "./id-clashes.ts";
 import { hasMaxWait, type JobRecord, jobPartition, type NewJobs } from "./job-records.ts";
 import type { QueueHost } from "./queue-host.ts";
@@ -28,17 +28,15 @@ export class TransactionAdder {
   readonly #declaration: Declaration;
   readonly #clashes: IdClashes;
   readonly #checks: JobChecks;
-  readonly #flows: FlowSender;
   /** The abort signals of the transactions that have added jobs, so that each gets only one listener. */
   readonly #watched = new WeakSet<AbortSignal>();
 
-  constructor({ context, raw }: QueueHost, name: string, declaration: Declaration, clashes: IdClashes) {
+  constructor({ context }: QueueHost, name: string, declaration: Declaration, clashes: IdClashes) {
     this.#context = context;
     this.#name = name;
     this.#declaration = declaration;
     this.#clashes = clashes;
     this.#checks = new JobChecks(context);
-    this.#flows = new FlowSender(context, raw, name);
   }
 
   /**
@@ -56,7 +54,7 @@ export class TransactionAdder {
       const feature = jobs.some(hasMaxWait) ? "deduplication.maxWaitMs" : undefined;
       const checked = andThen(encoded, (ready) => this.#check(ready, feature, tx.signal));
       return andThen(checked, (ready) => {
-        if (shape === "flow") this.#flows.check(ready);
+        if (shape === "flow") checkFlowSize(this.#context, this.#name, ready);
         for (const job of jobs) this.#clashes.check(job, undefined);
         return ready;
       });

@@ -145,7 +145,8 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     topic.queues[partition] ??= new BatchQueue(topic.name, partition, this.#options.queue, this);
     topic.queues[partition].keepWhole(records.length, bytes, () => {
       for (const [at, { key, value, headers }] of records.entries()) {
-        const callback = at === 0 ? settled : undefined;
+        // The first record reports a failure for all. Without a callback, the others would fail the next `flush`.
+        const callback = at === 0 ? settled : settled && ignoreOutcome;
         this.append(topic, partition, timestamp, key, value, headers, callback, generation, deadlineMs, ticket);
       }
     });
@@ -323,3 +324,5 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     if (topic.held.length === 1) void this.#options.metadata.refresh(topic.name);
   }
 }
+
+function ignoreOutcome(): void {}

@@ -16,7 +16,7 @@ import { noEpochFailure, timeoutFailure } from "./settlement.ts";
 import { UnsettledBatches } from "./unsettled-batches.ts";
 
 /** After this long without an ack, only one batch is sent: the broker may have expired the producer. */
-export const quietMsMax = 60_000;
+const quietMsMax = 60_000;
 
 export class BatchQueue {
   readonly topic: string;

@@ -51,13 +51,18 @@ export class ClientProducers {
     sends?: Promise<Receipt>[],
   ): Promise<Receipt | readonly Receipt[]> {
     this.#context.unknownOptions.check("send", options);
-    const { acks = "all", compression = "none" } = options;
-    const key = `${acks} ${compression}`;
-    const producer = this.#senders.get(key) ?? this.create({ acks, compression });
-    this.#senders.set(key, producer);
+    const producer = this.#sender(options);
     const own = sendOptionsOf(options);
     return this.#keyOrder.send<Receipt | readonly Receipt[]>(producer, topic, records, own.signal, (ready) =>
       isSeveral(ready) ? producer.sendAll(topic, ready, own, sends) : producer.send(topic, ready, own),
+    );
+  }
+
+  /** See `Producer.sendWhole`. The records keep their order with those of `send`. */
+  async sendWhole(topic: string, records: readonly ProducerRecord[]): Promise<Receipt> {
+    const producer = this.#sender({});
+    return this.#keyOrder.send(producer, topic, records, undefined, (ready) =>
+      producer.sendWhole(topic, [ready].flat()),
     );
   }
 
@@ -66,6 +71,13 @@ export class ClientProducers {
     this.#isClosed = true;
     if (this.#keyOrder.hasWaiting) await this.#keyOrder.close(options.signal);
     return Promise.allSettled([...this.#producers].map((producer) => producer.close(options)));
+  }
+
+  #sender({ acks = "all", compression = "none" }: VarveSendOptions): Producer {
+    const key = `${acks} ${compression}`;
+    const producer = this.#senders.get(key) ?? this.create({ acks, compression });
+    this.#senders.set(key, producer);
+    return producer;
   }
 
   #forget(producer: UntypedProducer): void {

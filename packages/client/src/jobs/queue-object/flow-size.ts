@@ -1,0 +1,24 @@
+// Checks that a flow (a tree of jobs) fits one batch. A partly stored flow would leave a parent waiting forever.
+
+import { ClusterError } from "@varve/model";
+import { BatchBuilder, batchHeaderBytes } from "@varve/record";
+import type { ProducerRecord } from "../../base/records/producer-record.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { wholeBatchOf } from "../../log/producer/whole-batch.ts";
+
+/** The size limit of a flow, whose batch must fit the default `max.message.bytes`. */
+export const flowBytesMax = 1_000_000;
+
+/** @throws {ClusterError} INVALID_RECORD, MESSAGE_TOO_LARGE */
+export function checkFlowSize({ ports }: ClientContext, queue: string, flow: readonly ProducerRecord[]): void {
+  const { records, bytes: bytesBound } = wholeBatchOf(flow);
+  if (bytesBound <= flowBytesMax) return;
+  // The bound counts three bytes per character.
+  const limits = { bytesTarget: Number.POSITIVE_INFINITY, bytesMax: Number.POSITIVE_INFINITY };
+  const builder = new BatchBuilder(limits, ports.compression);
+  for (const { key, value, headers } of records) builder.append(0, key, value, headers);
+  const bytes = builder.sizeBytes - batchHeaderBytes;
+  if (bytes <= flowBytesMax) return;
+  const problem = `the flow has ${bytes} bytes, and the limit is ${flowBytesMax}`;
+  throw new ClusterError("MESSAGE_TOO_LARGE", `queue ${queue}: ${problem}; put large data elsewhere`);
+}
