@@ -1,7 +1,7 @@
 // A replayed topic reads like its source: redriven records keep their mark, and flows stay whole.
 
 import type { ConsumerRecord, ProducerRecord, Varve } from "@varve/client";
-import { redriveHeaders } from "@varve/record";
+import { recordCountOf, redriveHeaders } from "@varve/record";
 import { expect, test } from "vitest";
 import { diffTopics, planReplay, type ReplayProgress, verifyReplay } from "../src/index.ts";
 import { defaultSpec, onStage, orders, recordsOf, type Stage } from "./stage.ts";
@@ -174,4 +174,20 @@ test("the plan and the progress show how long the original timing takes", () =>
     const stop = new AbortController();
     const onProgress = ({ written, timeLeftMs }: ReplayProgress) => written === 1 && stop.abort(timeLeftMs);
     expect(await replay(spec, { signal: stop.signal, onProgress }).catch((reason) => reason)).toBeGreaterThan(1e11);
+  }));
+
+test("a resume that splits its batches for a lowered limit keeps each flow in one", () =>
+  onStage(async ({ varve, replay }) => {
+    await addFlows(varve, 5, 100);
+    const append = varve.raw.append.bind(varve.raw);
+    varve.raw.append = () => Promise.reject(new Error("killed"));
+    await expect(replay()).rejects.toThrow("killed");
+    await varve.admin.alterConfigs("copy", { set: { "max.message.bytes": 1_500 } });
+    const counts = [];
+    varve.raw.append = (batches) => {
+      counts.push(...batches.map(({ batch }) => recordCountOf(batch, 0)));
+      return append(batches);
+    };
+    await replay();
+    expect(counts).toEqual([4, 4, 4, 4, 4]);
   }));

@@ -46,7 +46,7 @@ export function movedHeaders(record: Content, { from, to }: TopicCopy): readonly
  * A job's place in its flow, whose jobs find each other by their distance in offsets. Undefined for a dead
  * letter or its redrive, which names its flow by the original offset instead.
  */
-export function flowNodeOf({ headers }: Content): FlowNode | undefined {
+export function flowNodeOf({ headers }: Pick<Content, "headers">): FlowNode | undefined {
   const header = lastHeader(headers, queueHeaders.flow);
   if (!header?.value || lastHeader(headers, queueHeaders.origin) !== undefined) return undefined;
   return parseFlowNode(decoder.decode(header.value));

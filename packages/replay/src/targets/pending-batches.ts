@@ -9,6 +9,7 @@ import {
   BatchBuilder,
   baseSequenceOf,
   codecOf,
+  flowNodeOf,
   lastOffsetDeltaOf,
   lastOffsetOf,
   producerEpochOf,
@@ -154,7 +155,10 @@ function splitToFit({ varve }: Context, { storedCount = 0, ...whole }: PendingBa
   const append = () => builder.append(reader.timestamp, reader.key, reader.value, reader.headers());
   reader.open(batch, 0);
   while (reader.next()) {
-    if (reader.offset < storedCount || append()) continue;
+    if (reader.offset < storedCount) continue;
+    // A flow must stay in one batch, so each starts a piece.
+    if (builder.recordCount > 0 && flowNodeOf({ headers: reader.headers() })?.index === 0) finishPiece();
+    if (append()) continue;
     finishPiece();
     append();
   }
