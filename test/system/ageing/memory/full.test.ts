@@ -38,7 +38,7 @@ const plans: Record<string, readonly Step[]> = {
   "topic settings": [[topicSettings]],
   "MQTT subscriptions": [[subscriptions]],
   // The readers for this many sessions would exceed the heap. They take turns, and yield their memory to the bindings.
-  "absent MQTT sessions and AMQP bindings": [[absentSessions, part(2_000)], [topicBindings]],
+  "absent MQTT sessions and AMQP bindings": [[absentSessions, 1_000], [topicBindings]],
   "NATS queue groups": [[queueGroups]],
   "gRPC connections": [[grpcConnections]],
   "all kinds": [
@@ -57,6 +57,9 @@ const plans: Record<string, readonly Step[]> = {
   ],
 };
 
+/** One user's limit on declarations would come before the budget of a larger heap. */
+const bindingsHeapMebibytes = 128;
+
 interface Filled {
   readonly kind: Kind;
   readonly state: State;
@@ -66,7 +69,11 @@ interface Filled {
 test.for(Object.keys(plans))("nodes that are full of %s survive a kill", { timeout: testMsMax }, async (title) => {
   const steps = plans[title]!;
   const protocols = steps.flatMap(([kind]) => kind.protocols ?? []);
-  await using cluster = await startSmallCluster({ heapMebibytes, protocols });
+  const hasBindings = steps.some(([kind]) => kind === topicBindings);
+  await using cluster = await startSmallCluster({
+    heapMebibytes: hasBindings ? bindingsHeapMebibytes : heapMebibytes,
+    protocols,
+  });
   const filled: Filled[] = [];
   for (const [kind] of steps) filled.push({ kind, state: await kind.open(cluster, true), names: [] });
   for (const [at, { state, names }] of filled.entries()) {
@@ -150,7 +157,7 @@ async function checkHeaps(cluster: SmallCluster, when: string): Promise<void> {
     const percent = Math.round(100 * (await cluster.metric(nodeId, "varve_memory_fill_ratio")));
     const real = `heap ${text(heapUsed)}, buffers ${text(arrayBuffers)}, resident ${text(rss)}`;
     console.log(`${when}: node ${nodeId} in MiB: ${real}, estimate ${text(estimate)}; ${percent}% full`);
-    expect(heapUsed).toBeLessThan(heapShareMax * heapMebibytes * mebibyte);
+    expect(heapUsed).toBeLessThan(heapShareMax * cluster.heapMebibytes * mebibyte);
   }
   expect(cluster.crashes).toEqual([]);
 }

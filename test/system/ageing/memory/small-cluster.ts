@@ -108,6 +108,7 @@ export async function startSmallCluster({
   const owned = stack.move();
   return {
     ...cluster,
+    heapMebibytes,
     nodeIds,
     portsOf,
     metric,
