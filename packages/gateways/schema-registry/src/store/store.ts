@@ -20,6 +20,7 @@ import {
 import { RegistryIndex, schemaNotFound } from "./registry-index.ts";
 
 const watchRetryMs = 200;
+const packRetryMs = 10_000;
 
 export interface Decision<Result> {
   readonly result: Result;
@@ -116,7 +117,7 @@ export class Store {
     }
   }
 
-  /** Packs erased ids in the background, one page between other writes. After a failure, the next read tries again. */
+  /** Packs erased ids in the background, one page between other writes. */
   #packIfDue(): void {
     const hasPages = this.#options.catalog.featureLevel >= featureLevels.erasedSchemaPages;
     if (!hasPages || !this.#index.erased.canPack) return;
@@ -130,8 +131,14 @@ export class Store {
   async #pack(): Promise<void> {
     const { ports, closing } = this.#options;
     const decide = ({ erased }: RegistryIndex) => ({ result: erased.canPack, changes: erased.pack() });
-    for (let hasPacked = true; hasPacked; )
-      hasPacked = await withDeadline(ports.clock, closing, (signal) => this.write(decide, signal));
+    while (this.#index.erased.canPack) {
+      try {
+        if (!(await withDeadline(ports.clock, closing, (signal) => this.write(decide, signal)))) return;
+      } catch (error) {
+        failureOf(error);
+        await sleep(ports.clock, packRetryMs, closing);
+      }
+    }
   }
 
   /** Builds each snapshot apart, so that readers never see half of one. */
