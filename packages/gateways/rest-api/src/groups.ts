@@ -71,20 +71,23 @@ export const groupLagSchema = object({
 });
 
 export type SeekResult = Static<typeof seekResultSchema>;
-export const seekResultSchema = object({
-  groupId: text(),
-  applied: boolean(),
-  isNewGroup: boolean(),
-  memberCount: integer(),
-  partitions: array(
-    object({
-      topic: text(),
-      partition: integer(),
-      startOffset: integer(),
-      endOffset: integer(),
-      committed: nullable(integer("Before the seek.")),
-      requested: integer(),
-      offset: integer("After the seek: `requested`, kept within the log."),
-    }),
-  ),
-});
+export const seekResultSchema = object(
+  {
+    groupId: text(),
+    applied: boolean(),
+    isNewGroup: boolean(),
+    memberCount: integer(),
+    partitions: array(
+      object({
+        topic: text(),
+        partition: integer(),
+        startOffset: integer(),
+        endOffset: integer(),
+        committed: nullable(integer("Before the seek.")),
+        requested: integer(),
+        offset: integer("After the seek: `requested`, kept within the log."),
+      }),
+    ),
+  },
+  { warnings: array(text("On redriven records that the seek repeats or skips.")) },
+);

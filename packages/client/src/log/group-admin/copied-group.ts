@@ -8,6 +8,7 @@ import { byPartition, keyOf } from "../../connection/routing/partition-ranges.ts
 import { type GroupOffset, toGroupOffsets } from "./queries.ts";
 
 export interface CopiedGroup {
+  readonly groupId: string;
   readonly offsets: readonly GroupOffset[];
   readonly history: GroupHistory;
 }
@@ -32,6 +33,7 @@ export async function readCopiedGroup(
     throw new ClusterError("GROUP_ID_NOT_FOUND", `group ${groupId} has no committed offsets to copy`);
   const selected = topics && history.topics.filter(({ topicName }) => topics.includes(topicName));
   return {
+    groupId,
     offsets: toGroupOffsets(offsets),
     history: selected === undefined ? history : { topics: selected, topicPattern: undefined },
   };

@@ -16,6 +16,7 @@ import {
 } from "../../connection/routing/partition-ranges.ts";
 import { addedPartitions, readCopiedGroup } from "./copied-group.ts";
 import { describeGroup, fetchOffsets, ignoreMissingGroup } from "./queries.ts";
+import { repeatedCopyWarnings, skippedCopyWarnings } from "./redrive-warnings.ts";
 import { type SeekOffset, type SeekTarget, validateSeekTarget } from "./seek-target.ts";
 
 export interface SeekOptions {
@@ -48,6 +49,8 @@ export interface SeekPlan {
   readonly partitions: readonly PartitionSeek[];
   /** For a copy of a group: what that group has subscribed to, so that the copy reads the same new topics. */
   readonly history?: GroupHistory | undefined;
+  /** The redriven records that the seek repeats or skips. Absent if there are none. They also go to `onWarning`. */
+  readonly warnings?: readonly string[] | undefined;
 }
 
 export async function planSeek(
@@ -92,8 +95,21 @@ export async function planSeek(
     };
   });
   rejectPastEnd(to, partitions);
-  const plan = { groupId, isNewGroup: group === undefined, memberCount: group?.members.length ?? 0, partitions };
-  return copiesHistory ? { ...plan, history: copied.history } : plan;
+  // A pipeline with state knows which redriven records it has counted.
+  const rewound = group?.pipeline ? [] : partitions.filter(({ offset, committed }) => offset < (committed ?? offset));
+  const warnings = [
+    ...(await repeatedCopyWarnings(context, groupId, rewound, signal)),
+    ...(copied ? await skippedCopyWarnings(context, { groupId, sourceId: copied.groupId }, partitions, signal) : []),
+  ];
+  for (const warning of warnings) context.warn(warning, { group: groupId });
+  return {
+    groupId,
+    isNewGroup: group === undefined,
+    memberCount: group?.members.length ?? 0,
+    partitions,
+    ...(copiesHistory && { history: copied.history }),
+    ...(warnings.length > 0 && { warnings }),
+  };
 }
 
 /** The offsets of a list or a shift; undefined for the other targets. */

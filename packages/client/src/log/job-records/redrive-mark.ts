@@ -9,6 +9,8 @@ export interface GroupReader {
   readonly topicId: TopicId;
 }
 
+type Content = Pick<LogRecord, "key" | "value" | "headers">;
+
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function markFor(
@@ -24,9 +26,20 @@ export function markFor(
  * Whether a record is a dead letter that was put back into its topic for a queue or another group. This
  * reader has already had the original, and should skip it.
  */
-export function isForeignCopy(record: Pick<LogRecord, "key" | "value" | "headers">, reader: GroupReader): boolean {
-  const mark = record.headers.length > 1 ? redriveMarkOf(record, reader.topicId) : undefined;
-  if (mark?.isScoped !== true) return false;
+export function isForeignCopy(record: Content, reader: GroupReader): boolean {
+  const owner = ownerOf(record, reader.topicId);
+  return owner !== undefined && owner !== reader.groupId;
+}
+
+/** Whether a record is a dead letter that was put back into its topic for this group. */
+export function isCopyForGroup(record: Content, reader: GroupReader): boolean {
+  return ownerOf(record, reader.topicId) === reader.groupId;
+}
+
+/** The consumer group that a record is reserved for. Null for a queue's record, and undefined for an ordinary one. */
+function ownerOf(record: Content, topicId: TopicId): string | null | undefined {
+  const mark = record.headers.length > 1 ? redriveMarkOf(record, topicId) : undefined;
+  if (mark?.isScoped !== true) return undefined;
   const group = record.headers.findLast(({ key }) => key === consumerGroupHeader)?.value;
-  return mark.groupId !== "" || !group || decoder.decode(group) !== reader.groupId;
+  return mark.groupId !== "" || !group ? null : decoder.decode(group);
 }

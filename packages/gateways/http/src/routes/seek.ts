@@ -76,7 +76,14 @@ export function seekRoute(app: App, { gateway }: AppContext): void {
       requested,
       offset,
     }));
-    const { groupId, isNewGroup, memberCount } = plan;
-    return { groupId, isNewGroup, memberCount, applied: !body.dryRun, partitions };
+    const { groupId, isNewGroup, memberCount, warnings } = plan;
+    return {
+      groupId,
+      isNewGroup,
+      memberCount,
+      applied: !body.dryRun,
+      partitions,
+      ...(warnings && { warnings: [...warnings] }),
+    };
   });
 }

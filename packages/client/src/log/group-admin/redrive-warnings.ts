@@ -1,0 +1,91 @@
+// Warns of what a seek does to redriven records. Such a record is a second copy in its topic, reserved for one group
+// id. A group that goes back gets the original and the copy, and a copy of the group gets neither.
+
+import { groupIdLengthMax, redriveProgressSuffix, toFailure } from "@varve/model";
+import { withDeadline } from "../../base/retries/deadline.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { keyOf, type PartitionRange } from "../../connection/routing/partition-ranges.ts";
+import { Consumer } from "../consumer/consumer.ts";
+import { isCopyForGroup } from "../job-records/redrive-mark.ts";
+import { fetchOffsets } from "./queries.ts";
+
+/** A search that takes longer ends, and the warning then says that there may be such records. */
+const searchMsMax = 3_000;
+
+/** The records of a partition from `offset` on. */
+type UnreadRange = PartitionRange & { readonly offset: number };
+
+/** @param rewound the partitions in which the group goes back. */
+export async function repeatedCopyWarnings(
+  context: ClientContext,
+  groupId: string,
+  rewound: readonly UnreadRange[],
+  signal: AbortSignal | undefined,
+): Promise<string[]> {
+  const copies = await describeCopies(context, groupId, rewound, signal);
+  if (copies === undefined) return [];
+  const effect = "a record whose original it also reads again is handled twice, unless the original fails again";
+  return [`group ${groupId} will read ${copies}; ${effect}`];
+}
+
+/** @param unread where `groupId` starts, as a copy of the group `sourceId`. */
+export async function skippedCopyWarnings(
+  context: ClientContext,
+  { groupId, sourceId }: { readonly groupId: string; readonly sourceId: string },
+  unread: readonly UnreadRange[],
+  signal: AbortSignal | undefined,
+): Promise<string[]> {
+  const copies = sourceId === groupId ? undefined : await describeCopies(context, sourceId, unread, signal);
+  if (copies === undefined) return [];
+  const advice = `run ${sourceId} until it has no lag, and then repeat the seek`;
+  return [`group ${groupId} will skip ${copies}, which only group ${sourceId} gets; ${advice}`];
+}
+
+/** Names the records in these ranges that were redriven for a group. Undefined if there are none. */
+async function describeCopies(
+  context: ClientContext,
+  groupId: string,
+  all: readonly UnreadRange[],
+  signal: AbortSignal | undefined,
+): Promise<string | undefined> {
+  const ranges = all.filter(({ offset, end }) => offset < end);
+  if (ranges.length === 0 || !(await hasRedriven(context, groupId, signal))) return undefined;
+  let [count, first] = [0, ""];
+  const search = async (within: AbortSignal) => {
+    const assignments = ranges.map(({ topic, partition, offset }) => ({ topic, partition, from: { offset } }));
+    const options = { until: "end", onOutOfRange: "earliest", signal: within } as const;
+    for await (const batch of new Consumer(context, assignments, options, () => {}).batches()) {
+      for (const record of batch) {
+        if (!isCopyForGroup(record, { groupId, topicId: record.topicId! })) continue;
+        count += 1;
+        first ||= `offset ${record.offset} of ${keyOf(record)}`;
+      }
+    }
+    within.throwIfAborted();
+    return true;
+  };
+  const isComplete = await withDeadline(
+    context.ports.clock,
+    searchMsMax,
+    "finding redriven records",
+    signal,
+    search,
+  ).catch(() => {
+    signal?.throwIfAborted();
+    return false;
+  });
+  if (count === 0) return isComplete ? undefined : "any redriven records that are in this range";
+  return `${isComplete ? "" : "at least "}${count} redriven record${count === 1 ? "" : "s"} (such as ${first})`;
+}
+
+/** Whether dead letters of the group have been redriven or discarded, as far as the user may know. */
+async function hasRedriven(context: ClientContext, groupId: string, signal: AbortSignal | undefined): Promise<boolean> {
+  const progressGroup = groupId + redriveProgressSuffix;
+  if (progressGroup.length > groupIdLengthMax) return false;
+  try {
+    return (await fetchOffsets(context, progressGroup, signal)).length > 0;
+  } catch (error) {
+    if (toFailure(error).code !== "GROUP_AUTHORIZATION_FAILED") throw error;
+    return false;
+  }
+}
