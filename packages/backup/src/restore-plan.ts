@@ -115,7 +115,7 @@ export function planRestore(
     begun.length > 0 && found?.topicId === topicId && !found.config.has("restore.id");
   const topics = planned.filter(({ spec }) => !isFinished(spec, existing.get(spec.name)));
   const warnings = [
-    ...(isWhole ? partialWarnings(manifest) : []),
+    ...(isWhole ? partialWarnings(manifest) : readerWarnings(planned)),
     ...lossWarnings(losses),
     ...expiryWarnings(topics, ageMs),
   ];
@@ -155,6 +155,17 @@ function fingerprintOf({ topic, name, replicationFactor, config = {} }: PlanOpti
   const ranges = gaps.map((gap) => [gap.topic, gap.partition, gap.firstOffset, gap.lastOffset]);
   const text = JSON.stringify([topic, name, replicationFactor, Object.entries(config).sort(), ...ranges]);
   return (murmur2(new TextEncoder().encode(text)) >>> 0).toString(16);
+}
+
+/** Under its old name, a topic finds its old readers, but their progress has gone with the old id. */
+function readerWarnings(topics: readonly PlannedTopic[]): string[] {
+  return topics
+    .filter(({ source, spec }) => spec.name === source.name)
+    .map(
+      ({ spec: { name } }) =>
+        `the groups, queues and pipelines that read ${name} have no progress in the restored topic, so they may handle its records again, ` +
+        "and any dead letters in it are outstanding again; seek, purge or discard before you start them",
+    );
 }
 
 function partialWarnings({ id, partial }: Manifest): string[] {

@@ -215,3 +215,18 @@ test("a flow that its topic rejects fails only its own call", async () => {
   expect(outcomes.map(({ reason }) => reason?.code)).toEqual([undefined, "MESSAGE_TOO_LARGE", undefined]);
   await run(varve.close());
 });
+
+test("the copy of a redriven job from another topic belongs to no flow, although its origin's offset has one", async () => {
+  await using world = await flowWorld();
+  const flow = await world.run(world.queue.addFlow({ name: "sum", children: [leaf(1)] }));
+  const { topic, partition, offset } = flow.children[0]!.position;
+  const records = await world.run(Array.fromAsync(world.varve.consume(topic, { from: "earliest", until: "end" })));
+  const child = records.find((record) => record.offset === offset)!;
+  const { topicId } = await world.run(world.varve.admin.createTopic({ name: "other", partitions: 1 }));
+  const headers = [
+    ...child.headers.map(({ key, value }) => [key, value]),
+    ["varve.job.origin", `${topicId} 0 ${offset}`],
+  ];
+  const copy = await world.run(world.varve.send(topic, { partition, value: child.value, headers }));
+  expect(await world.run(world.queue.flow({ topic, partition, offset: copy.offset }))).toBeUndefined();
+});

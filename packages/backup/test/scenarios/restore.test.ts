@@ -393,3 +393,14 @@ test("metadata of several pages and requests is restored whole", async () => {
   expect(await target.run(target.admin.security.listAcls())).toHaveLength(800);
   expect((await target.run(target.admin.describeHealth())).findings).toEqual([]);
 });
+
+test("a topic that is restored under its own name warns that its readers start over", async () => {
+  await using source = await site(new MemoryStore());
+  const { admin, run } = source;
+  await run(admin.createTopic({ name: "orders", partitions: 1 }));
+  await source.backUp();
+  await run(admin.deleteTopic("orders"));
+  const warningsOf = async (name?: string) => (await run(source.prepare({ topic: "orders", name }))).plan.warnings;
+  expect(await warningsOf()).toEqual([expect.stringContaining("groups, queues and pipelines that read orders")]);
+  expect(await warningsOf("copy")).toEqual([]);
+});

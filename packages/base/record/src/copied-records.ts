@@ -25,8 +25,35 @@ export interface TopicCopy {
   readonly to: TopicId;
 }
 
+/**
+ * What a copy does with each header that a queue acts on. The type makes a new header declare it.
+ * - carried: it means the same in every topic, at any offset.
+ * - translated: it names the topic id or counts offsets, so the copy changes the record or keeps it in its batch.
+ * - with-mark: it counts only beside a redrive's mark that is in force, and is handled with that mark.
+ */
+const headerRules: Readonly<Record<keyof typeof queueHeaders, "carried" | "translated" | "with-mark">> = {
+  deliverAt: "carried",
+  expiresAt: "carried",
+  priority: "carried",
+  jobId: "carried",
+  keepResult: "carried",
+  attempts: "carried",
+  backoffMs: "carried",
+  backoffMsMax: "carried",
+  deduplicationId: "carried",
+  deduplicationMode: "carried",
+  deduplicationWaitMsMax: "carried",
+  formerDeduplicationId: "carried",
+  onlyGroupScope: "translated",
+  flow: "translated",
+  onlyGroup: "with-mark",
+  origin: "with-mark",
+};
+
 /** A record without any of these headers means the same in every topic, at any offset. */
-export const placeBoundHeaders: readonly string[] = [queueHeaders.onlyGroupScope, queueHeaders.flow];
+export const placeBoundHeaders: readonly string[] = Object.entries(queueHeaders)
+  .filter(([name]) => headerRules[name as keyof typeof queueHeaders] === "translated")
+  .map(([, header]) => header);
 
 /** Makes a flow header malformed, so that a queue dead-letters its job. */
 const partialPrefix = "partial ";

@@ -31,10 +31,12 @@ export async function describeFlow(
   const locate = async (job: JobRef) => (await JobHandle.locate(new JobHandle(lookups, groupId, job), signal)).status;
   const { position } = await locate(ref);
   if (position === undefined) return undefined;
+  const { topicId } = await lookups.context.metadata.resolve(position.topic, signal);
   const read = async (start: number, count: number) => {
     const offsets = Array.from({ length: count }, (_, at) => ({ offset: (start + at) as Offset }));
     const found = [];
-    for await (const [, record] of recordsAt(lookups.context, position, offsets, signal)) found.push(summaryOf(record));
+    for await (const [, record] of recordsAt(lookups.context, position, offsets, signal))
+      found.push(summaryOf(record, topicId));
     return found;
   };
   const [own] = await read(position.offset, 1);
@@ -55,8 +57,10 @@ export async function describeFlow(
   return tree[0];
 }
 
-function summaryOf(record: ConsumerRecord) {
+function summaryOf(record: ConsumerRecord, topicId: string) {
   const { offset } = record;
-  const origin = Number(textOf(record, queueHeaders.origin)?.split(" ")[2] ?? offset);
+  const [originTopicId = topicId, , originOffset = offset] = textOf(record, queueHeaders.origin)?.split(" ") ?? [];
+  // The copy of a redriven job names an offset in another topic, which may be that of another flow here.
+  const origin = originTopicId === topicId ? Number(originOffset) : Number.NaN;
   return { offset, origin, name: nameOf(record), node: parseFlowNode(textOf(record, queueHeaders.flow) ?? "") };
 }
