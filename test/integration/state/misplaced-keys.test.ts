@@ -200,12 +200,15 @@ test.each([1, 2])(
     await stage.cluster.pass(15_000);
     await stage.send("orders", ...each("france"));
     await stage.cluster.pass(15_000);
-    expect(stage.warnings).toEqual([expect.stringMatching(/own state for the key "france".*groupBy/)]);
+    const warnings = [...stage.warnings];
+    expect(warnings.filter((warning) => !/"france".* belongs to another partition/.test(warning))).toEqual([
+      expect.stringMatching(/own state for the key "france".*groupBy/),
+    ]);
     for (const instance of instances) await stage.stop(instance);
     await rebuild(stage);
     await stage.cluster.run(start({ until: "end", groupBy: (order) => order.text() }));
     expect(total).toBe(100);
-    expect(stage.warnings).toHaveLength(1);
+    expect(stage.warnings).toEqual(warnings);
   },
 );
 
@@ -219,4 +222,15 @@ test.each([
   await stage.send("orders", ...each("a"));
   await stage.cluster.pass(30_000);
   expect(stage.warnings).toEqual([]);
+});
+
+test.each([
+  { what: "writes", use: (state, key) => state.set(key, 1) },
+  { what: "only reads", use: (state, key) => state.get(key) },
+])("a handler that $what another partition's key warns, even if no key repeats", async ({ use }) => {
+  const stage = await startStage({ orders: 4 });
+  await stage.send("orders", ...keys.map((key, at) => ({ key, value: `payment ${at}` })));
+  const options = { id: "p", topics: "orders", from: "earliest", until: "end", state: keyedState() } as const;
+  await stage.cluster.run(stage.varve.pipeline(options, (order, tx) => use(tx.state, order.text())));
+  expect(stage.warnings).toEqual([expect.stringMatching(/"payment \d+".* belongs to another partition.*groupBy/)]);
 });

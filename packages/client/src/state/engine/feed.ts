@@ -23,6 +23,7 @@ import type { Processor } from "../tasks/processor.ts";
 import type { Task } from "../tasks/task.ts";
 import { TaskSet } from "../tasks/task-set.ts";
 import { dueLimitMs } from "./due-limit.ts";
+import { EndCheck } from "./end-check.ts";
 import { earliestInput } from "./merge.ts";
 import { needsSweep, sweep } from "./ttl-sweep.ts";
 import { UpdateEmitter } from "./update-emitter.ts";
@@ -50,6 +51,7 @@ export class StateFeed implements Feed {
   readonly #tasks: TaskSet;
   readonly #keyCheck: KeyCheck;
   readonly #splitKeys: SplitKeyCheck;
+  readonly #endCheck: EndCheck;
   readonly #updates: UpdateEmitter;
   /**
    * The pipeline's tasks (its units of work, usually one per partition) that take part in the open
@@ -85,6 +87,8 @@ export class StateFeed implements Feed {
     this.#stores = stores;
     this.#tasks = new TaskSet({ member, topics, signature: operator.signature, stores, onReady: wake, warnOnce });
     this.#splitKeys = new SplitKeyCheck(member, processor, this.#tasks);
+    processor.onStateKey = (task, key, recordKey) => this.#splitKeys.checkKey(task, key, recordKey);
+    this.#endCheck = new EndCheck(member, processor.times.toleranceMs, wake);
     startUpkeep({
       member,
       topics,
@@ -322,7 +326,7 @@ export class StateFeed implements Feed {
     for (;;) {
       if (task.heldUntilMs > 0 && task.heldUntilMs > processor.readWallClock()) return true;
       task.heldUntilMs = 0;
-      const merging = processor.isTimed ? earliestInput(task, processor) : task.inputs[0];
+      const merging = processor.isTimed ? earliestInput(task, processor, this.#endCheck) : task.inputs[0];
       const input = merging instanceof Promise ? await merging : merging;
       const queued = input?.peek();
       if (input === undefined || queued === undefined) return true;

@@ -6,6 +6,7 @@ import type { InputQueue, QueuedRecord } from "../tasks/input-queue.ts";
 import type { Processor } from "../tasks/processor.ts";
 import type { Task } from "../tasks/task.ts";
 import { noTime } from "../time/event-clock.ts";
+import type { EndCheck } from "./end-check.ts";
 
 /**
  * Among input partitions that are merged in time order, chooses the one whose next record is the
@@ -13,7 +14,11 @@ import { noTime } from "../time/event-clock.ts";
  * @returns undefined if there is no record, or if a lagging partition may still deliver an earlier
  * record.
  */
-export function earliestInput(task: Task, processor: Processor): MaybePromise<InputQueue | undefined> {
+export function earliestInput(
+  task: Task,
+  processor: Processor,
+  endCheck: EndCheck,
+): MaybePromise<InputQueue | undefined> {
   let earliest: InputQueue | undefined;
   let earliestMs = never;
   let mayGetRow = false;
@@ -21,7 +26,7 @@ export function earliestInput(task: Task, processor: Processor): MaybePromise<In
     const first = input.peek();
     if (first !== undefined && first.placeMs === undefined && !input.isAwaited) {
       const placing = processor.times.place(input, first, task.clock);
-      if (placing !== undefined) return placing.then(() => earliestInput(task, processor));
+      if (placing !== undefined) return placing.then(() => earliestInput(task, processor, endCheck));
     }
     if (first === undefined ? input.isAwaited : first.placeMs === undefined) return undefined;
     if (first === undefined) {
@@ -33,6 +38,8 @@ export function earliestInput(task: Task, processor: Processor): MaybePromise<In
     earliest = input;
     earliestMs = timeMs;
   }
+  const isMerge = earliest !== undefined && task.inputs.length > 1;
+  if (isMerge && !endCheck.admits(task, earliest!, earliest!.peek()!.placeMs!)) return undefined;
   const { operator, topics } = processor;
   const isWaitingForRows = mayGetRow && operator.tableLeadMs && earliest?.partition.topic !== topics.table;
   if (!isWaitingForRows || earliestMs === never || earliestMs <= processor.readWallClock()) return earliest;

@@ -23,12 +23,16 @@ const sampleBackoffMs = { min: 10_000, max: 600_000 };
  */
 const keyEntry = /^[kct]/;
 const utf8 = new TextEncoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export class SplitKeyCheck {
   readonly #member: Member;
   readonly #processor: Processor;
   readonly #tasks: Iterable<Task>;
+  /** Whether a key was found in two partitions. Nothing is left to check then. */
   #hasWarned = false;
+  /** The first key that a handler has used outside the key's own partition, and that its record's key does not explain. */
+  #foreignKey: { readonly key: string; readonly partition: number } | undefined;
   /**
    * Whether this pipeline instance has stored state for a key that hashes to another partition. Only
    * then does it search the changelog for keys that have state in two partitions.
@@ -48,13 +52,24 @@ export class SplitKeyCheck {
   }
 
   /**
+   * Notes a key that the handler reads or writes for a record, if other partitions probably have records for it too.
+   * A key that contains the record's own key is safe, since all records with that key are in this partition.
+   */
+  checkKey({ state, partition, hasMisplacedKeys }: Task, key: string, recordKey: string | Uint8Array | null): void {
+    if (this.#foreignKey !== undefined || !this.#isEnabled || hasMisplacedKeys || containsKey(key, recordKey)) return;
+    const candidates = state!.header.partitioners ?? ownPartitioner;
+    const { partitionCount } = this.#processor.topics.changelog;
+    if (fittingPartitioners(candidates, utf8.encode(key), partition, partitionCount) === 0)
+      this.#foreignKey = { key, partition };
+  }
+
+  /**
    * Warns if a key that the open transaction has changed also has state in another partition of
-   * this instance. Only a sample of the keys is checked.
+   * this instance. Only a sample of the keys is checked. Otherwise warns of a key that `checkKey` has noted.
    */
   checkChanges(changed: ReadonlySet<Task>): void {
-    const { operator, topics } = this.#processor;
-    const { partitionCount } = topics.changelog;
-    if (!operator.handlerChoosesKeys || operator.checkKeys === false || partitionCount === 1 || this.#hasWarned) return;
+    if (!this.#isEnabled) return;
+    const { partitionCount } = this.#processor.topics.changelog;
     const holders = this.#holders();
     for (const { state, partition, hasMisplacedKeys } of changed) {
       // Misplaced records have their own warning and remedy.
@@ -69,6 +84,12 @@ export class SplitKeyCheck {
         if (--keysLeft === 0) break;
       }
     }
+    if (this.#foreignKey === undefined || this.#hasWarned) return;
+    const { key, partition } = this.#foreignKey;
+    const problem = `the state key ${labelOf(utf8.encode(key))} is used in partition ${partition}, but belongs to another partition`;
+    const risk = "records in other partitions do not share its state, so results may be wrong";
+    const advice = `${this.#advice}; if all its records are in one partition, pass checkKeys: false`;
+    this.#processor.warnOnce("keys.foreign", `${problem}; ${risk}; ${advice}`);
   }
 
   /**
@@ -106,6 +127,16 @@ export class SplitKeyCheck {
     }
   }
 
+  get #isEnabled(): boolean {
+    const { operator, topics } = this.#processor;
+    const isChecked = operator.handlerChoosesKeys === true && operator.checkKeys !== false;
+    return isChecked && topics.changelog.partitionCount > 1 && !this.#hasWarned;
+  }
+
+  get #advice(): string {
+    return `pass a groupBy that returns that key, and before that runs, ${rebuildAdvice(this.#processor.topics.id)}`;
+  }
+
   #holders(): Task[] {
     return [...this.#tasks].filter(({ state, isOwned }) => state !== undefined && isOwned);
   }
@@ -117,13 +148,22 @@ export class SplitKeyCheck {
   #lookUp(holders: readonly Task[], id: string, partition: number): void {
     const other = holders.find((task) => task.partition !== partition && task.state!.get(id) !== undefined);
     if (other === undefined || other.hasMisplacedKeys) return;
-    const { topics, warnOnce } = this.#processor;
+    const { warnOnce } = this.#processor;
     this.#hasWarned = other.hasMisplacedKeys = other.mustCommit = true;
     const problem = `partitions ${partition} and ${other.partition} each have their own state for the key ${labelOf(utf8.encode(id.slice(1)))}`;
-    const advice = `pass a groupBy that returns that key, and before that runs, ${rebuildAdvice(topics.id)}`;
     warnOnce(
       "keys.split",
-      `${problem}, so results may be wrong; ${advice}; if that is intended, pass checkKeys: false`,
+      `${problem}, so results may be wrong; ${this.#advice}; if that is intended, pass checkKeys: false`,
     );
   }
+}
+
+function containsKey(stateKey: string, recordKey: string | Uint8Array | null): boolean {
+  if (!recordKey?.length) return false;
+  if (typeof recordKey === "string") return stateKey.includes(recordKey);
+  // Most state keys end with an ASCII record key, which shows without decoding it.
+  const start = stateKey.length - recordKey.length;
+  let at = 0;
+  while (at < recordKey.length && recordKey[at]! < 0x80 && recordKey[at] === stateKey.charCodeAt(start + at)) at += 1;
+  return at === recordKey.length || stateKey.includes(decoder.decode(recordKey));
 }

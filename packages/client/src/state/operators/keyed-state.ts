@@ -100,15 +100,16 @@ export function keyedState<Value = unknown>(
         hasTimers,
         handlerChoosesKeys: true,
         eventTime,
-        onRecord({ state, record, timeMs, tx, late }) {
-          if (eventTime === undefined) return call(handler, record, tx, new StateView(settings, state, undefined));
+        onRecord({ state, record, timeMs, tx, late, onKey }) {
+          if (eventTime === undefined)
+            return call(handler, record, tx, new StateView(settings, state, undefined, onKey));
           const { closedMs, usedMs = 0 } = state.header;
           state.header.version = formatVersions.second;
           if (timeMs + settings.ttlMs <= closedMs || timeMs < usedMs) late();
           // A record that is ahead of the stream time must not hide a key from its callbacks.
           const expiredMs = hasTimers ? closedMs : Math.max(closedMs, timeMs - eventTime.graceMs);
           const callTime: CallTime = { nowMs: Math.max(timeMs, closedMs), expiredMs };
-          return call(handler, record, tx, new StateView(settings, state, callTime));
+          return call(handler, record, tx, new StateView(settings, state, callTime, onKey));
         },
         onDue: (state, id, entry) => closeEntry(settings, options, state, id, entry),
       };

@@ -76,13 +76,21 @@ export interface CallTime {
 export class StateView<Value> implements PipelineState<Value> {
   readonly #settings: ViewSettings<Value>;
   readonly #time: CallTime | undefined;
+  readonly #onKey: ((key: string) => void) | undefined;
   #state: PartitionState | undefined;
 
   /**
    * Creates `tx.state` for one call of a handler.
    * @param time undefined if keys expire by the wall clock.
+   * @param onKey gets each key that the handler uses.
    */
-  constructor(settings: ViewSettings<Value>, state: PartitionState, time: CallTime | undefined) {
+  constructor(
+    settings: ViewSettings<Value>,
+    state: PartitionState,
+    time: CallTime | undefined,
+    onKey?: (key: string) => void,
+  ) {
+    this.#onKey = onKey;
     this.#settings = settings;
     this.#state = state;
     this.#time = time;
@@ -108,7 +116,8 @@ export class StateView<Value> implements PipelineState<Value> {
   async keys(options: { readonly prefix?: string | undefined } = {}): Promise<string[]> {
     checkStateOptions("state.keys", options, ["prefix"]);
     const { prefix = "" } = options;
-    const state = this.#stateFor(prefix);
+    checkKey("the key of tx.state", prefix);
+    const state = this.#openState();
     const ids = [await state.keys(`k${prefix}`), await state.keys(`c${prefix}`)].flat();
     return [...new Set(ids.filter((id) => !this.#isExpired(state.get(id)!)).map((id) => id.slice(1)))].sort();
   }
@@ -166,6 +175,12 @@ export class StateView<Value> implements PipelineState<Value> {
 
   #stateFor(key: string): PartitionState {
     checkKey("the key of tx.state", key);
+    const state = this.#openState();
+    this.#onKey?.(key);
+    return state;
+  }
+
+  #openState(): PartitionState {
     if (this.#state !== undefined) return this.#state;
     throw new ClusterError("INVALID_TXN_STATE", "the handler has returned; use tx.state only during its call");
   }

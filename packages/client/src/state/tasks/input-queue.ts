@@ -68,6 +68,12 @@ export class InputQueue {
    */
   #needsMore = false;
   #receivedEnd = 0;
+  #response: { readonly respondedMs: number; readonly streamMs: number } | undefined;
+  #isCheckingEnd = false;
+  /** The records below this offset had been fetched when the last lookup of the task's ends began. */
+  #confirmedBelow = 0;
+  /** The end that the last lookup found. Fetch responses from `untilMs` on replace it, since a log can be truncated. */
+  #checkedEnd = { offset: 0, untilMs: 0 };
   #seekCount: number;
   /**
    * The monotonic time at which fetching last resumed after a pause. A high watermark from before
@@ -91,7 +97,42 @@ export class InputQueue {
    * inputs has the earliest next record.
    */
   get isAwaited(): boolean {
-    return this.isEmpty ? this.#isLagging : this.#needsMore && this.#isFetching;
+    return this.#isCheckingEnd || (this.isEmpty ? this.#isLagging : this.#needsMore && this.#isFetching);
+  }
+
+  /** Whether the partition is read without an `until` offset. */
+  get isLive(): boolean {
+    return this.partition.position!.end === undefined;
+  }
+
+  /** How long a fetch response shows that the partition has no further records. */
+  get trustMs(): number {
+    return (this.#member.options.maxWaitMs ?? consumerBounds.maxWaitMs.default) + responseMsMax;
+  }
+
+  /** Whether the ends of the task's inputs have been looked up since the first record was fetched. */
+  get isFirstConfirmed(): boolean {
+    return this.#taken[0]!.record.offset < this.#confirmedBelow;
+  }
+
+  /** The task's stream time when the latest fetch response was first seen. @param streamMs its stream time now. */
+  streamTimeAtResponse(streamMs: number): number {
+    const { respondedMs } = this.partition.position!;
+    if (this.#response?.respondedMs !== respondedMs) this.#response = { respondedMs, streamMs };
+    return this.#response.streamMs;
+  }
+
+  /** Holds the input back until `finishEndCheck`. The lookup covers the records that are fetched now. */
+  beginEndCheck(): void {
+    this.#isCheckingEnd = true;
+    this.#confirmedBelow = this.#receivedEnd;
+  }
+
+  /** @param end the partition's high watermark, unless the lookup has failed. */
+  finishEndCheck(end: number | undefined): void {
+    this.#isCheckingEnd = false;
+    const untilMs = this.#member.context.ports.clock.monotonicMs() + this.trustMs;
+    if (end !== undefined) this.#checkedEnd = { offset: end, untilMs };
   }
 
   /** Whether every record that the partition is known to have has been processed. */
@@ -131,9 +172,8 @@ export class InputQueue {
     const { highWatermark, end, next, respondedMs } = this.partition.position!;
     const receivedEnd = Math.max(next, this.#receivedEnd);
     if (end !== undefined) return receivedEnd < end;
-    const { context, options } = this.#member;
-    const staleMs =
-      context.ports.clock.monotonicMs() - (options.maxWaitMs ?? consumerBounds.maxWaitMs.default) - responseMsMax;
+    if (receivedEnd < this.#checkedEnd.offset && respondedMs < this.#checkedEnd.untilMs) return true;
+    const staleMs = this.#member.context.ports.clock.monotonicMs() - this.trustMs;
     return respondedMs <= Math.max(staleMs, this.#resumedMs) || receivedEnd < highWatermark!;
   }
 
@@ -152,7 +192,7 @@ export class InputQueue {
     this.#seekCount = this.partition.seekCount;
     this.#batches = [];
     this.#bytes = 0;
-    this.#receivedEnd = 0;
+    this.#receivedEnd = this.#confirmedBelow = 0;
     this.#records = undefined;
     this.#taken = [];
     this.#readBatchCount = 0;

@@ -37,6 +37,8 @@ export interface Arrival {
   readonly tx: TypedPipelineTransaction;
   /** Counts the record as late, and sends it to the topic for late records. */
   late(): unknown;
+  /** Reports a state key that the application has chosen for this record. */
+  readonly onKey: (key: string) => void;
 }
 
 export interface EventTimeSettings {

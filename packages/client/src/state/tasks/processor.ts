@@ -49,6 +49,9 @@ export class Processor {
   readonly isTimed: boolean;
   readonly times: RecordTimes;
   readonly warnOnce: OperatorHost["warnOnce"];
+  /** Gets each state key that the application chooses for a record, with the key that has placed that record. */
+  onStateKey: (task: Task, key: string, recordKey: string | Uint8Array | null) => void = () => {};
+  readonly #onKey = (key: string): void => this.onStateKey(this.#task, key, this.#groupKey ?? this.#raw.key);
   readonly #context: ClientContext;
   readonly #host: OperatorHost;
   readonly #applyDecoded: PipelineHandler;
@@ -276,7 +279,18 @@ export class Processor {
     };
     const firstInputOffset = this.#task.inputs[0]!.progress!.offset;
     const groupKey = this.#groupKey;
-    return operator.onRecord!({ state, record, raw, groupKey, timeMs, placeMs, firstInputOffset, tx, late });
+    return operator.onRecord!({
+      state,
+      record,
+      raw,
+      groupKey,
+      timeMs,
+      placeMs,
+      firstInputOffset,
+      tx,
+      late,
+      onKey: this.#onKey,
+    });
   }
 
   /**
