@@ -1,6 +1,6 @@
 // Collects the batches of a chunk as views of the responses in which they arrived, without a copy.
 
-import type { Compression, Offset } from "@varve/model";
+import { type Compression, invariant, type Offset } from "@varve/model";
 import {
   baseOffsetOf,
   batchSize,
@@ -53,6 +53,7 @@ export class ChunkBuilder {
       this.#runs.push({ source, start: at, end: at, batchCount: 0 });
     }
     const run = this.#runs.at(-1)!;
+    invariant(at === run.end, "a chunk skips or repeats bytes of a response");
     const size = batchSize(source, at);
     run.end += size;
     run.batchCount += 1;

@@ -2,7 +2,7 @@
 // leader epoch, so an unclean election cannot mix two histories.
 
 import type { LogExtent } from "@varve/api";
-import { ClusterError, type PartitionId } from "@varve/model";
+import { ClusterError, invariant, type PartitionId } from "@varve/model";
 import { batchSize, crcOf, lastOffsetDeltaOf, lastOffsetOf, leaderEpochOf, recordCountOf } from "@varve/record";
 import { mapInOrder, releaseAll } from "@varve/runtime";
 import { batchPositions, type Chunk, chunkBytes, nameOf, smallChunksMax } from "./chunk.ts";
@@ -99,6 +99,9 @@ export class PartitionCopy {
     this.#hasReadCompacted = false;
     const uploads = mapInOrder(this.#readChunks(extent), (built) => this.#upload(built), { tasksMax: uploadsMax });
     for await (const chunk of uploads) this.chunks.push(chunk);
+    const copiedEnd = this.chunks.at(-1)?.endOffset ?? extent.startOffset;
+    invariant(copiedEnd >= extent.endOffset, `a partition's backup ends at ${copiedEnd}, before ${extent.endOffset}`);
+    invariant(!(this.#isCompacted && this.#hasReusedChunks), "the backup of a compacted log builds on an earlier one");
     return !this.#hasReadCompacted;
   }
 
@@ -226,6 +229,7 @@ export class PartitionCopy {
         yield built;
       }
     }
+    invariant(builder.bytes === 0, "batches that a backup has read belong to no chunk");
   }
 
   #lastBatchOf({ endOffset }: Chunk, extent: LogExtent): Promise<Uint8Array | undefined> {

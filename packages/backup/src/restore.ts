@@ -2,7 +2,7 @@
 // Every step can be repeated, so the same call continues after any failure.
 
 import type { MetadataRestore, RestoredTopicSpec } from "@varve/api";
-import { ClusterError, partitionKey, producerIdMargin, type TopicId } from "@varve/model";
+import { ClusterError, invariant, partitionKey, producerIdMargin, type TopicId } from "@varve/model";
 import { bytesOf } from "./chunk.ts";
 import { type Cluster, ClusterView } from "./cluster-view.ts";
 import { findBackupToRestore } from "./listing.ts";
@@ -202,6 +202,7 @@ export class Restore {
       await transfer.each(pending, restore, ({ chunks }) => bytesOf(chunks));
     };
     await view.retryTransient(attempt, () => transfer.bytes - pending.size);
+    invariant(pending.size === 0, "a restore would open topics before it has filled all their partitions");
   }
 
   #send(parts: Partial<MetadataRestore>): Promise<void> {

@@ -9,6 +9,7 @@ import {
   type ErrorCode,
   type Failure,
   failureOf,
+  invariant,
   type NodeId,
   validateGroupId,
 } from "@varve/model";
@@ -50,6 +51,7 @@ export async function sendOffsets(
   const byCoordinator = new Map<NodeId, SourceGroup[]>();
   const weigh = ({ metadata }: SourceOffset) => 1 + metadata.length / 256;
   for (const { groupId, offsets: all, history } of groups) {
+    invariant(kind !== "deletion" || history === undefined, "the deletion of a group's offsets would add its history");
     const coordinator = await host.coordinatorOf(groupId);
     if (!byCoordinator.has(coordinator)) byCoordinator.set(coordinator, []);
     const [first = [], ...rest] = slices(all, Math.min(requestOffsetsMax, commitOffsetsMax), weigh);

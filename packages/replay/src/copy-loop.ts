@@ -2,6 +2,7 @@
 // target, the next is being staged as a checkpoint, and a third is being filled.
 
 import { ClusterError, type ConsumerRecord, type DecodedRecord } from "@varve/client";
+import { invariant } from "@varve/model";
 import { type Clock, sleep, TimeSlicer } from "@varve/runtime";
 import { type Checkpoint, commitCheckpoint, type ReplayCounts, stageCheckpoint } from "./checkpoint.ts";
 import type { Directory } from "./context.ts";
@@ -11,7 +12,7 @@ import { FlowRuns } from "./flow-runs.ts";
 import { readByTimestamp } from "./merge.ts";
 import { Pacer } from "./pacer.ts";
 import { offsetCount, type PartitionRange, type TopicRange, withoutExpired } from "./range.ts";
-import { type FetchedSlice, readRange, type Slice } from "./reader.ts";
+import { endsOf, type FetchedSlice, readRange, type Slice } from "./reader.ts";
 import type { Replay } from "./replay.ts";
 import { checkSource, sourceLossError } from "./source-loss.ts";
 import type { Sink } from "./targets/target.ts";
@@ -90,6 +91,7 @@ export class CopyLoop {
       // Also after an error, so that the next run starts at the record that failed.
       await this.#flush();
     }
+    invariant(endsOf(this.#remaining).size === 0, "a replay finishes before the end of its range");
     await this.#replay.target.checkWritten?.(this.#options.sink.seal(), false);
     for (const warning of await compactionWarnings(this.#replay, this.#options.range, this.#options.counts))
       this.#warnings.add(warning);
@@ -224,6 +226,7 @@ export class CopyLoop {
 
   #noteTaken({ partition, offset, key, value }: ConsumerRecord): void {
     const { counts } = this.#options;
+    invariant(offset >= this.#next[partition]!, "a replay copies a record twice, or out of order");
     counts.written += 1;
     counts.bytes += (key?.length ?? 0) + (value?.length ?? 0);
     this.#next[partition] = offset + 1;

@@ -2,7 +2,7 @@
 // parent's children by their distance in offsets, and needs them all when it reads the parent.
 
 import { ConsumerRecord } from "@varve/client";
-import type { FlowNode } from "@varve/model";
+import { type FlowNode, invariant } from "@varve/model";
 import { flowNodeOf, orphanedHeaders } from "@varve/record";
 import { copyOf, memoryOf } from "./merge-input.ts";
 
@@ -42,6 +42,7 @@ export class FlowRuns {
   hold(record: ConsumerRecord): boolean {
     const node = flowNodeOf(record);
     if (node === undefined) return false;
+    invariant(!this.interrupts(record), "a record joins a flow that it does not continue");
     const run = this.#runs.get(record.partition) ?? { jobs: [], bytes: 0 };
     run.jobs.push({ record: copyOf(record), node });
     run.bytes += memoryOf(record);

@@ -2,7 +2,7 @@
 
 import type { CopyLimit, CopyReport, MirrorPoll, SourceTopic } from "@varve/api";
 import { mirrorOf } from "@varve/metadata";
-import { ClusterError, failureOf, isStateTopic, type NodeId, offsetZero, partitionKey } from "@varve/model";
+import { ClusterError, failureOf, invariant, isStateTopic, type NodeId, offsetZero, partitionKey } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { sleep } from "@varve/runtime";
 import { describeSource, type MirrorContext } from "../context.ts";
@@ -189,7 +189,10 @@ export class Copier {
         fetchBytes.max,
         Math.max(fetchBytes.min, Math.min(share, Math.floor(fetchBytes.all / this.#lanes.size))),
       );
-      for (const { copy } of targets) copy.isBusy = true;
+      for (const { copy } of targets) {
+        invariant(!copy.isBusy, "two fetches of a mirror would append to one log");
+        copy.isBusy = true;
+      }
       const hasFetched = await copyOnce(this.#context, lane.leader, targets, maxBytes);
       for (const { copy } of targets) copy.isBusy = false;
       if (!hasFetched && !this.#context.signal.aborted) await this.#planned.promise;

@@ -3,7 +3,7 @@
 
 import type { CopyLimit, CopyReport, EpochEndOffset, SourceBatches, SourceBounds, SourcePartition } from "@varve/api";
 import type { LogCopy } from "@varve/broker";
-import { ClusterError, type Offset, offsetZero } from "@varve/model";
+import { ClusterError, invariant, type Offset, offsetZero } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { batchHeaderBytes, batchSize } from "@varve/record";
 import { alterMirror, type MirrorContext } from "../context.ts";
@@ -114,6 +114,11 @@ export class PartitionCopy {
     cutEnd: Offset | undefined,
     source: SourceLog,
   ): Promise<void> {
+    invariant(
+      this.#verifiedEpoch !== undefined,
+      "a mirror appends to a log that it has not compared with the source's",
+    );
+    invariant(!this.isSealed, "a mirror appends to a log that is sealed for its promotion");
     const below = cutEnd ?? highWatermark;
     const { compression } = this.#context.ports;
     const { log } = this.partition;
@@ -150,6 +155,7 @@ export class PartitionCopy {
    * @throws {ClusterError}
    */
   async seal(): Promise<void> {
+    invariant(this.#context.mirror.promoting, "a mirror seals a log before its promotion has begun");
     const { rollback, tornRange } = this.compaction;
     if (rollback !== undefined) {
       this.log.check();

@@ -2,7 +2,7 @@
 // no offset, queue or changelog here is ever ahead of a record, or of a transaction's outcome.
 
 import type { CopyLimit, CopyReport, SourceGroup, SourceTopic } from "@varve/api";
-import { catalogTopicName, type Offset, type PartitionId, partitionKey, queueTopicName } from "@varve/model";
+import { catalogTopicName, invariant, type Offset, type PartitionId, partitionKey, queueTopicName } from "@varve/model";
 import { type MirrorContext, slices } from "../context.ts";
 import { orFailed } from "../copying/lane.ts";
 import { pipelineOf, stages } from "../stages.ts";
@@ -104,6 +104,7 @@ export async function measure(context: MirrorContext, topics: readonly SourceTop
  * missing records.
  */
 export function limitsOf({ stages: all, reached, groups }: Cut): CopyLimit[] {
+  invariant(reached < all.length, "a cut that is complete sets limits");
   const limitOf = ({ id, topicName, startOffset, endOffset }: End): CopyLimit => {
     if (!topicName.endsWith(".repartition")) return { id, endOffset };
     const pipelineId = pipelineOf(topicName);
@@ -124,6 +125,7 @@ export function limitsOf({ stages: all, reached, groups }: Cut): CopyLimit[] {
  * later set of end offsets.
  */
 export function withhold(cut: Cut, end: End): void {
+  invariant(cut.stages[cut.reached]!.includes(end), "a cut gives up a partition of another stage than its current one");
   const { topicName } = end;
   const dependent = topicName === catalogTopicName ? queueTopicName : topicName.replace(/\.changelog$/, ".repartition");
   cut.withheld.add(topicName);

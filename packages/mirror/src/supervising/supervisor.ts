@@ -3,7 +3,7 @@
 
 import type { CopyReport, MirrorPoll, MirrorStatus, SourceCluster, SourceGroup, SourceTopic } from "@varve/api";
 import { isStaged, mirroredTopics, stagedNote, topicByName } from "@varve/metadata";
-import { ClusterError, failureOf, featureLevels, partitionKey, type TopicId } from "@varve/model";
+import { ClusterError, failureOf, featureLevels, invariant, partitionKey, type TopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { abridge, alterMirror, describeSource, type MirrorContext } from "../context.ts";
 import { pipelineOf, stageOf, stages } from "../stages.ts";
@@ -331,6 +331,7 @@ export class Supervisor {
    * while the source is still written would lose records.
    */
   async #promoteIfQuiet(cut: Cut): Promise<void> {
+    invariant(cut.reached === cut.stages.length, "a planned promotion rests on a cut that is not fully copied");
     const promotion = this.#promotion;
     this.#waitsFor = "checking that the source has stopped changing";
     if (promotion === undefined || !this.#isPromotionWanted || cut.takenMs < promotion.sinceMs) return;

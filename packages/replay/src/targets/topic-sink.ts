@@ -3,6 +3,7 @@
 // See docs/decisions/0017-replay.md.
 
 import { type Codec, type ConsumerRecord, partitionOfKey, type RawBatch, type TopicId } from "@varve/client";
+import { invariant } from "@varve/model";
 import {
   BatchBuilder,
   checksummedAt,
@@ -81,7 +82,8 @@ export class TopicSink implements Sink<TopicState> {
     this.#bytes -= builder.sizeBytes;
     if (!builder.append(timestamp, key, value, headers)) {
       this.#finishFull(partition, builder);
-      builder.append(timestamp, key, value, headers);
+      const isAppended = builder.append(timestamp, key, value, headers);
+      invariant(isAppended, "an empty batch rejects a record");
     }
     // Only a lone record can exceed the limit. It may have fitted the source by being compressed.
     if (builder.sizeBytes > batchBytesMax && !this.#finish(partition, compression === "none" ? "zstd" : compression)) {
@@ -123,7 +125,8 @@ export class TopicSink implements Sink<TopicState> {
     this.#bytes -= builder.sizeBytes;
     if (!builder.appendEncoded(record.timestamp, content)) {
       this.#finishFull(partition, builder);
-      builder.appendEncoded(record.timestamp, content);
+      const isAppended = builder.appendEncoded(record.timestamp, content);
+      invariant(isAppended, "an empty batch rejects a record");
     }
     this.#noteAdded(builder, batches);
     return true;
@@ -133,7 +136,7 @@ export class TopicSink implements Sink<TopicState> {
     const pending: number[] = [];
     const chunks: Uint8Array[] = [];
     for (const [partition, { builder, batches }] of this.#open) {
-      if (builder.recordCount > 0) this.#finish(partition, this.#options.compression);
+      if (builder.recordCount > 0) this.#finishWithinLimit(partition);
       builder.releaseBuffer();
       pending.push(...batches.map(() => partition));
       chunks.push(...batches);
@@ -195,8 +198,14 @@ export class TopicSink implements Sink<TopicState> {
   /** Finishes a full batch. The next one will probably fill up too, so it starts at that size. */
   #finishFull(partition: number, builder: BatchBuilder): void {
     const bytes = Math.min(builder.capacityBytes, batchBytes);
-    this.#finish(partition, this.#options.compression);
+    this.#finishWithinLimit(partition);
     builder.reserve(bytes);
+  }
+
+  /** Finishes the open batch, which never stays above the topic's limit, since `add` finishes a lone large record. */
+  #finishWithinLimit(partition: number): void {
+    const fits = this.#finish(partition, this.#options.compression);
+    invariant(fits, "a replay would drop a batch that exceeds the target's size limit");
   }
 
   /** @returns false if the batch is too large for the topic; it is dropped and uses no sequence. */

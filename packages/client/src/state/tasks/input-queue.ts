@@ -1,6 +1,6 @@
 // The fetched records of one input partition that wait for their task.
 
-import type { Offset, RestoreOrigin } from "@varve/model";
+import { invariant, type Offset, type RestoreOrigin } from "@varve/model";
 import { consumerBounds } from "../../base/options/options.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { ConsumedBatch } from "../../log/consumer/consumed-batch.ts";
@@ -242,7 +242,8 @@ export class InputQueue {
   #finishBatch(batch: ConsumedBatch): void {
     this.progress!.offset = batch.nextOffset;
     this.progress!.leaderEpoch = batch.leaderEpoch;
-    this.#batches.shift();
+    const first = this.#batches.shift();
+    invariant(first === batch, "an input finishes its batches out of order");
     this.#bytes -= batch.byteLength;
     if (this.#readBatchCount > 0) this.#readBatchCount -= 1;
     else this.#records = undefined;

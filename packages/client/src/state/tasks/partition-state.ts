@@ -1,6 +1,6 @@
 // The state of one partition as the open transaction sees it: a store, and the changes on top of it.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, invariant } from "@varve/model";
 import type { OpenTransaction } from "../../log/transaction/open-transaction.ts";
 import type { TypedPipelineTransaction } from "../../log/typed/transactions.ts";
 import type { Changes, Entry } from "../stores/entry.ts";
@@ -185,11 +185,14 @@ export class PartitionState {
   #savepoint: Savepoint | undefined;
   #writtenEnd: number | undefined;
   #table: TablePass | undefined;
+  /** The `closedMs` of the last committed header. */
+  #storedClosedMs: number;
 
   constructor(store: Store, signature: string) {
     this.store = store;
     this.#signature = signature;
     this.header = this.#storedHeader();
+    this.#storedClosedMs = this.header.closedMs;
   }
 
   /** Whether no transaction has committed in this partition. */
@@ -282,7 +285,8 @@ export class PartitionState {
   }
 
   undo(): void {
-    const { replaced, offsets, fields, lateCount } = this.#savepoint!;
+    invariant(this.#savepoint !== undefined, "a failed attempt is undone without a savepoint");
+    const { replaced, offsets, fields, lateCount } = this.#savepoint;
     for (const [key, before] of replaced.reverse()) {
       if (before === undefined) this.#changes.delete(key);
       else this.#changes.set(key, before);
@@ -297,6 +301,9 @@ export class PartitionState {
    * record with the state's metadata.
    */
   async write(tx: OpenTransaction, topic: string, partition: number): Promise<void> {
+    invariant(!this.#changes.has(headerKey), "a transaction writes a partition's state twice");
+    const hasReopened = this.header.closedMs < this.#storedClosedMs;
+    invariant(!hasReopened, "a transaction opens windows again that were closed");
     for (const [key, value] of this.#changes) {
       if (!tx.hasSpace) await tx.ready();
       tx.post(topic, { key, value, partition });
@@ -311,9 +318,11 @@ export class PartitionState {
 
   /** Applies the transaction's changes to the store, after the transaction has committed. */
   async commit(wallMs: number): Promise<void> {
+    invariant(this.#changes.has(headerKey), "a store gets changes that were not written to the changelog");
     const { source, offset } = this.store.checkpoint!;
     // An older offset is safe: a restore applies the same changes again.
     await this.store.apply(this.#changes, { source, offset: this.#writtenEnd ?? offset, currentAtMs: wallMs });
+    this.#storedClosedMs = this.header.closedMs;
     this.#endTransaction(true);
   }
 
