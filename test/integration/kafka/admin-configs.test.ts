@@ -1,7 +1,10 @@
 // Topic and broker settings over the Kafka protocol.
 
+import { createBackup, Repository, Restore } from "@varve/backup";
+import { nodeMetrics } from "@varve/runtime/node";
 import { schemas } from "@varve/transport-kafka";
 import { afterAll, expect, test } from "vitest";
+import { MemoryStore } from "../../../packages/backup/test/scenarios/world.ts";
 import { codes, startAdminCluster, topic } from "./admin-cluster.ts";
 
 const { AlterConfigs, DescribeConfigs, IncrementalAlterConfigs, ListConfigResources } = schemas;
@@ -73,6 +76,23 @@ test("AlterConfigs replaces all settings, and accepts everything that DescribeCo
   expect(await overrides("replaced")).toEqual({ "segment.ms": "7000" });
   const { results } = await call(DescribeConfigs, 4, { resources: [resource("replaced")] });
   expect(codes((await call(AlterConfigs, 2, { resources: results })).responses)).toEqual(["NONE"]);
+});
+
+test("AlterConfigs keeps the origin of a restored topic, whether it is written back or left out", async () => {
+  const varve = await admin.cluster.connect();
+  const { signal } = new AbortController();
+  const repository = new Repository({ ...varve.raw.ports, metrics: nodeMetrics(), objectStore: new MemoryStore() });
+  await create(topic("saved"));
+  await createBackup(varve.admin.backupCalls, repository, { signal });
+  await (
+    await Restore.prepare(varve.admin.backupCalls, repository, { topic: "saved", name: "restored", signal })
+  ).run();
+  await expect.poll(async () => Object.keys(await overrides("restored"))).toEqual(["restore.origins"]);
+  const { results } = await call(DescribeConfigs, 4, { resources: [resource("restored")] });
+  expect(codes((await call(AlterConfigs, 2, { resources: results })).responses)).toEqual(["NONE"]);
+  const resources = [{ ...resource("restored"), configs: [{ name: "segment.ms", value: "7000" }] }];
+  expect(codes((await call(AlterConfigs, 2, { resources })).responses)).toEqual(["NONE"]);
+  expect(Object.keys(await overrides("restored")).sort()).toEqual(["restore.origins", "segment.ms"]);
 });
 
 test("IncrementalAlterConfigs sets, deletes, appends and subtracts", async () => {
