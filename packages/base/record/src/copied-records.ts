@@ -36,6 +36,7 @@ const headerRules: Readonly<Record<keyof typeof queueHeaders, "carried" | "trans
   expiresAt: "carried",
   priority: "carried",
   jobId: "carried",
+  cancel: "carried",
   keepResult: "carried",
   attempts: "carried",
   backoffMs: "carried",
