@@ -151,6 +151,17 @@ describe("group", () => {
     expect(await offsets("moved")).toEqual(expected);
   });
 
+  test("the JSON of a seek to another group has the same fields as that of any seek", async () => {
+    const { out } = await cli("group seek moved --to group:fixed --yes --format json");
+    expect(Object.keys(JSON.parse(out)).sort()).toEqual([
+      "applied",
+      "groupId",
+      "isNewGroup",
+      "memberCount",
+      "partitions",
+    ]);
+  });
+
   test.each([
     ["seek fixed --to @99", 1, "past the end"],
     ["seek fixed --to end -p 0,2", 3, "no partition 2"],
