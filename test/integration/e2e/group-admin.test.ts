@@ -109,3 +109,12 @@ test("a copy of a group reads the partitions that were added after the group's l
     expect((await varve.admin.groups.lag("renamed")).lag).toBe(8);
     expect(await Array.fromAsync(varve.consume("orders", { group: "renamed", until: "end" }))).toHaveLength(8);
   }));
+
+test("a group that a seek has created reads the partitions that are added before its first member joins", () =>
+  withGroup(async (varve) => {
+    await varve.admin.groups.seek("new", "latest", { topics: ["orders"] });
+    await varve.admin.createPartitions("orders", 2);
+    await varve.send("orders", { partition: 1, value: "added" });
+    const read = varve.consume("orders", { group: "new", until: "end" });
+    expect(await Array.fromAsync(read, (record) => record.text())).toEqual(["added"]);
+  }));

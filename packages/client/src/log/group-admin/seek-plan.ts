@@ -47,7 +47,7 @@ export interface SeekPlan {
   /** The number of the group's members. The plan can only be applied while there are none. */
   readonly memberCount: number;
   readonly partitions: readonly PartitionSeek[];
-  /** For a copy of a group: what that group has subscribed to, so that the copy reads the same new topics. */
+  /** The subscriptions that the group takes on, so that it skips no partition or topic that is added later. */
   readonly history?: GroupHistory | undefined;
   /** The redriven records that the seek repeats or skips. Absent if there are none. They also go to `onWarning`. */
   readonly warnings?: readonly string[] | undefined;
@@ -102,14 +102,30 @@ export async function planSeek(
     ...(copied ? await skippedCopyWarnings(context, { groupId, sourceId: copied.groupId }, partitions, signal) : []),
   ];
   for (const warning of warnings) context.warn(warning, { group: groupId });
+  const history = copiesHistory ? copied.history : historyOfWholeTopics(all, partitions);
   return {
     groupId,
     isNewGroup: group === undefined,
     memberCount: group?.members.length ?? 0,
     partitions,
-    ...(copiesHistory && { history: copied.history }),
+    ...(history && { history }),
     ...(warnings.length > 0 && { warnings }),
   };
+}
+
+/**
+ * A seek of all of a topic's partitions counts as a subscription to it. Otherwise the group's first member would
+ * start at its `from` option in the partitions that are added meanwhile, and skip their records.
+ */
+function historyOfWholeTopics(
+  all: readonly IdentifiedPartition[],
+  moved: readonly TopicPartition[],
+): GroupHistory | undefined {
+  const isMoved = byPartition(moved);
+  const topics = [...Map.groupBy(all, ({ topic }) => topic)]
+    .filter(([, own]) => own.every((item) => isMoved.has(keyOf(item))))
+    .map(([topicName, own]) => ({ topicId: own[0]!.topicId, topicName, firstAddedPartition: own.length }));
+  return topics.length === 0 ? undefined : { topics, topicPattern: undefined };
 }
 
 /** The offsets of a list or a shift; undefined for the other targets. */

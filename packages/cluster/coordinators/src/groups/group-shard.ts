@@ -363,7 +363,11 @@ export class GroupShard {
       const group = groupOrNew(groups, groupId);
       const added = addHistory(group, history, this.#context());
       requireMemoryForCommit(memory, groups.get(groupId), records, false, user);
-      if (added.length > 0) requireMemoryToGrow(memory, groupId, "a copied history");
+      // An entry for a topic of these offsets is smaller than they are, so it is admitted with them.
+      const committed = new Set(records.map(({ topicName }) => topicName));
+      const namesMore =
+        history.topicPattern !== undefined || history.topics.some((one) => !committed.has(one.topicName));
+      if (added.length > 0 && namesMore) requireMemoryToGrow(memory, groupId, "a copied history");
       const commits = records.map((record) => withOutputs(group, record));
       return { records: [...added, ...superseding(group, commits)], response };
     });

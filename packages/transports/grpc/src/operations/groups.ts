@@ -19,7 +19,7 @@ export const groupOperations: Operations<UnaryGroupApi> = defineOperations<Unary
     commitOffsets: {
       route: "coordinator",
       request: ["*"],
-      bounds: { offsets: commitOffsetsMax, redriveTargets: commitOffsetsMax },
+      bounds: { offsets: commitOffsetsMax, redriveTargets: commitOffsetsMax, topics: groupTopicsMax },
       result: "results",
       send: async (call, request) => onePerItem(request.offsets, await call(request)),
     },

@@ -2,7 +2,7 @@
 // With offsets alone, the copy would start added partitions and new topics at its `from` option, and skip records.
 
 import type { GroupHistory } from "@varve/api";
-import { ClusterError, validateTopicName } from "@varve/model";
+import { validateTopicName } from "@varve/model";
 import { groupTopicsMax } from "../limits.ts";
 import type { GroupRecord, GroupTopic } from "../records/record.ts";
 import { type Group, hasClassicMembers } from "../state.ts";
@@ -31,13 +31,11 @@ export function historyOf(group: Group | undefined, context: DecisionContext): G
 
 /**
  * Adds another group's history. Where both know a topic, the one that skips less holds. A repeat writes nothing.
- * @throws {ClusterError} INVALID_REQUEST, INVALID_TOPIC_EXCEPTION, INVALID_REGULAR_EXPRESSION
+ * @throws {ClusterError} INVALID_TOPIC_EXCEPTION, INVALID_REGULAR_EXPRESSION
  */
 export function addHistory(group: Group, history: GroupHistory, context: DecisionContext): GroupRecord[] {
   const { groupId, metadata } = group;
   const { topicPattern } = history;
-  if (history.topics.length > groupTopicsMax)
-    throw new ClusterError("INVALID_REQUEST", `a group's history can have at most ${groupTopicsMax} topics`);
   // A pattern that does not compile would fail every later join.
   context.topics.resolve({ topicNames: [], topicPattern });
   if (hasClassicMembers(group)) return [];
