@@ -5,12 +5,13 @@ import { defaults, type Property, parseValue, type ServerConfig, serverConfigTab
 import { keepSlabs, nodeClock, nodeCompression, nodeEntropy, nodeMetrics } from "@varve/runtime/node";
 import { ConfigError, objectStoreProblems } from "@varve/server";
 import { loadObjectStore } from "@varve/server/node";
-import { UsageError } from "../definition/command.ts";
+import { type CommandPorts, UsageError } from "../definition/command.ts";
 import { parseTopicSettings } from "../parsing/topic-settings.ts";
 
 interface StoreContext {
   readonly flags: { readonly store: readonly string[] };
   readonly environment: ReadonlyMap<string, string>;
+  readonly ports?: CommandPorts | undefined;
 }
 
 /** What the concurrent copies have in use. With less, half of a backup's CPU time goes to garbage collection. */
@@ -24,7 +25,7 @@ const keys = Object.keys(serverConfigTable)
 export async function openRepository(
   flag: string,
   url: string | undefined,
-  { flags, environment }: StoreContext,
+  { flags, environment, ports }: StoreContext,
 ): Promise<Repository> {
   if (!url) throw new UsageError([`${flag} is required: s3://bucket/prefix, or file:///directory`]);
   const values: Record<string, unknown> = { ...defaults(serverConfigTable), "data.dir": "", "remote.storage.url": url };
@@ -42,6 +43,7 @@ export async function openRepository(
     new UsageError(all.map((problem) => problem.replaceAll(`${prefix}url`, flag).replaceAll(prefix, "--store ")));
   problems.push(...objectStoreProblems(config));
   if (problems.length > 0) throw usageError(problems);
+  if (ports !== undefined) return new Repository({ ...ports.client, objectStore: ports.objectStore });
   const objectStore = await loadObjectStore(config, Object.fromEntries(environment)).catch((error: unknown) => {
     throw error instanceof ConfigError ? usageError([error.message]) : error;
   });

@@ -1,8 +1,8 @@
 // Starts a plan and follows it to its end. The controller runs it, so both outlast a failover.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { type BalancePreview, type BalanceStatus, ClusterError, type Varve } from "@varve/client";
 import { errorTable } from "@varve/model";
+import { sleep } from "@varve/runtime";
 import type { Invocation } from "../definition/command.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 import { CommandError } from "../process/failure.ts";
@@ -29,7 +29,7 @@ export async function runPlan(
 ): Promise<PlanResult> {
   const { flags, output, say, signal } = invocation;
   warnOfTinyRate(say, "throttle", flags.throttle);
-  const plan = await withRetries(start, signal);
+  const plan = await withRetries(varve, start, signal);
   const isText = flags.format === "text";
   if (isText && plan.brokers.length > 0) output.print(previewText(plan));
   await output.flush();
@@ -45,14 +45,14 @@ export async function runPlan(
  */
 export async function followPlan(
   { flags, output, say, signal }: Invocation<PlanFlags>,
-  { admin }: Varve,
+  varve: Varve,
   planId: number,
 ): Promise<BalanceStatus> {
   const isText = flags.format === "text";
   let [reportedMs, reportedObstacles] = [Number.NEGATIVE_INFINITY, ""];
   try {
-    for (; ; await sleep(pollIntervalMs, undefined, { signal })) {
-      const status = await withRetries(() => admin.balancing.status({ signal }), signal);
+    for (; ; await sleep(varve.raw.ports.clock, pollIntervalMs, signal)) {
+      const status = await withRetries(varve, () => varve.admin.balancing.status({ signal }), signal);
       if (status === undefined) continue;
       if (status.planId !== planId)
         throw new CommandError("conditionNotMet", `another plan has started: ${statusText(status)}`);
@@ -78,13 +78,13 @@ export function exitOfStatus(status: BalanceStatus | undefined): number {
 }
 
 /** Each call is safe to repeat. */
-async function withRetries<T>(call: () => Promise<T>, signal: AbortSignal): Promise<T> {
+async function withRetries<T>(varve: Varve, call: () => Promise<T>, signal: AbortSignal): Promise<T> {
   for (let attempt = 1; ; attempt += 1) {
     try {
       return await call();
     } catch (error) {
       if (!(error instanceof ClusterError) || !errorTable[error.code].retriable || attempt === attemptsMax) throw error;
     }
-    await sleep(attempt * pollIntervalMs, undefined, { signal });
+    await sleep(varve.raw.ports.clock, attempt * pollIntervalMs, signal);
   }
 }

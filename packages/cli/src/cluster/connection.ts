@@ -40,7 +40,7 @@ export async function withCluster<T>(context: ConnectionContext, work: (varve: V
 }
 
 async function withConnection<T>(
-  { flags, say, signal, isStreaming, rack }: ConnectionContext,
+  { flags, say, signal, isStreaming, rack, ports }: ConnectionContext,
   { bootstrap }: Target,
   credentials: Credentials,
   work: (varve: Varve) => Promise<T>,
@@ -73,6 +73,7 @@ async function withConnection<T>(
     onUnreachable,
     onWarning,
     tracing: false,
+    ports: ports?.client,
   }).finally(() => clearTimeout(slow));
   isConnected = true;
   try {

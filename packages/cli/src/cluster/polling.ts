@@ -1,18 +1,23 @@
 // Polls until a condition holds or a timeout expires.
 
+import { sleep } from "@varve/runtime";
+import { nodeClock } from "@varve/runtime/node";
+import type { CommandPorts } from "../definition/command.ts";
+
 const pollIntervalMs = 250;
 
 /** Returns the last result, even on timeout. Rejects if `poll` does or the signal aborts. */
 export async function pollUntil<T>(
+  { ports }: { readonly ports?: CommandPorts | undefined },
   poll: () => Promise<T>,
   isDone: (result: T) => boolean,
   { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal },
 ): Promise<T> {
-  const deadlineMs = performance.now() + timeoutMs;
+  const clock = ports?.client.clock ?? nodeClock;
+  const deadlineMs = clock.monotonicMs() + timeoutMs;
   for (;;) {
     const result = await poll();
-    if (isDone(result) || performance.now() >= deadlineMs) return result;
-    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
-    signal.throwIfAborted();
+    if (isDone(result) || clock.monotonicMs() >= deadlineMs) return result;
+    await sleep(clock, pollIntervalMs, signal);
   }
 }

@@ -25,7 +25,7 @@ export async function run(
     // The listing can predate the demotion, above all if the sick node itself took the request.
     const list = () => listPartitions(varve, undefined, signal);
     const timeoutMs = Math.min(flags.timeout, catchUpMsMax);
-    return pollUntil(list, (listed) => !listed.some(mayLeave), { timeoutMs, signal });
+    return pollUntil(invocation, list, (listed) => !listed.some(mayLeave), { timeoutMs, signal });
   });
   const leads = partitions.filter(({ leader }) => isOnNode(leader)).length;
   const inSync = partitions.filter(({ inSyncReplicas }) => inSyncReplicas.some(isOnNode)).length;

@@ -30,7 +30,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
       const all = await listPartitions(varve, undefined, signal);
       return { all, led: all.filter(({ leader }) => drained.includes(leader)) };
     };
-    const { all, led } = await pollUntil(list, ({ led }) => !isDraining || led.length === 0, {
+    const { all, led } = await pollUntil(invocation, list, ({ led }) => !isDraining || led.length === 0, {
       timeoutMs: flags.timeout,
       signal,
     });

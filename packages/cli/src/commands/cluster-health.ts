@@ -19,7 +19,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const health = await withCluster(invocation, ({ admin }) => {
     const isDone = (seen: ClusterHealth) => !flags.wait || healthProblems(seen).length === 0;
     const check = async () => withAddresses(await admin.describeHealth({ signal }), invocation);
-    return pollUntil(check, isDone, { timeoutMs: flags.timeout, signal });
+    return pollUntil(invocation, check, isDone, { timeoutMs: flags.timeout, signal });
   });
   const problems = healthProblems(health);
   const warnings = healthWarnings(health);
@@ -45,7 +45,8 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
 /** Adds what this command finds by dialling, in place of the brokers' findings about the same broker. */
 async function withAddresses(health: ClusterHealth, invocation: Invocation<Flags>): Promise<ClusterHealth> {
   const bootstrap = resolveTarget(invocation).bootstrap.split(",");
-  const own = await addressFindings(health, { clock: nodeClock, tcp: nodeTcp, bootstrap, signal: invocation.signal });
+  const { clock, tcp } = invocation.ports?.client ?? { clock: nodeClock, tcp: nodeTcp };
+  const own = await addressFindings(health, { clock, tcp, bootstrap, signal: invocation.signal });
   const others = (health.findings ?? []).filter(
     ({ kind, brokerId }) => !own.some((one) => one.kind === kind && one.brokerId === brokerId),
   );

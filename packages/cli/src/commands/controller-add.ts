@@ -23,7 +23,7 @@ export async function run(
       const help = addControllerAdvice(await admin.describeHealth({ signal }));
       throw new CommandError(exitOf(error.code), error.message, { cause: error, help });
     }
-    return pollUntil(() => admin.describeHealth({ signal }), isVoter, { timeoutMs: flags.timeout, signal });
+    return pollUntil(invocation, () => admin.describeHealth({ signal }), isVoter, { timeoutMs: flags.timeout, signal });
   });
   const votes = isVoter(health);
   if (flags.format === "json") output.json({ nodeId, address, votes });

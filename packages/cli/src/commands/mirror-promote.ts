@@ -24,11 +24,11 @@ const reportIntervalMs = 5_000;
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags, output, say, signal } = invocation;
   const promoted = isApproved(flags);
-  const mirror = await withCluster(invocation, async ({ admin }) => {
+  const mirror = await withCluster(invocation, async ({ admin, raw }) => {
     const found = await narrow(admin, findMirror(await admin.mirrors.list({ signal }), args[0]!), flags.topics, signal);
     if (!promoted) return found;
     const expiry = new AbortController();
-    const timer = setTimeout(() => expiry.abort(), flags.wait);
+    const timer = raw.ports.clock.setTimer(flags.wait, () => expiry.abort());
     let [waitsFor, reportedMs] = ["", performance.now()];
     const onWait = (cause: string) => {
       waitsFor = printable(cause);
@@ -49,7 +49,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
           "`varve mirror status` shows whether the promotion has begun; it then ends by itself. If the source is lost, add --force.";
         throw new CommandError("conditionNotMet", `mirror ${found.name} is not promoted yet: ${waitsFor}`, { help });
       })
-      .finally(() => clearTimeout(timer));
+      .finally(() => timer.cancel());
     return found;
   });
   const { name, topicCount, lag, behindMs, warnings } = mirror;

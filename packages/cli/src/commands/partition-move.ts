@@ -56,7 +56,7 @@ async function moveOne(invocation: Invocation<Flags>, topic: string, partition: 
     const isDone = ({ replicas, targetReplicas }: Awaited<ReturnType<typeof poll>>) =>
       !flags.wait ||
       (targetReplicas.length === 0 && (flags.cancel || String([...replicas].sort()) === String([...to].sort())));
-    return { described: await pollUntil(poll, isDone, { timeoutMs: flags.timeout, signal }), isDone };
+    return { described: await pollUntil(invocation, poll, isDone, { timeoutMs: flags.timeout, signal }), isDone };
   });
   const { replicas, inSyncReplicas, leader } = found.described;
   if (flags.format === "json") output.json({ topic, partition, leader: leader ?? null, replicas, inSyncReplicas });
@@ -91,7 +91,7 @@ async function evacuate(invocation: Invocation<Flags>, nodeId: number): Promise<
     const poll = async () =>
       (await listPartitions(varve, undefined, signal)).filter(({ replicas }) => replicas.includes(nodeId)).length;
     const isDone = (count: number) => !flags.wait || count <= failures.length;
-    return { moves, failures, left: await pollUntil(poll, isDone, { timeoutMs: flags.timeout, signal }) };
+    return { moves, failures, left: await pollUntil(invocation, poll, isDone, { timeoutMs: flags.timeout, signal }) };
   });
   const messages = failures.map(({ code, message }) => `${message} (${code})`);
   if (flags.format === "json") output.json({ nodeId, replicas: left, failures: messages });

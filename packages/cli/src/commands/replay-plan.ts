@@ -13,7 +13,9 @@ export async function run(invocation: Invocation<PlanFlags>): Promise<number> {
   const spec = await specOf(invocation);
   printPlan(
     invocation,
-    await withCluster(invocation, (varve) => planReplay(varve, spec, { signal: invocation.signal })).catch(rethrow),
+    await withCluster(invocation, (varve) =>
+      planReplay(varve, spec, { signal: invocation.signal, ports: invocation.ports?.replay }),
+    ).catch(rethrow),
   );
   return exitCodes.ok.code;
 }

@@ -42,7 +42,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
 }
 
 async function runWithProgress(
-  { flags, output, say, signal }: Invocation<Flags>,
+  { flags, output, say, signal, ports }: Invocation<Flags>,
   varve: Varve,
   spec: ReplaySpec,
 ): Promise<ReplayResult> {
@@ -68,7 +68,7 @@ async function runWithProgress(
   }
 
   try {
-    return await runReplay(varve, spec, { signal, onPlan, onProgress }).finally(() => redraw(""));
+    return await runReplay(varve, spec, { signal, ports: ports?.replay, onPlan, onProgress }).finally(() => redraw(""));
   } catch (error) {
     if (isResumable) throwUnlessResumable(error);
     if (isResumable && isText)

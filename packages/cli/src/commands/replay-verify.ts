@@ -18,6 +18,8 @@ export async function run(
   const spec = { ...selectionOf(invocation), to: { topic }, stateDirectory: stateDirectoryOf(invocation) };
   return printReport(
     invocation,
-    await withCluster(invocation, (varve) => verifyReplay(varve, spec, { limit, signal })).catch(rethrow),
+    await withCluster(invocation, (varve) =>
+      verifyReplay(varve, spec, { limit, signal, ports: invocation.ports?.replay }),
+    ).catch(rethrow),
   );
 }

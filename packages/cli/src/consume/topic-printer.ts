@@ -101,10 +101,15 @@ export class TopicPrinter {
       );
       return { count: unread.length, hasMembers: state !== "empty" };
     };
-    const { count, hasMembers } = await pollUntil(listUnread, (seen) => seen.count === 0 || !seen.hasMembers, {
-      timeoutMs: takeoverWaitMs,
-      signal,
-    });
+    const { count, hasMembers } = await pollUntil(
+      this.#invocation,
+      listUnread,
+      (seen) => seen.count === 0 || !seen.hasMembers,
+      {
+        timeoutMs: takeoverWaitMs,
+        signal,
+      },
+    );
     if (count === 0) return;
     if (!hasMembers) await this.print(varve, pass);
     else if (!flags.quiet)

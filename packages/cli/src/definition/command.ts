@@ -1,5 +1,8 @@
 // The definition of a command: its name, arguments, flags and lazily loaded implementation.
 
+import type { ClientPorts } from "@varve/client";
+import type { ReplayPorts } from "@varve/replay";
+import type { ObjectStore, Ports, TcpNetwork } from "@varve/runtime";
 import type { Output } from "../terminal/output.ts";
 import { type FlagTable, type FlagValues, variableOf } from "./flags.ts";
 
@@ -9,6 +12,14 @@ export interface Argument {
   readonly about: string;
   /** The value goes through `parsePath`. */
   readonly isPath?: boolean;
+}
+
+/** Replaces the network, the clock and the stores of a command, for a simulation. */
+export interface CommandPorts {
+  readonly client: ClientPorts & Pick<Ports, "metrics"> & { readonly tcp: TcpNetwork };
+  /** The store of the backup commands, whatever URL they are given. */
+  readonly objectStore: ObjectStore;
+  readonly replay: ReplayPorts;
 }
 
 /** One call of a command. */
@@ -25,6 +36,7 @@ export interface Invocation<F extends FlagTable> {
   readonly environment: ReadonlyMap<string, string>;
   /** Aborts on SIGINT, SIGTERM or the parent's exit. */
   readonly signal: AbortSignal;
+  readonly ports?: CommandPorts | undefined;
 }
 
 /** @returns the exit code. */

@@ -2,7 +2,7 @@
 // variables, which override defaults.
 
 import { type Command as CommanderCommand, CommanderError, Option, Command as Program } from "commander";
-import { type Command, flagVariable, type Invocation, UsageError } from "../definition/command.ts";
+import { type Command, type CommandPorts, flagVariable, type Invocation, UsageError } from "../definition/command.ts";
 import {
   defaultOf,
   type Flag,
@@ -24,6 +24,7 @@ export interface ProcessContext {
   readonly sayRaw: (text: string) => void;
   readonly environment: ReadonlyMap<string, string>;
   readonly signal: AbortSignal;
+  readonly ports?: CommandPorts | undefined;
 }
 
 /**
@@ -151,7 +152,7 @@ async function invoke(
   context: ProcessContext,
 ): Promise<number> {
   const words = command.path.join(" ");
-  const { output, sayRaw, environment, signal } = context;
+  const { output, sayRaw, environment, signal, ports } = context;
   const say = (line: string) => sayRaw(`${line}\n`);
   let isJson = [raw.format].flat().at(-1) === "json";
   try {
@@ -169,6 +170,7 @@ async function invoke(
       say,
       environment: environmentOf(command, environment),
       signal,
+      ports,
     });
   } catch (error) {
     const failure = failureOf(error, words);
