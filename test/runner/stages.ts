@@ -54,6 +54,7 @@ export interface Part extends Stage {
 export const ciBudgetSeconds = 28 * 60;
 
 const brokerSeed = ["test/sim/main.ts", "--first-seed", "22"];
+const coverageSeeds = "test/sim/product/coverage/main.ts";
 
 /** What `npm test` runs. One program holds all of its test files. */
 export const fastStage: Stage = {
@@ -89,6 +90,7 @@ export const stages: readonly Stage[] = [
     load: "simulated",
     budgetSeconds: 240,
     samples: firstSeeds,
+    programs: [{ name: "sim coverage", args: [coverageSeeds] }],
   },
   {
     name: "crashes",
@@ -165,7 +167,11 @@ export const parts: readonly Part[] = [
     load: "simulated",
     budgetSeconds: 2300,
     samples: laterSeeds,
-    programs: [...fileSystemPrograms, { name: "sim broker twice", args: brokerSeed }],
+    programs: [
+      ...fileSystemPrograms,
+      { name: "sim broker twice", args: brokerSeed },
+      { name: "sim coverage between nodes", args: [coverageSeeds, "--between-nodes"] },
+    ],
     paths: [
       "packages/base/sim/",
       "packages/cluster/",

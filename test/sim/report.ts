@@ -89,7 +89,7 @@ export class Report {
   #table(): readonly string[] {
     if (isMixed(this.#preset)) return pairTable(this.#counts);
     const counters = [...this.#counts]
-      .filter(([name]) => !/^(disk|network|store|clock)\.[a-z-]+$/.test(name))
+      .filter(([name]) => !/^(disk|network|store|clock)\.[a-z-]+$|^network\.call\./.test(name))
       .sort(([one], [other]) => (one < other ? -1 : 1));
     const width = Math.max(0, ...counters.map(([name]) => name.length));
     return counters.map(([name, count]) => `  ${name.padEnd(width)}  ${count}`);

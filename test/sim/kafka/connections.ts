@@ -23,6 +23,7 @@ const versions = {
   OffsetForLeaderEpoch: 3,
   OffsetCommit: 7,
   OffsetFetch: 5,
+  DescribeQuorum: 0,
 } as const;
 
 interface KafkaPorts {

@@ -2,11 +2,22 @@
 
 import { Random } from "@varve/sim";
 import type { ProductEvent } from "./event.ts";
+import { allCommands } from "./events/commands.ts";
 import { allEvents } from "./events/index.ts";
+import { stalledRejoin } from "./events/stalled-rejoin.ts";
 import type { Workload } from "./workload.ts";
 import { ageingWorkloads, allWorkloads } from "./workloads/index.ts";
 
 const workloads = [...allWorkloads, ...ageingWorkloads];
+/** Makes a seed's nodes call each other. */
+const threeNodes: ProductEvent = {
+  name: "three-nodes",
+  cost: "nothing",
+  nodeCounts: [3],
+  start: () => ({ async run() {} }),
+};
+/** The last three are never drawn, and must be named. */
+const events = [...allEvents, allCommands, threeNodes, stalledRejoin];
 
 export interface Plan {
   readonly workloads: readonly Workload[];
@@ -27,12 +38,12 @@ export function drawPlan(seed: number, chances: Chances): Plan {
   return { workloads: draw(workloads), events: draw(allEvents) };
 }
 
-export const featureNames: readonly string[] = namesOf({ workloads, events: allEvents });
+export const featureNames: readonly string[] = namesOf({ workloads, events });
 
 /** @param names of `featureNames`. */
 export function planOf(names: readonly string[]): Plan {
   const isNamed = ({ name }: { readonly name: string }) => names.includes(name);
-  return { workloads: workloads.filter(isNamed), events: allEvents.filter(isNamed) };
+  return { workloads: workloads.filter(isNamed), events: events.filter(isNamed) };
 }
 
 export function namesOf(plan: Plan): string[] {

@@ -6,6 +6,7 @@ import { whyMisdiagnosed } from "../liveness/diagnosis.ts";
 import { describeError } from "../outcome.ts";
 import type { SeedPlan } from "../seed-plan.ts";
 import type { Application } from "./application.ts";
+import { watchCalls } from "./coverage/calls.ts";
 import { invalidEstimates, reportAllState } from "./memory.ts";
 import { pairCounter } from "./pairs.ts";
 import { namesOf, type Plan } from "./plan.ts";
@@ -61,6 +62,7 @@ async function runPhases(product: Product, plan: Plan): Promise<void> {
   });
   await product.addSite();
   for (const { running } of events) await running.prepare?.();
+  const recordCalls = watchCalls(world.trace);
   for (const application of applications) application.start();
   await awaitWrites(product, 1);
   await Promise.all(
@@ -76,6 +78,7 @@ async function runPhases(product: Product, plan: Plan): Promise<void> {
   await awaitWrites(product, finalWritesMin);
   for (const application of applications) application.isResting = true;
   await product.until("the writes end", () => applications.every(({ isWriting }) => !isWriting));
+  recordCalls();
   product.note("the checks begin");
   const { signal } = new AbortController();
   const auditor = await product.persist("the auditor connects", () =>

@@ -105,6 +105,40 @@ export class Site {
     return this.#start({ name: host, config: { ...config, ...own } });
   }
 
+  /** Starts a further node, which is no voter yet. */
+  addNode(): SupervisedServer {
+    const id = this.bootstrap.length + 1;
+    const host = `${this.name}${id}.test`;
+    const own = {
+      ...this.#options.configOf(host),
+      "node.id": id,
+      "broker.host": host,
+      // A setting that can also change at run time, so that the node publishes its file.
+      "log.level": "debug" as const,
+      listener: [`${host}:7070`],
+      "cluster.listener": `${host}:7071`,
+    };
+    return this.#start({ name: host, config: { ...this.#servers[0]!.config, ...own } });
+  }
+
+  /** Starts a broker with the id of `original`, on another machine. @returns the error with which it exits. */
+  startTwin(original: SupervisedServer): Promise<string> {
+    const name = `twin.${original.name}`;
+    const own = { roles: ["broker"] as const, listener: [`${name}:7070`], "cluster.listener": `${name}:7071` };
+    const config = { ...original.config, ...this.#options.configOf(name), ...own };
+    return new Promise((resolve) => {
+      const twin = this.#supervise({ name, config }, resolve);
+      twin.stopForGood(() => {});
+      twin.start();
+    });
+  }
+
+  /** The node is lost for good. */
+  dropNode(server: SupervisedServer): void {
+    server.retire();
+    this.#servers.splice(this.#servers.indexOf(server), 1);
+  }
+
   /** Call it before the cluster becomes the target of a restore or a mirror. */
   stopInvariants(): void {
     this.#invariants = undefined;
@@ -139,9 +173,16 @@ export class Site {
     for (const server of this.#servers) server.retire();
   }
 
-  #start({ name, config }: ServerPlan): SupervisedServer {
-    const { world, report, budgetBytes } = this.#options;
-    const server = new SupervisedServer({
+  #start(plan: ServerPlan): SupervisedServer {
+    const server = this.#supervise(plan, this.#options.report);
+    this.#servers.push(server);
+    server.start();
+    return server;
+  }
+
+  #supervise({ name, config }: ServerPlan, report: (what: string) => void): SupervisedServer {
+    const { world, budgetBytes } = this.#options;
+    return new SupervisedServer({
       world,
       node: world.node(name),
       config,
@@ -156,9 +197,6 @@ export class Site {
       mayFail: () => false,
       report,
     });
-    this.#servers.push(server);
-    server.start();
-    return server;
   }
 }
 

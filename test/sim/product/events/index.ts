@@ -2,6 +2,7 @@
 
 import type { ProductEvent } from "../event.ts";
 import { accessControl } from "./access-control.ts";
+import { commands } from "./commands.ts";
 import { demotion } from "./demotion.ts";
 import { faults } from "./faults.ts";
 import { grayFailure } from "./gray-failure.ts";
@@ -30,4 +31,5 @@ export const allEvents: readonly ProductEvent[] = [
   returning,
   grayFailure,
   demotion,
+  commands,
 ];

@@ -1,7 +1,7 @@
 // A standby follows the cluster and takes over, by a clean or a forced promotion. The old cluster may then return.
 
 import type { Admin } from "@varve/client";
-import { isStaged } from "@varve/metadata";
+import { isStaged, topicByName } from "@varve/metadata";
 import { featureLevels } from "@varve/model";
 import type { Random } from "@varve/sim";
 import type { ProductEvent } from "../event.ts";
@@ -59,7 +59,12 @@ async function handOver(product: Product, random: Random, isForced: boolean, ret
     auth: product.superUser,
     discard: returned !== undefined,
   };
-  await product.administer("creating the mirror", ({ mirrors }) => mirrors.create(spec), standby);
+  const create = (admin: Admin) =>
+    admin.mirrors.create(spec).catch(async (error: unknown) => {
+      await deleteUncopiedTopic(product, standby, admin, error);
+      throw error;
+    });
+  await product.administer("creating the mirror", create, standby);
   await product.sleep(random.below(6_000));
   if (random.chance(0.5)) {
     // The standby falls behind, so that it misses what the source writes and deletes meanwhile.
@@ -75,6 +80,17 @@ async function handOver(product: Product, random: Random, isForced: boolean, ret
     product.resumeOn(standby);
   });
   return source;
+}
+
+/**
+ * Follows the advice of a returning cluster that rejects one of its own topics. That is right only for a topic that a
+ * workload has recreated during a lost period, or whose restore it has not finished.
+ */
+async function deleteUncopiedTopic(product: Product, returned: Site, admin: Admin, error: unknown): Promise<void> {
+  const [, name = ""] = /topic (\S+) exists in this cluster, and is no copy/.exec(String(error)) ?? [];
+  const topic = topicByName(returned.image, name);
+  if (topic === undefined) return;
+  if (product.costs.hasLostSince(0) || topic.config["restore.id"] !== "") await admin.deleteTopic(name);
 }
 
 /** A transaction of the source that stayed open would hide every later record from committed readers. */

@@ -7,18 +7,24 @@ import { replayedTable, restoredTable } from "./copied-table.ts";
 import { deadLetters } from "./dead-letters.ts";
 import { flows } from "./flows.ts";
 import { groups } from "./groups.ts";
+import { jobRefs } from "./job-refs.ts";
 import { kafka, kafkaTransactions } from "./kafka.ts";
 import { log } from "./log.ts";
+import { monitoring } from "./monitoring.ts";
 import { orderedSends } from "./ordered-sends.ts";
+import { patternGroups } from "./pattern-groups.ts";
 import { piledJobs } from "./piled-jobs.ts";
 import { pipeline } from "./pipeline.ts";
 import { purges } from "./purges.ts";
 import { queueGateways } from "./queue-gateways.ts";
 import { queueObject } from "./queue-object.ts";
+import { rawJobs } from "./raw-jobs.ts";
 import { records } from "./records.ts";
 import { recreatedTopic } from "./recreated-topic.ts";
 import { registry } from "./registry.ts";
+import { restoredInput } from "./restored-input.ts";
 import { schedules } from "./schedules.ts";
+import { seeks } from "./seeks.ts";
 import { snsFifo } from "./sns-fifo.ts";
 import { statefulPipelines } from "./state.ts";
 import { boundQueue, mqttSession } from "./stored-subscriptions.ts";
@@ -58,7 +64,7 @@ export const portableWorkloads: readonly Workload[] = [
   snsFifo,
 ];
 
-/** The workloads that copy, move or drop their own data as they go. Some need the simulated object store. */
+/** The workloads that only product seeds have. Most act as an operator too, and some need the simulated object store. */
 export const operatingWorkloads: readonly Workload[] = [
   replayedTable,
   replayedFlows,
@@ -67,6 +73,12 @@ export const operatingWorkloads: readonly Workload[] = [
   orderedSends,
   purges,
   recreatedTopic,
+  seeks,
+  patternGroups,
+  restoredInput,
+  jobRefs,
+  rawJobs,
+  monitoring,
 ];
 
 export const allWorkloads: readonly Workload[] = [...portableWorkloads, ...operatingWorkloads];

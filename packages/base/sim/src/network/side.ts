@@ -294,6 +294,7 @@ export class Side implements Carrier {
       this.send({ kind: "status", stream: number, status: result, bytes: frameHeaderBytes + result.message.length });
       return;
     }
+    this.#links.scheduler.trace.count(`network.call.${method}`);
     stream.setEvents(result);
     stream.attach(this);
   }
