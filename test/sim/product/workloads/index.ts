@@ -29,6 +29,7 @@ import { snsFifo } from "./sns-fifo.ts";
 import { statefulPipelines } from "./state.ts";
 import { boundQueue, mqttSession } from "./stored-subscriptions.ts";
 import { subjectGateways } from "./subject-gateways.ts";
+import { transactionalCancels } from "./transactional-cancels.ts";
 import { jobPipeline, jobTransactions } from "./transactional-jobs.ts";
 import { longTransaction, transactions } from "./transactions.ts";
 import { longestWait, pausedKeys } from "./waiting-jobs.ts";
@@ -72,6 +73,7 @@ export const operatingWorkloads: readonly Workload[] = [
   restoredFlows,
   orderedSends,
   purges,
+  transactionalCancels,
   recreatedTopic,
   seeks,
   patternGroups,
