@@ -10,7 +10,7 @@ const clientFeatures = ["all-commands", "access-control", "monitoring", "pipelin
 /** Whether a node calls a peer or itself depends on where the leaders are, so these take turns for several seeds. */
 const nodeFeatures = [
   ["three-nodes", "return", "groups", "purges", "mqtt-session", "bound-queue", "schedules"],
-  ["stalled-rejoin", "rising-level", "raw-jobs", "work", "amqp"],
+  ["stalled-rejoin", "rising-level", "raw-jobs", "work", "amqp091"],
   ["three-nodes", "faults", "tiering", "moves", "heavy-load", "work"],
 ];
 
