@@ -10,7 +10,7 @@ const memoryOf = (heap: number, container: number) =>
 
 test.for([
   { heap: 1_024, container: 4_096, expected: 256 },
-  { heap: 1_024, container: 2_048, expected: 175 },
+  { heap: 1_024, container: 2_048, expected: 169 },
   { heap: 256, container: 65_536, expected: 58 },
   { heap: 128, container: 256, expected: 16 },
 ])("a limit of 256 MiB is $expected with a heap of $heap in a container of $container", (node) => {
@@ -22,12 +22,12 @@ test("a limit shrinks while another is in use, keeps 1 MiB, and recovers", () =>
   const memory = memoryOf(1_024, 2_048);
   const uploads = memory.allowance(256 * mebibyte);
   const responses = memory.allowance(256 * mebibyte);
-  expect(responses.max).toBe(175 * mebibyte);
+  expect(responses.max).toBe(169 * mebibyte);
   uploads.held = 101 * mebibyte;
-  expect(responses.max).toBe(125 * mebibyte);
-  expect(uploads.max).toBe(175 * mebibyte);
+  expect(responses.max).toBe(119 * mebibyte);
+  expect(uploads.max).toBe(169 * mebibyte);
   uploads.held = 1_000 * mebibyte;
   expect(responses.max).toBe(mebibyte);
   uploads.held = 0;
-  expect(responses.max).toBe(175 * mebibyte);
+  expect(responses.max).toBe(169 * mebibyte);
 });
