@@ -1,7 +1,6 @@
 // Reads a replica's segment files (docs/formats/segment.md) without affecting the simulation.
 
 import { batchHeaderBytes, readBatchHeader } from "@varve/record";
-import { DiskError } from "@varve/runtime";
 import type { SimDisk } from "@varve/sim";
 
 /** Identifies a batch. The CRC does not cover its base offset or leader epoch. */
@@ -34,6 +33,7 @@ export class StoredBatches {
   /** Where recent seeks ended. Without them, every seek would read its segment from the start. */
   readonly #shortcuts: Shortcut[] = [];
 
+  /** @param directory a directory at the disk's root. */
   constructor(disk: SimDisk, directory: string) {
     this.#disk = disk;
     this.#directory = directory;
@@ -41,7 +41,7 @@ export class StoredBatches {
 
   /** Moves to the batch that holds `offset`. Needed after compaction, which replaces files. */
   seek(offset: number): void {
-    const names = this.#ifExists(() => this.#disk.directory(this.#directory).names()) ?? [];
+    const names = this.#findDirectory()?.names() ?? [];
     this.#segment = names.findLast((name) => name.endsWith(".log") && Number.parseInt(name, 10) <= offset) ?? "";
     const known = this.#shortcuts.findLast((one) => one.segment === this.#segment && one.offset <= offset);
     // A compaction or a truncation may have moved the batch.
@@ -85,13 +85,13 @@ export class StoredBatches {
   /** Fills `#header`. @returns false if the segment has no whole header at `position`. */
   #readHeader(position: number): boolean {
     if (this.#segment === "") return false;
-    const file = this.#ifExists(() => this.#disk.file(`${this.#directory}/${this.#segment}`));
-    return file !== undefined && file.read(this.#header, position) === batchHeaderBytes;
+    const file = this.#findDirectory()?.get(this.#segment);
+    return file !== undefined && "read" in file && file.read(this.#header, position) === batchHeaderBytes;
   }
 
   /** If retention has deleted the current segment, continues with the oldest remaining one. */
   #enterNextSegment(): boolean {
-    const names = this.#ifExists(() => this.#disk.directory(this.#directory).names()) ?? [];
+    const names = this.#findDirectory()?.names() ?? [];
     const next = names.find((name) => name.endsWith(".log") && name > this.#segment);
     if (next === undefined) return false;
     this.#segment = next;
@@ -99,12 +99,9 @@ export class StoredBatches {
     return true;
   }
 
-  #ifExists<Found>(read: () => Found): Found | undefined {
-    try {
-      return read();
-    } catch (error) {
-      if (error instanceof DiskError && error.kind === "not-found") return undefined;
-      throw error;
-    }
+  /** The invariants call this after most events, so it neither parses a path nor throws. */
+  #findDirectory(): SimDisk["root"] | undefined {
+    const entry = this.#disk.root.get(this.#directory);
+    return entry !== undefined && "names" in entry ? entry : undefined;
   }
 }
