@@ -95,6 +95,7 @@ test("only process entry points import /node eagerly; client and server may do s
   const lazy = 'const { nodePorts } = await import("@varve/runtime/node");';
   expect(importing("packages/cli/src/main.ts", eager)).toEqual([]);
   expect(importing("packages/server/src/node.ts", eager)).toEqual([]);
+  expect(importing("packages/client/src/base/node-ports.ts", eager)).toEqual([]);
   expect(importing("packages/client/src/facade/connect.ts", lazy)).toEqual([]);
   expect(importing("packages/client/src/facade/connect.ts", eager)).toHaveLength(1);
   expect(importing("packages/server/src/compose.ts", eager)).toHaveLength(1);

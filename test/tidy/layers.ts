@@ -257,6 +257,7 @@ const packagesWithNodeEntry: readonly string[] = ["runtime", "security", "server
  * `lazy` allows only `await import(…)`, so that loading the file loads no Node built-ins.
  */
 const nodeEntry: readonly { readonly path: RegExp; readonly how: "any" | "lazy" }[] = [
+  { path: /^packages\/client\/src\/base\/node-ports\.ts$/, how: "any" },
   { path: /^packages\/client\/src\//, how: "lazy" },
   { path: /^packages\/server\/src\/node(\/|\.ts$)/, how: "any" },
   { path: /^packages\/server\/src\//, how: "lazy" },

@@ -65,6 +65,7 @@ export type { Bounds } from "./base/options/options.ts";
 export { ConsumerRecord, type FieldJson, type RecordJson } from "./base/records/consumer-record.ts";
 export type { HeadersInput, ProducerRecord } from "./base/records/producer-record.ts";
 export type { Receipt, Settled } from "./base/records/receipt.ts";
+export { traceHeaders } from "./base/telemetry/active-trace.ts";
 export type { ClientLogger, LogFields } from "./base/telemetry/client-log.ts";
 export type { ClientPorts } from "./connection/client-context.ts";
 export type { TopicPartition } from "./connection/routing/leader-calls.ts";

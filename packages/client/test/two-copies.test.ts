@@ -63,6 +63,7 @@ test("a failed pipeline's error has both of its classes in another copy", () => 
 test("a client takes another copy's queue definition", () =>
   withBroker(async ({ varve }) => {
     const definition = theirs.defineQueue("mail", { retry: { attempts: 2 } });
-    expect(varve.queue(definition).definition).toMatchObject({ name: "mail", options: definition.options });
+    expect(varve.queue(definition).name).toBe("mail");
+    expect(varve.queue(definition).definition.kinds.constructor).toBe(ours.defineQueue("mail").kinds.constructor);
     expect(varve.queue(definition)).toBe(varve.queue(definition));
   }));

@@ -8,7 +8,7 @@ import type { Brokers, BrokersOptions } from "./brokers/brokers.ts";
 import type { CoordinatorCalls } from "./brokers/coordinator-calls.ts";
 import type { MetadataCache } from "./metadata/metadata-cache.ts";
 
-/** A client's I/O. If these are supplied, no Node module is loaded. */
+/** A client's I/O. If these are supplied, the client uses none of Node's, and does not load gRPC. */
 export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compression"> & {
   /** Needed for SCRAM logins, and to set passwords. */
   readonly hashing?: Hashing | undefined;

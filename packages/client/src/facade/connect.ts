@@ -4,6 +4,7 @@ import { ClusterError, type Failure, toFailure } from "@varve/model";
 import { callerQuietMs, grpcCaller, loadGrpcNetwork, secureNetwork, watchedNetwork } from "@varve/transport-grpc";
 import { describeValue } from "../base/errors/describe-value.ts";
 import { ConnectError } from "../base/errors/errors.ts";
+import { localNodePorts, warnProcess } from "../base/node-ports.ts";
 import { connectBounds, withDefaults } from "../base/options/options.ts";
 import { type Wait, type WaitCause, WaitWarnings } from "../base/retries/wait-warnings.ts";
 import { ClientLog } from "../base/telemetry/client-log.ts";
@@ -11,7 +12,7 @@ import { Tracing } from "../base/telemetry/tracing.ts";
 import { Brokers } from "../connection/brokers/brokers.ts";
 import { CoordinatorCalls } from "../connection/brokers/coordinator-calls.ts";
 import { isBrokerUnavailable } from "../connection/brokers/hedged-request.ts";
-import type { ClientContext, ClientPorts } from "../connection/client-context.ts";
+import type { ClientContext } from "../connection/client-context.ts";
 import { MetadataCache } from "../connection/metadata/metadata-cache.ts";
 import { resolveWildcardHosts } from "../connection/metadata/wildcard-hosts.ts";
 import type { ConnectOptions } from "./connect-options.ts";
@@ -61,7 +62,7 @@ export async function connect(bootstrap: string | readonly string[], options: Co
   if (typeof tlsOptions === "object") unknownOptions.check("tls", tlsOptions);
   unknownOptions.check("auth", auth);
   signal?.throwIfAborted();
-  const ports = given ?? (await nodePorts());
+  const ports = given ?? { ...localNodePorts(), network: await loadGrpcNetwork() };
   const { clock, entropy, hashing } = ports;
   if (credentials !== undefined && hashing === undefined)
     throw new ClusterError("INVALID_CONFIG", "auth: the ports given to connect() lack hashing");
@@ -138,38 +139,6 @@ export async function connect(bootstrap: string | readonly string[], options: Co
 function withPortHint({ message, details }: Pick<Failure, "message" | "details">): string {
   if (details?.reason !== "connection-broken") return message;
   return `${message.trimEnd()}\nIs this a port for HTTP, Kafka or another protocol? Varve's SDK and CLI connect to the gRPC listener, on port ${defaultPort} by default.`;
-}
-
-async function nodePorts(): Promise<ClientPorts> {
-  // Destructured, so that a bundler can drop the server-only exports.
-  const {
-    nodeAsyncScope,
-    nodeClock,
-    nodeCompression,
-    nodeEntropy,
-    nodeHashing,
-    nodeHeap,
-    registeredOpenTelemetry,
-    relaySignalsIfNeeded,
-    reuseSlabs,
-  } = await import("@varve/runtime/node");
-  relaySignalsIfNeeded();
-  reuseSlabs();
-  return {
-    clock: nodeClock,
-    entropy: nodeEntropy(),
-    compression: nodeCompression,
-    hashing: nodeHashing,
-    heap: nodeHeap,
-    openTelemetry: registeredOpenTelemetry,
-    transactionScope: nodeAsyncScope(),
-    network: await loadGrpcNetwork(),
-  };
-}
-
-async function warnProcess(message: string): Promise<void> {
-  const { emitWarning } = await import("@varve/runtime/node");
-  emitWarning(message);
 }
 
 const scheme = "varve://";

@@ -113,7 +113,7 @@ export function fakeJob<const T extends TopicRef>(
   fields: FakeJobFields<T>,
 ): Promise<JobOf<T> & FakeJobControls>;
 export async function fakeJob(
-  source: TopicRef | QueueDefinition<JobDefinitions> | Pick<Queue, "definition">,
+  source: TopicRef | QueueSource | Pick<Queue, "definition">,
   fields: object,
 ): Promise<object> {
   const target = typeof source === "object" && "definition" in source ? source.definition : source;
@@ -122,9 +122,11 @@ export async function fakeJob(
   return Object.assign(typeof target === "string" ? job : await target.decode(job), controls);
 }
 
+/** Version 0.4.0 of the SDK has these members on the definition itself. */
+type QueueSource = Queue["definition"];
 type AnyJobFields = FakeQueueJobFields<JobDefinitions>;
 
-async function fakeQueueJob(queue: QueueDefinition<JobDefinitions>, fields: AnyJobFields): Promise<object> {
+async function fakeQueueJob(queue: QueueSource, fields: AnyJobFields): Promise<object> {
   const { name, data, id: jobId, priority, deliveryCount, children = [] } = fields;
   const record = await queue.encode(name, data, fields);
   const { job, controls, acks } = await lockedJob(queue.name, { ...record, jobId, priority, deliveryCount });

@@ -2,7 +2,7 @@
 
 import { context, propagation, SpanKind, SpanStatusCode } from "@opentelemetry/api";
 import { AlwaysOffSampler } from "@opentelemetry/sdk-trace-node";
-import { topic } from "@varve/client";
+import { defineQueue, topic, traceHeaders } from "@varve/client";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { activeTraceId, inSpan, parentId, registerOpenTelemetry, scenario, traceId, traceparent } from "./fixture.ts";
@@ -27,6 +27,21 @@ test("one trace spans an HTTP write, a pipeline and a job", () =>
     },
     { clock: "real", http: true },
   ));
+
+test("a stored record continues the trace of its traceHeaders, also if it is sent in another trace", () =>
+  scenario(async ({ varve, until }) => {
+    expect(traceHeaders()).toEqual({});
+    const spans = registerOpenTelemetry();
+    expect(traceHeaders()).toEqual({});
+    const mail = defineQueue("mail");
+    const headers = await inSpan("checkout", traceHeaders);
+    expect(headers).toEqual({ traceparent: expect.stringContaining(spans.traceIds()[0]!) });
+    const record = await mail.encode("welcome", "ada", { headers, priority: 1 });
+    void varve.queue(mail).work({ welcome() {} });
+    await inSpan("relay", () => varve.transaction((tx) => tx.send("mail", record)));
+    await until(() => spans.named("process mail").length);
+    expect(spans.leaves()).toEqual(["checkout > process mail", "relay > transaction > send mail"]);
+  }));
 
 test("spans follow the messaging conventions, and hold no key or value", () =>
   scenario(async ({ varve, until }) => {

@@ -1,15 +1,13 @@
 // A queue's name, jobs and policy, without a client.
 
 import { brandClass, ClusterError, validateGroupId, validateTopicName } from "@varve/model";
+import { processClock } from "../../base/node-ports.ts";
 import { checkNames } from "../../base/options/option-names.ts";
-import type { Job } from "../../log/job-records/job.ts";
-import { nameOf } from "../../log/job-records/job-fields.ts";
 import { policyNames, policySettings } from "./declaration.ts";
+import { type EncodedJob, encodeJob } from "./encoded-job.ts";
+import { FakeJobSource } from "./fake-job-source.ts";
 import { JobKinds } from "./job-kinds.ts";
-import { type JobRecord, jobRecordOf } from "./job-records.ts";
-import { dataOf } from "./listed-jobs.ts";
-import { type JobCalls, QueueJob } from "./queue-job.ts";
-import type { AddOptions, AnyJobs, JobDefinitions, QueueOptions } from "./queue-options.ts";
+import type { AddOptions, AnyJobs, EncodeArguments, JobDefinitions, QueueOptions } from "./queue-options.ts";
 
 /**
  * A queue's name, job schemas and policy, without a client. `defineQueue` returns it, and `varve.queue`
@@ -36,27 +34,36 @@ export class QueueDefinition<Jobs extends JobDefinitions = AnyJobs> {
     if (typeof name !== "string") throw new ClusterError("INVALID_CONFIG", "queue takes a name, and then options");
     validateTopicName(name);
     validateGroupId(name);
-    checkNames(`queue ${name}`, options, ["jobs", ...policyNames]);
+    checkNames(`queue ${name}`, options, ["jobs", "codec", ...policyNames]);
     this.name = name;
     this.options = options;
-    this.kinds = new JobKinds(name, options.jobs);
+    this.kinds = new JobKinds(name, options.jobs, options.codec);
     policySettings(options);
   }
 
   /**
-   * Makes the record that `queue.add` would send, for the test helper `fakeJob`.
-   * @internal
+   * Validates a job as `queue.add` does, and returns its record without sending it, for example for an outbox
+   * table. It needs no client. `delayMs` and `expiresInMs` count from this call, by the process's clock.
+   *
+   * ```ts
+   * const record = await mailQueue.encode("welcome", { to: "ada@example.com" }, { delayMs: 60_000 });
+   * await varve.queue(mailQueue).ready(); // A send does not create the queue.
+   * await varve.send(mailQueue.name, record);
+   * ```
+   * @throws {InvalidValueError} for invalid data; {ClusterError} INVALID_CONFIG, or INVALID_RECORD for a
+   * key or header that is neither text nor bytes.
    */
-  async encode(name: string, data: unknown, options: AddOptions): Promise<JobRecord> {
-    return jobRecordOf(this.kinds, this.kinds.get(name), data, options);
+  encode<Name extends keyof Jobs & string>(name: Name, ...rest: EncodeArguments<Jobs[Name]>): Promise<EncodedJob>;
+  encode(name: string, data?: unknown, options: AddOptions = {}): Promise<EncodedJob> {
+    return encodeJob(this.kinds, name, data, options, processClock.wallMs());
   }
 
   /**
-   * Decodes a job as a worker would for its handler, for the test helper `fakeJob`.
+   * What the test helper `fakeJob` reads.
    * @internal
    */
-  async decode(job: Job, calls: JobCalls): Promise<QueueJob> {
-    return new QueueJob(job, nameOf(job)!, await dataOf(this.kinds, job), calls);
+  get definition(): FakeJobSource {
+    return new FakeJobSource(this.name, this.kinds);
   }
 }
 

@@ -2,6 +2,7 @@
 
 export type { JobTransaction } from "../../log/typed/transactions.ts";
 export { defineQueue, type QueueDefinition } from "./define-queue.ts";
+export type { EncodedJob } from "./encoded-job.ts";
 export type { JobsOf, Queue, QueueJobOf } from "./queue.ts";
 export type { BatchHandlers, JobEnded, JobHandlers, QueueJob } from "./queue-job.ts";
 export type {

@@ -4,9 +4,9 @@ import { ClusterError, jobFilterLengthMax, queueHeaders, workerHeaders } from "@
 import { describeValue } from "../../base/errors/describe-value.ts";
 import { checkNames } from "../../base/options/option-names.ts";
 import { withDefaults } from "../../base/options/options.ts";
-import { schemaProblem } from "../../log/typed/define-topic.ts";
+import { codecProblem, schemaProblem } from "../../log/typed/define-topic.ts";
 import type { StandardSchema } from "../../log/typed/standard-schema.ts";
-import type { ValueFormat } from "../../log/typed/values.ts";
+import type { ValueCodec, ValueFormat } from "../../log/typed/values.ts";
 import { settingsOf } from "../settings/option-settings.ts";
 import { workBounds } from "../settings/work-options.ts";
 import type { AttemptOptions, JobDefinition, JobDefinitions } from "./queue-options.ts";
@@ -26,6 +26,10 @@ export interface JobKind {
 }
 
 const anySchema: StandardSchema = { "~standard": { version: 1, vendor: "varve", validate: (value) => ({ value }) } };
+/** For results without a schema. A handler that returns nothing stores null, which is read as undefined again. */
+const anyResultSchema: StandardSchema = {
+  "~standard": { version: 1, vendor: "varve", validate: (value) => ({ value: value ?? undefined }) },
+};
 const nameSyntax = /^[\w.:/-]{1,100}$/;
 /**
  * The most characters that a queue's job names may take as a JSON list. A worker sends them in a filter,
@@ -42,15 +46,23 @@ const cachedKindsMax = 1_000;
 export class JobKinds {
   /** The job names that the queue defines. Undefined if it accepts any name. */
   readonly names: readonly string[] | undefined;
+  /** The format of a result whose schema is unknown. Undefined without a codec, since JSON needs none. */
+  readonly anyResult: ValueFormat | undefined;
   readonly #queue: string;
+  readonly #codecs: Readonly<Record<"data" | "result", ValueCodec | undefined>>;
   readonly #kinds = new Map<string, JobKind>();
 
   /**
-   * Checks a queue's `jobs` option. Without definitions, any job name is accepted.
+   * Checks a queue's `jobs` and `codec` options. Without definitions, any job name is accepted.
    * @throws {ClusterError} INVALID_CONFIG
    */
-  constructor(queue: string, definitions: JobDefinitions | undefined) {
+  constructor(queue: string, definitions: JobDefinitions | undefined, codec: ValueCodec | undefined) {
     this.#queue = queue;
+    const problem = codecProblem(codec);
+    if (problem !== undefined) throw this.invalid(problem);
+    this.#codecs = { data: codec, result: codec && withTopic(codec, `${queue}.results`) };
+    const jobPart = "a job's result";
+    this.anyResult = codec && { name: queue, schema: anyResultSchema, codec: this.#codecs.result, jobPart };
     if (definitions === undefined) return;
     if (typeof definitions !== "object" || definitions === null || "~standard" in definitions)
       throw this.invalid("jobs has a schema for each job name, as in { welcome: z.object({ … }) }");
@@ -76,17 +88,17 @@ export class JobKinds {
       throw this.invalid(
         `it has no job named ${typeof name === "string" ? JSON.stringify(name.slice(0, 100)) : describeValue(name)}; it has ${this.names.join(", ")}`,
       );
-    const kind = { ...this.#define(name, {}), hasResult: true };
+    const kind = { ...this.#define(name, {}), result: this.anyResult, hasResult: true };
     if (this.#kinds.size < cachedKindsMax) this.#kinds.set(name, kind);
     return kind;
   }
 
   /**
-   * The result schema of a job name. Undefined if it has none, or if only a newer version of the
-   * application knows the name.
+   * The result format of a job name. It is `anyResult` if the name has no result schema, or if only a newer
+   * version of the application knows the name.
    */
   resultFormatOf(name: string): ValueFormat | undefined {
-    return this.#kinds.get(name)?.result;
+    return this.#kinds.get(name)?.result ?? this.anyResult;
   }
 
   checkNameList(names: readonly string[]): void {
@@ -107,12 +119,17 @@ export class JobKinds {
       const schema = definition[field] ?? anySchema;
       const problem = schemaProblem(schema);
       if (problem !== undefined) throw this.invalid(`the ${field} schema of job ${name} ${problem}`);
-      return { name: this.#queue, schema, codec: undefined, jobPart: `the ${field} of job ${name}` };
+      return { name: this.#queue, schema, codec: this.#codecs[field], jobPart: `the ${field} of job ${name}` };
     };
     const result = definition.result === undefined ? undefined : formatOf("result");
     const headers = headersOf(name, definition);
     return { name, data: formatOf("data"), result, hasResult: result !== undefined, options: definition, headers };
   }
+}
+
+/** As on a typed topic, results have a name of their own, so that a registry keeps their schemas apart. */
+function withTopic(codec: ValueCodec, topic: string): ValueCodec {
+  return { encode: (value) => codec.encode(value, { topic }), decode: (bytes) => codec.decode(bytes, { topic }) };
 }
 
 const retryHeaders = {

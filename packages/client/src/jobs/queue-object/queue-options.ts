@@ -6,6 +6,7 @@ import type { RecordField } from "@varve/record";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { JobOptions } from "../../base/records/job-options.ts";
 import type { StandardSchema } from "../../log/typed/standard-schema.ts";
+import type { ValueCodec } from "../../log/typed/values.ts";
 import type { JobHandle } from "../handles/job-handle.ts";
 import type { JobPosition, JobStatus, SavedJobRef } from "../handles/job-status.ts";
 import type { QueueCounts } from "../listing/overview.ts";
@@ -66,6 +67,8 @@ export interface QueuePolicy extends SharedPolicy {
 export interface QueueOptions<Jobs extends JobDefinitions = AnyJobs> extends QueuePolicy {
   /** The queue's job names, each with its schemas. Default: any name, with any JSON. */
   readonly jobs?: Jobs | undefined;
+  /** Encodes the data and results of all jobs, for example to encrypt them. Default: JSON. */
+  readonly codec?: ValueCodec | undefined;
 }
 
 type SchemaOf<Definition, Field extends "data" | "result"> = Definition extends StandardSchema
@@ -161,6 +164,12 @@ export type AddArguments<Definition> =
   unknown extends JobInput<Definition>
     ? [data?: unknown, options?: AddOptions & AddCallOptions]
     : [data: JobInput<Definition>, options?: AddOptions & AddCallOptions];
+
+/** The arguments of `QueueDefinition.encode` after the job's name: those of `queue.add`, without `tx` and `signal`. */
+export type EncodeArguments<Definition> =
+  unknown extends JobInput<Definition>
+    ? [data?: unknown, options?: AddOptions]
+    : [data: JobInput<Definition>, options?: AddOptions];
 
 export type FlowJob<Jobs> = Named<Jobs, "name"> &
   FlowJobOptions & {

@@ -20,6 +20,7 @@ import type { Schedule } from "../schedules/definition.ts";
 import { batchSizeAdvice, type QueueRun } from "../settings/work-options.ts";
 import { Declaration } from "./declaration.ts";
 import type { QueueDefinition } from "./define-queue.ts";
+import type { FakeJobSource } from "./fake-job-source.ts";
 import { flatten, flowRecordsOf } from "./flow-records.ts";
 import { IdClashes } from "./id-clashes.ts";
 import { JobAdder } from "./job-adder.ts";
@@ -74,11 +75,10 @@ const workOptionNames = ["concurrency", "timeoutMs", "prefetch", "closeTimeoutMs
 export class Queue<Jobs extends JobDefinitions = AnyJobs> {
   readonly name: string;
   /**
-   * The queue's name, job schemas and options, which the test helper `fakeJob` reads. Its type omits
-   * `Jobs`, or a typed queue would not be assignable to `Queue`.
+   * What the test helper `fakeJob` reads.
    * @internal
    */
-  readonly definition: QueueDefinition<JobDefinitions>;
+  readonly definition: FakeJobSource;
   readonly #host: QueueHost;
   readonly #kinds: JobKinds;
   readonly #declaration: Declaration;
@@ -93,7 +93,7 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
     const { name, kinds, options } = definition;
     const clashes = new IdClashes(host, name);
     this.name = name;
-    this.definition = definition;
+    this.definition = definition.definition;
     this.#host = host;
     this.#kinds = kinds;
     this.#declaration = new Declaration(host.context, name, options);
@@ -227,7 +227,7 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
   /** Returns a handle for one job, whose result is validated and typed by the result schema of `name`. */
   job<Name extends keyof Jobs & string>(ref: JobRef, name: Name): JobHandle<JobResultOf<Jobs[Name]>>;
   job(ref: JobRef, name?: string): JobHandle {
-    const format = name === undefined ? undefined : this.#kinds.get(name).result;
+    const format = name === undefined ? this.#kinds.anyResult : this.#kinds.get(name).result;
     return new JobHandle(this.#host.lookups, this.name, ref, {
       format,
       isTracked: true,

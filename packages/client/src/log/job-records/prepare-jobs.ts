@@ -85,13 +85,7 @@ function merged(context: ClientContext, own: JobOptions | null, shared: JobOptio
 
 function prepare(context: ClientContext, given: ProducerRecord, options: JobOptions, nowMs: number): PreparedJob {
   const { priority, keepResult = false } = options;
-  const dueMs = timeOf("delayMs", "deliverAt", options, nowMs);
-  const expiryMs = timeOf("expiresInMs", "expiresAt", options, nowMs);
-  if (typeof keepResult !== "boolean")
-    throw invalid(`keepResult is ${describeValue(keepResult)}; it must be true or false`);
-  if (options.jobId !== undefined) checkJobId(options.jobId);
-  if (priority !== undefined) checkPriority(priority);
-  if (expiryMs !== undefined) checkExpiry(options, expiryMs, dueMs, nowMs);
+  const { dueMs, expiryMs } = checkOptions(options, nowMs);
   if (dueMs !== undefined && dueMs > 0 && isImplausible(dueMs, nowMs)) context.unknownOptions.warnOnce(implausibleTime);
   const jobId = options.jobId ?? (keepResult ? uuidToText(context.ports.entropy.bytes(16)) : undefined);
   const headers: Record<string, string> = {};
@@ -111,6 +105,36 @@ function prepare(context: ClientContext, given: ProducerRecord, options: JobOpti
     dueAgeMs: dueMs === undefined ? undefined : dueMs - Math.min(nowMs, record.timestamp ?? nowMs),
     clockNote: options.deliverAt === undefined ? "" : ` (deliverAt is ${dueMs}, and the client's clock shows ${nowMs})`,
   };
+}
+
+/**
+ * Validates job options for a record that is sent later. The result survives JSON: its times are absolute
+ * numbers, and it has no undefined fields.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
+export function storableJobOptions(given: JobOptions, nowMs: number): JobOptions {
+  // As in a record's `jobOptions`, null counts as absent.
+  const options: JobOptions = Object.fromEntries(Object.entries(given).filter(([, value]) => (value ?? null) !== null));
+  const { delayMs: _delay, expiresInMs: _expiry, ...timeless } = options;
+  const { dueMs, expiryMs } = checkOptions(options, nowMs);
+  return {
+    ...timeless,
+    ...(dueMs !== undefined && { deliverAt: Math.min(dueMs, timeMsMax) }),
+    ...(expiryMs !== undefined && { expiresAt: Math.min(expiryMs, timeMsMax) }),
+  };
+}
+
+/** @returns when the job is due and when it expires, in Unix milliseconds. */
+function checkOptions(options: JobOptions, nowMs: number): { dueMs: number | undefined; expiryMs: number | undefined } {
+  const { jobId, priority, keepResult = false } = options;
+  const dueMs = timeOf("delayMs", "deliverAt", options, nowMs);
+  const expiryMs = timeOf("expiresInMs", "expiresAt", options, nowMs);
+  if (typeof keepResult !== "boolean")
+    throw invalid(`keepResult is ${describeValue(keepResult)}; it must be true or false`);
+  if (jobId !== undefined) checkJobId(jobId);
+  if (priority !== undefined) checkPriority(priority);
+  if (expiryMs !== undefined) checkExpiry(options, expiryMs, dueMs, nowMs);
+  return { dueMs, expiryMs };
 }
 
 function timeOf(

@@ -71,8 +71,8 @@ export function topic(
   if (unknown !== undefined)
     throw invalid(`unknown option ${JSON.stringify(unknown)}; the options are ${optionNames.join(", ")}`);
   const { codec, reply, result } = options;
-  if (codec !== undefined && (typeof codec?.encode !== "function" || typeof codec.decode !== "function"))
-    throw invalid(`the codec is ${describeValue(codec)}; it needs the functions encode and decode`);
+  const problem = codecProblem(codec);
+  if (problem !== undefined) throw invalid(problem);
   return define(name, schema, codec, {
     reply: reply === undefined ? undefined : define(replyTopicOf(name), checked("reply schema", reply), codec),
     result: result === undefined ? undefined : define(`${name}.results`, checked("result schema", result), codec),
@@ -102,6 +102,13 @@ function define(
     },
     toString: () => name,
   });
+}
+
+/** Says what is wrong with a `codec` option. Undefined if it is valid or absent. */
+export function codecProblem(codec: ValueCodec<never> | undefined): string | undefined {
+  if (codec === undefined || (typeof codec?.encode === "function" && typeof codec.decode === "function"))
+    return undefined;
+  return `the codec is ${describeValue(codec)}; it needs the functions encode and decode`;
 }
 
 /** Completes a sentence that starts with the schema's name. */
