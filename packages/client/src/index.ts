@@ -74,8 +74,17 @@ export * from "./deprecated.ts";
 // Named, because the types of mirror-admin.ts include this name too.
 export { isSplitFrom } from "./deprecated.ts";
 export { Admin } from "./facade/admin.ts";
-export { connect, defaultPort } from "./facade/connect.ts";
-export type { AuthOptions, ConnectOptions, PasswordAuth, TlsOptions, TokenAuth } from "./facade/connect-options.ts";
+export { defaultPort } from "./facade/bootstrap.ts";
+export { connect } from "./facade/connect.ts";
+export type {
+  AuthOptions,
+  ClientOptions,
+  ConnectOptions,
+  PasswordAuth,
+  TlsOptions,
+  TokenAuth,
+} from "./facade/connect-options.ts";
+export { createClient } from "./facade/create-client.ts";
 export type { RawClient } from "./facade/raw-client.ts";
 export { type RegistryCodecOptions, registryCodec } from "./facade/registry-codec.ts";
 export { Varve } from "./facade/varve.ts";

@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { parseBootstrap } from "../src/facade/connect.ts";
+import { parseBootstrap } from "../src/facade/bootstrap.ts";
 import { connect, connectBounds, consumerBounds, producerBounds } from "../src/index.ts";
 import { withBroker } from "./broker-fixture.ts";
 import { rejection } from "./driving.ts";

@@ -1,4 +1,4 @@
-// The options of `connect`.
+// The options of `connect` and `createClient`.
 
 import type { ClusterError } from "@varve/model";
 import type { ClientLogger } from "../base/telemetry/client-log.ts";
@@ -88,3 +88,6 @@ export interface ConnectOptions {
   /** Longest delay between two retries. Default 1,000. */
   readonly retryBackoffMsMax?: number | undefined;
 }
+
+/** The options of `createClient`: those of `connect`, without `signal`. */
+export type ClientOptions = Omit<ConnectOptions, "signal">;

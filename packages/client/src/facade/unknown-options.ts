@@ -197,6 +197,24 @@ export function checkBatchOptionNames(options: WorkOptions): void {
   if (options.retry !== undefined) checkNames("retry", options.retry, Object.keys(retryBounds));
 }
 
+/**
+ * Rejects the unknown options of `createClient`, where `connect` only warns.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
+export function checkClientOptionNames(options: ConnectOptions): void {
+  const check = (what: string, place: OptionPlace, given: object) => {
+    const hints = unknownOptionNames(given, known[place]).map((name) => [name, advice(place, name)] as const);
+    const names = Object.keys(known[place]).filter((name) => name !== "signal");
+    checkNames(what, given, names, new Map(hints.filter(([, hint]) => hint.startsWith("use "))));
+  };
+  check("createClient", "connect", options);
+  // `parseTls` and `parseAuth` explain values of other types.
+  for (const place of ["tls", "auth"] as const) {
+    const given: unknown = options[place];
+    if (typeof given === "object" && given !== null && !(Symbol.iterator in given)) check(place, place, given);
+  }
+}
+
 function advice(place: OptionPlace, name: string): string {
   if (place === "reply") return replyAdvice;
   if (place === "record" && Object.hasOwn(jobOptionNames, name)) return `for a queue, use jobOptions: { ${name} }`;

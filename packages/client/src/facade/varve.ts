@@ -1,5 +1,5 @@
-// The client returned by `connect`. It creates producers and consumers, and closes them with
-// itself.
+// The client returned by `connect` and `createClient`. It creates producers and consumers, and closes
+// them with itself.
 
 import type { CallOptions } from "../base/options/call-options.ts";
 import type { ConsumerRecord } from "../base/records/consumer-record.ts";

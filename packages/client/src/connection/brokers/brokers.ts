@@ -26,12 +26,21 @@ export interface LocalCalls {
   readonly queues: Pick<QueueApi, "acquire" | "acknowledge">;
 }
 
+/** The steps of `connect` that a client from `createClient` leaves to its first call. */
+export interface FirstContact {
+  /** Makes `dial` usable. It may be called repeatedly. */
+  readonly prepare?: () => Promise<void>;
+  /** Called once, when a broker has first described the cluster. */
+  readonly onConnected: () => void;
+}
+
 export interface BrokersOptions {
   readonly clock: Clock;
   readonly entropy: Entropy;
   /** @param address `host:port` */
   readonly dial: (address: string, isData?: boolean) => Connection;
   readonly localCalls?: LocalCalls | undefined;
+  readonly firstContact?: FirstContact | undefined;
   /** Must not be empty. */
   readonly bootstrap: readonly string[];
   readonly requestTimeoutMs: number;
@@ -60,10 +69,13 @@ export class Brokers {
   readonly #unreachable = new Set<string>();
   /** A bootstrap address responded with another cluster id. */
   #sawOtherCluster = false;
+  /** Undefined once a broker has responded. */
+  #firstContact: FirstContact | undefined;
 
   constructor(options: BrokersOptions) {
     const { bootstrap, clock, dial, entropy, retryBackoffMs, retryBackoffMsMax } = options;
     this.#options = options;
+    this.#firstContact = options.firstContact;
     this.#backoff = new Backoff(entropy, retryBackoffMs, retryBackoffMsMax);
     this.#connections = new Connections(clock, (address, isData) => this.#dial(address, isData), this.#closing.signal);
     this.heartbeatConnections = new HeartbeatConnections(dial);
@@ -78,6 +90,11 @@ export class Brokers {
   /** Undefined before the first response, and after the cluster was found to be replaced. */
   get clusterId(): string | undefined {
     return this.#view.clusterId;
+  }
+
+  /** Whether the client was created without connecting, and no broker has responded yet. */
+  get awaitsFirstContact(): boolean {
+    return this.#firstContact !== undefined;
   }
 
   /** The addresses that the known brokers advertise. */
@@ -180,6 +197,8 @@ export class Brokers {
       );
     }
     this.#view.merge(cluster);
+    this.#firstContact?.onConnected();
+    this.#firstContact = undefined;
     const addresses = new Set(this.#addresses);
     this.#connections.retain(addresses);
     this.#order.setStatus(address, cluster);
@@ -201,10 +220,13 @@ export class Brokers {
     fallback: Fallback<T> = { matches: ({ address }) => this.#order.isDegraded(address), waitMs: degradedWaitMs },
   ): Promise<BrokerResponse<T>> {
     const { clock } = this.#options;
+    if (this.#firstContact?.prepare !== undefined) await this.#firstContact.prepare();
     const addresses = this.#order.sort(this.#addresses, recentlyTried);
     this.#sawOtherCluster = false;
     const callAny = (address: string, within: AbortSignal) =>
-      this.call(address, (connection) => lookUp(connection, within));
+      this.call(address, (connection) =>
+        this.awaitsFirstContact ? this.#afterFirstContact(connection, lookUp, within) : lookUp(connection, within),
+      );
     const onUnresponsive = (address: string) => this.#order.setBack(address, "unresponsive");
     try {
       const prefersTlsError = this.clusterId === undefined;
@@ -219,6 +241,12 @@ export class Brokers {
       if (this.#sawOtherCluster && isBrokerUnavailable(error) && !signal.aborted) this.#view.reset();
       throw error;
     }
+  }
+
+  /** Every other call needs an address from a lookup, so all can rely on the cluster's id and brokers being known. */
+  async #afterFirstContact<T>(connection: Connection, lookUp: BrokerCall<T>, signal: AbortSignal): Promise<T> {
+    this.updateCluster(await connection.admin.describeCluster(signal), connection.address);
+    return lookUp(connection, signal);
   }
 
   /** Makes `callAny` try this broker after the responsive ones, since another must confirm its response. */

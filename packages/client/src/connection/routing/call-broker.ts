@@ -16,6 +16,7 @@ export async function callBroker<T>(
   signal: AbortSignal | undefined,
 ): Promise<T> {
   const { brokers, ports, requestTimeoutMs } = context;
+  if (brokers.awaitsFirstContact) await brokers.describeCluster(`looking for broker ${brokerId}`, signal);
   const address = brokers.addressOf(brokerId);
   if (address === undefined)
     throw new ClusterError("BROKER_NOT_AVAILABLE", `the cluster has no broker ${brokerId}, or it is down`);
