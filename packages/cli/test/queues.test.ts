@@ -69,6 +69,7 @@ describe("queue", () => {
         value,
         deliveryCount: 0,
         headers: [
+          ["varve.queue.origin", expect.any(String)],
           ["varve.queue.group", "mail"],
           ["varve.queue.scope", expect.any(String)],
         ],

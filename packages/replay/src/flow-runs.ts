@@ -70,6 +70,8 @@ export class FlowRuns {
   }
 }
 
-function orphaned({ topic, partition, offset, timestamp, key, value, headers }: ConsumerRecord): ConsumerRecord {
-  return new ConsumerRecord(topic, partition, offset, timestamp, key, value, orphanedHeaders(headers));
+function orphaned(record: ConsumerRecord): ConsumerRecord {
+  const { topic, partition, offset, timestamp, key, value, topicId } = record;
+  const headers = orphanedHeaders(record.headers);
+  return new ConsumerRecord(topic, partition, offset, timestamp, key, value, headers, undefined, topicId);
 }

@@ -80,8 +80,8 @@ export function memoryOf({ key, value, headers }: ConsumerRecord): number {
 
 /** A record's fields are views, which would keep its whole batch in memory. */
 export function copyOf(record: ConsumerRecord): ConsumerRecord {
-  const { topic, partition, offset, timestamp, key, value, leaderEpoch } = record;
+  const { topic, partition, offset, timestamp, key, value, leaderEpoch, topicId } = record;
   const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes);
   const headers = record.headers.map((header) => ({ ...header, value: copy(header.value) }));
-  return new ConsumerRecord(topic, partition, offset, timestamp, copy(key), copy(value), headers, leaderEpoch);
+  return new ConsumerRecord(topic, partition, offset, timestamp, copy(key), copy(value), headers, leaderEpoch, topicId);
 }

@@ -69,6 +69,7 @@ export {
   readRecords,
 } from "./record-reader.ts";
 export { RecordRules } from "./record-rules.ts";
+export { idempotencyKeyOf, originHeaders } from "./record-identity.ts";
 export { consumerGroupHeader, type RedriveMark, redriveHeaders, redriveMarkOf } from "./redrive-mark.ts";
 export { RepeatedHeaders } from "./repeated-headers.ts";
 export { schemaIdBytes, schemaIdOf } from "./schema-id.ts";

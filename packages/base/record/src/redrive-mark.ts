@@ -40,7 +40,8 @@ export function redriveMarkOf(record: Content & Pick<LogRecord, "headers">, topi
   return { groupId: decoder.decode(group), isScoped: Boolean(scope) };
 }
 
-function scopeOf({ key, value }: Content, topicId: TopicId): string {
+/** Identifies a topic and a record's key and value, so that a header can say which record it was written for. */
+export function scopeOf({ key, value }: Content, topicId: string): string {
   const hash = (field: Uint8Array | null) => (field === null ? "" : (murmur2(field) >>> 0).toString(16));
   return `${topicId}:${hash(key)}:${hash(value)}`;
 }

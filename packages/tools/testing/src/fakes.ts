@@ -1,5 +1,6 @@
 // Records and jobs for calling a handler without a cluster.
 
+import { randomUUID } from "node:crypto";
 import {
   AckError,
   type ChildJob,
@@ -24,6 +25,8 @@ import { queueHeaders } from "@varve/model";
 /** A record as it would be sent. `partition`, `offset` and `timestamp` default to 0, 0 and now. */
 export type FakeRecordFields<T> = Pick<ProducerRecordOf<T>, "key" | "value" | "headers" | "partition" | "timestamp"> & {
   readonly offset?: number | undefined;
+  /** Default: another for each fake. Give two fakes the same to test a repeated delivery. */
+  readonly idempotencyKey?: string | undefined;
 };
 
 export type FakeJobFields<T> = FakeRecordFields<T> & {
@@ -62,6 +65,8 @@ export interface FakeJobControls {
 export type FakeQueueJobFields<Jobs> = JobToAdd<Jobs> & {
   /** How often the fake job has been delivered. Default 1. */
   readonly deliveryCount?: number | undefined;
+  /** Default: another for each fake. Give two fakes the same to test a repeated delivery. */
+  readonly idempotencyKey?: string | undefined;
   /** What `job.children()` returns, without the positions. Default: none. */
   readonly children?: readonly WithoutPosition<ChildJob<Jobs>>[] | undefined;
 };
@@ -127,9 +132,15 @@ type QueueSource = Queue["definition"];
 type AnyJobFields = FakeQueueJobFields<JobDefinitions>;
 
 async function fakeQueueJob(queue: QueueSource, fields: AnyJobFields): Promise<object> {
-  const { name, data, id: jobId, priority, deliveryCount, children = [] } = fields;
+  const { name, data, id: jobId, priority, deliveryCount, idempotencyKey, children = [] } = fields;
   const record = await queue.encode(name, data, fields);
-  const { job, controls, acks } = await lockedJob(queue.name, { ...record, jobId, priority, deliveryCount });
+  const { job, controls, acks } = await lockedJob(queue.name, {
+    ...record,
+    jobId,
+    priority,
+    deliveryCount,
+    idempotencyKey,
+  });
   const delivered = await queue.decode(job, {
     children: async () =>
       children.map((child, at) => ({ ...child, position: { topic: queue.name, partition: 0, offset: at + 1 } })),
@@ -171,6 +182,7 @@ async function lockedJob(
       else acks.push({ kind: "accept", ...(action.result && { result: resultOf(action.result) }) });
     },
   });
+  setIdempotencyKey(job, record.idempotencyKey);
   return { job, acks, controls: { acks, progressUpdates, logLines, abort: (reason) => controller.abort(reason) } };
 }
 
@@ -185,7 +197,7 @@ async function storedRecord(
     key: name,
     value: bytesOf(`header ${name}`, field),
   }));
-  return new ConsumerRecord(
+  const record = new ConsumerRecord(
     topicName<string>(topic),
     partition,
     toOffset(offset),
@@ -194,6 +206,13 @@ async function storedRecord(
     stored,
     all,
   );
+  setIdempotencyKey(record, fields.idempotencyKey ?? randomUUID());
+  return record;
+}
+
+/** Fakes share their position and often their timestamp, so a key that is computed from those would repeat. */
+function setIdempotencyKey(record: ConsumerRecord, value: string): void {
+  Object.defineProperty(record, "idempotencyKey", { value });
 }
 
 function resultOf({ format, bytes }: { readonly format: string; readonly bytes: Uint8Array }): unknown {

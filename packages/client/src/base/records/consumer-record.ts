@@ -1,7 +1,7 @@
 // A consumed record. Its key, value and header values are views into the fetch response.
 
 import { brandClass, type Offset, type TopicId } from "@varve/model";
-import type { RecordHeader } from "@varve/record";
+import { idempotencyKeyOf, type RecordHeader } from "@varve/record";
 
 const decoder = new TextDecoder();
 const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -74,6 +74,15 @@ export class ConsumerRecord {
   /** The id of the topic that a consumer read the record from. A recreated topic has another. */
   get topicId(): TopicId | undefined {
     return this.#topicId;
+  }
+
+  /**
+   * Names this record for a side effect that must happen once, such as a payment. The text is the same on every
+   * delivery, after a redrive, on a mirror and in a restored cluster. A record that reuses the offset, as in a
+   * recreated topic, has another. Each read hashes the record's key and value. See docs/delivery.md.
+   */
+  get idempotencyKey(): string {
+    return idempotencyKeyOf(this, this.#topicId ?? this.topic);
   }
 
   /** The value as UTF-8; "" for null. */

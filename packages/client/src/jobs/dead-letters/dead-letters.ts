@@ -35,7 +35,7 @@ const prefetchBytes = 1_048_576;
 /** Reads one of the headers in which a dead letter says where its record came from and why it failed. */
 export function originOf(
   letter: ConsumerRecord,
-  field: "topic" | "partition" | "offset" | "group" | "attempts" | "error" | "stack",
+  field: "topic" | "partition" | "offset" | "timestamp" | "group" | "attempts" | "error" | "stack",
 ): string | undefined {
   return letter.header(deadLetterHeaderPrefix + field);
 }

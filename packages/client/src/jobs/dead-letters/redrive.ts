@@ -2,7 +2,7 @@
 // Progress is never committed before the copies are stored, so a crash loses no job.
 
 import { ClusterError, isQueueHeader, queueHeaders, type TopicId } from "@varve/model";
-import { consumerGroupHeader } from "@varve/record";
+import { consumerGroupHeader, originHeaders } from "@varve/record";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { withGrace } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -244,7 +244,7 @@ class DeadLetterPass {
 
   /**
    * Makes the record that puts a dead letter back: a new job without delay or expiry, marked so that the
-   * topic's other queues, groups and pipelines skip it.
+   * topic's other queues, groups and pipelines skip it. It keeps the failed record's idempotency key.
    */
   #copyOf(letter: ConsumerRecord): Copy {
     const topic = originOf(letter, "topic")!;
@@ -254,10 +254,15 @@ class DeadLetterPass {
     const kept = letter.headers
       .filter(({ key: name }) => !isQueueHeader(name) && name !== consumerGroupHeader)
       .map((header) => [header.key, header.value] as const);
+    const offset = Number(originOf(letter, "offset"));
+    const timestamp = Number(originOf(letter, "timestamp"));
+    // A letter that an application has written may not say where its record was.
+    const hasOrigin = [partition, offset, timestamp].every(Number.isSafeInteger);
+    const origin = hasOrigin ? originHeaders(letter, topicId, { partition, offset, timestamp }) : [];
     const record = {
       key,
       value,
-      headers: [...kept, ...markFor(this.#owner, letter, topicId)],
+      headers: [...kept, ...origin, ...markFor(this.#owner, letter, topicId)],
       partition: this.#sources.has(keyOf({ topic, partition })) ? partition : undefined,
     };
     return { topic, topicId, record };

@@ -251,8 +251,19 @@ function detached({
   value,
   headers,
   leaderEpoch,
+  topicId,
 }: ConsumerRecord): ConsumerRecord {
   const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes);
   const copiedHeaders = headers.map((header) => ({ key: header.key, value: copy(header.value) }));
-  return new ConsumerRecord(topic, partition, offset, timestamp, copy(key), copy(value), copiedHeaders, leaderEpoch);
+  return new ConsumerRecord(
+    topic,
+    partition,
+    offset,
+    timestamp,
+    copy(key),
+    copy(value),
+    copiedHeaders,
+    leaderEpoch,
+    topicId,
+  );
 }

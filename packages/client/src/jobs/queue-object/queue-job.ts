@@ -51,6 +51,14 @@ export class QueueJob<Jobs = AnyJobs, Name extends JobName<Jobs> = JobName<Jobs>
     return this.raw.id;
   }
 
+  /**
+   * Names this job for a side effect that must happen once, such as a payment. Unlike `position`, it is the same
+   * after a redrive, and no later job reuses it. See docs/delivery.md.
+   */
+  get idempotencyKey(): string {
+    return this.raw.idempotencyKey;
+  }
+
   get position(): JobPosition {
     const { topic, partition, offset } = this.raw;
     return { topic, partition, offset };

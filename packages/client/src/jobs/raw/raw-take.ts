@@ -235,7 +235,7 @@ class TakeCall {
       const { item, id } = source.partitions[at]!;
       this.#hasResponse = true;
       this.#failed.delete(id.partition);
-      bytes += forEachJob(ports, item, outcome.value, (record, deliveryCount) => {
+      bytes += forEachJob(ports, { ...item, id }, outcome.value, (record, deliveryCount) => {
         const location = {
           topic,
           ...id,

@@ -205,8 +205,9 @@ function detached({
   value,
   headers,
   leaderEpoch,
+  topicId,
 }: ConsumerRecord): ConsumerRecord {
   const copy = (field: Uint8Array | null) => field && new Uint8Array(field);
   const copied = headers.map((header) => ({ key: header.key, value: copy(header.value) }));
-  return new ConsumerRecord(topic, partition, offset, timestamp, copy(key), copy(value), copied, leaderEpoch);
+  return new ConsumerRecord(topic, partition, offset, timestamp, copy(key), copy(value), copied, leaderEpoch, topicId);
 }

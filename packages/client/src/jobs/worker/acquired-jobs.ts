@@ -1,7 +1,7 @@
 // Decodes the jobs of an acquire response.
 
 import type { AcquiredJobs } from "@varve/api";
-import type { Codec, Compression, Offset } from "@varve/model";
+import type { Codec, Compression, Offset, PartitionId } from "@varve/model";
 import { batchSize, leaderEpochOf, RecordReader, RepeatedHeaders } from "@varve/record";
 import { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { ClientPorts } from "../../connection/client-context.ts";
@@ -37,7 +37,7 @@ export function storedCodecsOf(compression: Compression): readonly Codec[] {
  */
 export function forEachJob(
   { compression, heap }: Pick<ClientPorts, "compression" | "heap">,
-  { topic, partition }: TopicPartition,
+  { topic, partition, id }: TopicPartition & { readonly id?: PartitionId },
   { ranges, chunks, isVerified }: AcquiredJobs,
   visit: (record: ConsumerRecord, deliveryCount: number) => void,
   sharesHeaders = false,
@@ -59,7 +59,7 @@ export function forEachJob(
         const { timestamp, key, value } = reader;
         const headers = repeated?.read(reader, value) ?? reader.headers();
         visit(
-          new ConsumerRecord(topic, partition, offset, timestamp, key, value, headers, leaderEpoch),
+          new ConsumerRecord(topic, partition, offset, timestamp, key, value, headers, leaderEpoch, id?.topicId),
           range.deliveryCount,
         );
       }

@@ -66,6 +66,7 @@ export class Job extends ConsumerRecord {
       record.value,
       record.headers,
       record.leaderEpoch,
+      record.topicId,
     );
     this.deliveryCount = lock.deliveryCount;
     this.#lock = lock;

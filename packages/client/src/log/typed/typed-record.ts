@@ -54,6 +54,10 @@ class DecodedRecord extends ConsumerRecord {
     return this.#raw;
   }
 
+  override get idempotencyKey(): string {
+    return this.#raw.idempotencyKey;
+  }
+
   override text(): string {
     return this.#raw.text();
   }

@@ -53,5 +53,7 @@ function changed(record: ConsumerRecord, timestamp: number, headers: ConsumerRec
     record.key,
     record.value,
     headers,
+    undefined,
+    record.topicId,
   );
 }

@@ -1,6 +1,6 @@
 // Copies a record to a repartition topic or a topic for late records, with its origin in headers.
 
-import { ClusterError, type Offset } from "@varve/model";
+import { ClusterError, type Offset, type TopicId } from "@varve/model";
 import { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 
@@ -80,6 +80,8 @@ export function originalOf(copy: ConsumerRecord): Original {
     key,
     copy.value,
     headers,
+    undefined,
+    source?.slice(0, source.lastIndexOf("-")) as TopicId | undefined,
   );
   const [placeMs, streamMs] = times.map(Number);
   return { raw, source: source!, placeMs, streamMs };

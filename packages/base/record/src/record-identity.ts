@@ -1,0 +1,55 @@
+// Names a record in a way that outlasts its deliveries, its redrives and its cluster.
+// Design: docs/decisions/0059-reused-offsets.md.
+
+import { murmur2 } from "./murmur2.ts";
+import type { LogRecord } from "./record-reader.ts";
+import { scopeOf } from "./redrive-mark.ts";
+
+type Content = Pick<LogRecord, "key" | "value" | "headers">;
+
+/** Where and with what timestamp a record was first stored in its topic. */
+export interface RecordOrigin {
+  readonly partition: number;
+  readonly offset: number;
+  readonly timestamp: number;
+}
+
+/**
+ * The header with the origin of a redriven record. It stays on the record through further dead letters and
+ * redrives. Applications forward headers, so it starts with a scope, and means nothing on any other record.
+ */
+const originHeader = "varve.queue.origin";
+const decoder = new TextDecoder();
+const encoder = new TextEncoder();
+
+/**
+ * A text that is the same for a record and its redriven copies, and differs for a record that takes its offset
+ * after a loss. That record has another timestamp or content. The leader epoch would not do, since a queue
+ * delivers jobs in batches with its current epoch.
+ */
+export function idempotencyKeyOf(record: Content & RecordOrigin, topicId: string): string {
+  const scope = scopeOf(record, topicId);
+  const { partition, offset, timestamp } = redrivenOriginOf(record, scope) ?? record;
+  const hash = murmur2(encoder.encode(`${scope} ${timestamp}`)) >>> 0;
+  return `${topicId}:${partition}:${offset}:${hash.toString(16).padStart(8, "0")}`;
+}
+
+/**
+ * The header that gives the redrive of a dead letter the idempotency key of the record that failed.
+ * @returns no header if the letter has one already, since that record was itself a redriven copy.
+ */
+export function originHeaders(letter: Content, topicId: string, origin: RecordOrigin): [string, string][] {
+  const scope = scopeOf(letter, topicId);
+  if (redrivenOriginOf(letter, scope) !== undefined) return [];
+  return [[originHeader, `${scope} ${origin.partition} ${origin.offset} ${origin.timestamp}`]];
+}
+
+function redrivenOriginOf({ headers }: Content, scope: string): RecordOrigin | undefined {
+  for (const { key, value } of headers) {
+    if (key !== originHeader || value === null) continue;
+    const match = /^(\S+) (\d{1,10}) (\d{1,16}) (-?\d{1,16})$/.exec(decoder.decode(value));
+    if (match?.[1] === scope)
+      return { partition: Number(match[2]), offset: Number(match[3]), timestamp: Number(match[4]) };
+  }
+  return undefined;
+}
