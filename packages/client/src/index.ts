@@ -58,6 +58,7 @@ export {
   DeliveryError,
   type DeliveryOutcome,
   HandlerError,
+  OutageError,
   ProcessingTimeoutError,
 } from "./base/errors/errors.ts";
 export type { CallOptions } from "./base/options/call-options.ts";

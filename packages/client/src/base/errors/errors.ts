@@ -117,6 +117,23 @@ export class ProcessingTimeoutError extends Error {
   }
 }
 
+/**
+ * A handler throws this to wait for something that is down, such as its database. The record or job is tried
+ * again, for as long as it takes and without using an attempt, and the client warns with this error's message.
+ * It works in `run`, pipelines and queue workers. See docs/groups.md.
+ *
+ * ```ts
+ * if (error.code === "ECONNREFUSED") throw new OutageError("the database is down", { cause: error });
+ * ```
+ */
+export class OutageError extends Error {
+  static {
+    brandClass(OutageError, "OutageError");
+  }
+
+  override readonly name = "OutageError";
+}
+
 /** `run` or a pipeline could neither handle a record nor dead-letter it. The record is not committed. */
 export class HandlerError extends Error {
   static {

@@ -1,9 +1,11 @@
 // `work` with a handler: `concurrency` loops that each run one job or batch at a time and acknowledge it.
 
 import type { JobAction } from "@varve/api";
+import { OutageError } from "../../base/errors/errors.ts";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { accept, failureOf, Job } from "../../log/job-records/job.ts";
 import { acceptWith, keepsResult } from "../../log/job-records/job-values.ts";
+import { OutageWaits } from "../../log/run/outage-waits.ts";
 import type { JobHandler, QueueRun } from "../settings/work-options.ts";
 import { type BatchOutcomes, type BatchWork, callBatch } from "./batch-call.ts";
 import type { AckCallback, Batch, Lease } from "./lease.ts";
@@ -68,11 +70,13 @@ class HandlerLanes {
    * gave no `onError`.
    */
   readonly #warnOfFailedAck = this.#ackReporter(undefined);
+  readonly #outages: OutageWaits;
   readonly #ended = Promise.withResolvers<void>();
 
   constructor(worker: QueueWorker, handler: JobHandler | BatchWork) {
     this.#worker = worker;
     this.#handler = handler;
+    this.#outages = new OutageWaits(worker.context, "queue", worker.options.group);
     for (let at = 0; at < worker.limits.concurrency; at += 1) this.#start();
   }
 
@@ -210,13 +214,15 @@ class HandlerLanes {
     this.#finish(lease, job, hasResult && action === accept ? acceptWith(result) : action, nowMs);
   }
 
-  /** Fails the attempt of a job whose handler has thrown, and reports the error. */
+  /** Fails the attempt of a job whose handler has thrown, and reports the error. An outage only postpones the job. */
   #threw(lane: Lane, job: Job, thrown: unknown): void {
     if (lane.isStuck) return lane.release?.();
     const worker = this.#worker;
     const lease = leaseOf(job);
     // A handler often throws a bare AbortError, which hides why its signal aborted.
     const error = lease.hasTimedOut ? lease.signal.reason : thrown;
+    if (error instanceof OutageError)
+      return this.#finish(lease, job, { kind: "postpone", delayMs: this.#outages.report(error, job) });
     this.#finish(lease, job, releaseFor(error));
     if (!lease.isInterrupted && !lease.isRevoked) worker.warnings.handlerThrew();
     void report(worker, error, lease, job);

@@ -10,11 +10,13 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import type { Subscription } from "../group/group-options.ts";
 import type { Member } from "../group/member.ts";
 import { DeadLetterTopic } from "./dead-letter-topic.ts";
+import { OutageWaits } from "./outage-waits.ts";
 import type { FailureOptions } from "./run-options.ts";
 
 export class FailurePolicy {
   readonly deadLetters: DeadLetterTopic | undefined;
   readonly backoff: Backoff;
+  readonly outages: OutageWaits;
   readonly #options: FailureOptions;
   readonly #attempts: number;
   #hasWarned = false;
@@ -34,6 +36,7 @@ export class FailurePolicy {
     this.#options = options;
     this.#attempts = attempts;
     this.backoff = new Backoff(context.ports.entropy, backoffMs, Math.max(backoffMs, backoffMsMax));
+    this.outages = new OutageWaits(context, "group", group);
     this.deadLetters = deadLetter === undefined ? undefined : new DeadLetterTopic(context, deadLetter, group, topics);
   }
 

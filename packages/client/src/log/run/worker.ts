@@ -1,7 +1,7 @@
 // Handles one record at a time for `run`: attempts, their time limit, backoff and dead-lettering.
 
 import { anySignal, sleep } from "@varve/runtime";
-import { ProcessingTimeoutError } from "../../base/errors/errors.ts";
+import { OutageError, ProcessingTimeoutError } from "../../base/errors/errors.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { Member } from "../group/member.ts";
 import type { OwnedPartition } from "../group/owned-partition.ts";
@@ -61,7 +61,7 @@ export class Worker {
   async handle(record: ConsumerRecord, partition: OwnedPartition): Promise<boolean> {
     const { member, handler, policy } = this.#shared;
     const { clock } = member.context.ports;
-    for (let attempt = 1; ; attempt += 1) {
+    for (let attempt = 1; ; ) {
       while (clock.monotonicMs() >= member.yieldAtMs) await member.yield();
       if (partition.state !== "active") return false;
       const running: Running = { record, partition, context: new Attempt(attempt), timeout: undefined };
@@ -82,16 +82,25 @@ export class Worker {
       }
       // The abort probably caused the error. The next owner starts over with this record.
       if (partition.signal.aborted) return false;
+      if (error instanceof OutageError) {
+        await this.#backOff(policy.outages.report(error, record), partition);
+        continue;
+      }
       policy.report(member, error, record, attempt);
       if (partition.signal.aborted) return false;
       if (policy.nextStep(error, record, attempt) === "dead-letter") {
         await policy.deadLetters!.send(record, error, attempt);
         return true;
       }
-      await sleep(clock, policy.backoff.delayMs(attempt), anySignal([partition.signal, member.closing])).catch(
-        () => {},
-      );
+      await this.#backOff(policy.backoff.delayMs(attempt), partition);
+      attempt += 1;
     }
+  }
+
+  /** Resolves early if the member closes or gives up the partition. */
+  #backOff(delayMs: number, partition: OwnedPartition): Promise<void> {
+    const { context, closing } = this.#shared.member;
+    return sleep(context.ports.clock, delayMs, anySignal([partition.signal, closing])).catch(() => {});
   }
 
   /** Aborts the handler's signal if it is working on `partition`. */

@@ -1,7 +1,7 @@
 // Makes one attempt at a pipeline's record, and remembers failed attempts across transactions.
 
 import { isThenable, type MaybePromise } from "../../base/async/maybe-promise.ts";
-import { DeliveryError, HandlerError } from "../../base/errors/errors.ts";
+import { DeliveryError, HandlerError, OutageError } from "../../base/errors/errors.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { Member } from "../group/member.ts";
 import type { OwnedPartition } from "../group/owned-partition.ts";
@@ -127,14 +127,13 @@ export class PipelineAttempts {
     isClean: boolean,
     earlier: FailedRecord | undefined,
   ): void {
-    const attempts = (earlier?.attempts ?? 0) + 1;
-    this.#policy.report(this.#member, error, record, attempts);
-    // In force if `nextStep` throws.
-    this.afterAbort = "end";
-    const next = this.#policy.nextStep(error, record, attempts);
+    const attempt = (earlier?.attempts ?? 0) + 1;
+    const { attempts, next, delayMs } =
+      error instanceof OutageError
+        ? { attempts: attempt - 1, next: "retry" as const, delayMs: this.#policy.outages.report(error, record) }
+        : this.#useAttempt(record, error, attempt);
     this.afterAbort = isClean ? undefined : "rewind";
-    const retryAtMs =
-      this.#member.context.ports.clock.monotonicMs() + (next === "retry" ? this.#policy.backoff.delayMs(attempts) : 0);
+    const retryAtMs = this.#member.context.ports.clock.monotonicMs() + delayMs;
     const ofPartition = this.#failed.get(partition) ?? new Map<AttemptId, FailedRecord>();
     ofPartition.set(id, {
       attempts,
@@ -145,7 +144,20 @@ export class PipelineAttempts {
     });
     this.#failed.set(partition, ofPartition);
     if (!isClean)
-      throw new HandlerError(record, `attempt ${attempts} failed after part of its output or state was written`, error);
+      throw new HandlerError(record, `attempt ${attempt} failed after part of its output or state was written`, error);
+  }
+
+  /** @throws {HandlerError} if the pipeline must end. */
+  #useAttempt(
+    record: ConsumerRecord,
+    error: unknown,
+    attempts: number,
+  ): Pick<FailedRecord, "attempts" | "next"> & { readonly delayMs: number } {
+    this.#policy.report(this.#member, error, record, attempts);
+    // In force if `nextStep` throws.
+    this.afterAbort = "end";
+    const next = this.#policy.nextStep(error, record, attempts);
+    return { attempts, next, delayMs: next === "retry" ? this.#policy.backoff.delayMs(attempts) : 0 };
   }
 
   #deadLetter(record: ConsumerRecord, { error, attempts }: FailedRecord): void {

@@ -1,0 +1,58 @@
+// Paces and reports the handler calls that end with an `OutageError`.
+
+import { toFailure } from "@varve/model";
+import { withJitter } from "@varve/runtime";
+import type { OutageError } from "../../base/errors/errors.ts";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+
+const delayMsMin = 200;
+const delayMsMax = 10_000;
+/** The delay as a share of the outage so far, which is how much longer the work may stop than the outage lasts. */
+const delayShare = 0.25;
+/** An outage is over when no handler call has reported it for this long. */
+const outageGapMs = 30_000;
+const warningIntervalMs = 60_000;
+
+/** The outage that the handler of one `run`, pipeline or worker waits for. All of its records share it. */
+export class OutageWaits {
+  readonly #context: ClientContext;
+  readonly #kind: "group" | "queue";
+  readonly #group: string;
+  #sinceMs = 0;
+  #lastMs = Number.NEGATIVE_INFINITY;
+  #warnedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(context: ClientContext, kind: "group" | "queue", group: string) {
+    this.#context = context;
+    this.#kind = kind;
+    this.#group = group;
+  }
+
+  /**
+   * Notes a handler call that has met the outage. Warns at its start, and then every minute.
+   * @returns how long the record must wait for its next call, in whole milliseconds.
+   */
+  report(error: OutageError, record: ConsumerRecord): number {
+    const { clock, entropy } = this.#context.ports;
+    const nowMs = clock.monotonicMs();
+    const isNew = nowMs - this.#lastMs > outageGapMs;
+    if (isNew) this.#sinceMs = nowMs;
+    this.#lastMs = nowMs;
+    const waitedMs = Math.round(nowMs - this.#sinceMs);
+    if (isNew || nowMs - this.#warnedMs >= warningIntervalMs) {
+      this.#warnedMs = nowMs;
+      this.#warn(error, record, waitedMs);
+    }
+    return Math.ceil(withJitter(entropy, Math.min(delayMsMax, Math.max(delayMsMin, waitedMs * delayShare))));
+  }
+
+  #warn({ message, cause }: OutageError, { topic, partition, offset }: ConsumerRecord, waitedMs: number): void {
+    const group = this.#group;
+    const where = `${topic}-${partition} offset ${offset}`;
+    const soFar = waitedMs === 0 ? "" : ` (${Math.round(waitedMs / 1_000)} s so far)`;
+    const why = cause === undefined ? message : `${message}: ${toFailure(cause).message}`;
+    const fields = { event: "handler.waiting", group, topic, partition, offset, waitedMs };
+    this.#context.warn(`the handler of ${this.#kind} ${group} waits out an outage at ${where}${soFar}: ${why}`, fields);
+  }
+}
