@@ -17,7 +17,7 @@ export const expectedOutputs: Readonly<Record<string, Readonly<Record<string, Ou
   "packages/client/README.md": { "page.ts": { lines: [storedLine, "c42 9"] } },
   "packages/replay/README.md": { "page.ts": { lines: ["true"] } },
   "docs/compaction.md": { "page.ts": { lines: ["Map(1) { 'ada' => 'Paris' }"] } },
-  "docs/delivery.md": { "page.ts": { lines: [expect.stringMatching(/^charge 9 orders-\d+-0$/)] } },
+  "docs/delivery.md": { "page.ts": { lines: [expect.stringMatching(/^charge 9 [\w-]+:\d+:0:[0-9a-f]{8}$/)] } },
   "docs/getting-started.md": {
     "service.test.ts": {
       lines: expect.arrayContaining([expect.stringMatching(/^(✔|ok 1 -) a mail that fails is sent again/)]),
