@@ -62,12 +62,7 @@ test("an interrupted redrive resumes without losing a job, and leaves other grou
   expect(new Set(jobs.map((job) => `${job.partition}:${job.text().trim()}`))).toEqual(
     new Set(values.map((_, at) => `${at % 3}:${at}`)),
   );
-  expect(jobs[0]!.headers.map(({ key }) => key)).toEqual([
-    "trace",
-    "varve.queue.origin",
-    "varve.queue.group",
-    "varve.queue.scope",
-  ]);
+  expect(jobs[0]!.headers.map(({ key }) => key)).toEqual(["trace", "varve.queue.group", "varve.queue.scope"]);
 });
 
 test("a redrive ends although its jobs fail again, and writes to no topic that the queue does not read", async () => {
