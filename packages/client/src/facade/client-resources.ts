@@ -46,7 +46,7 @@ export class ClientResources {
     this.admin = new Admin(context);
     this.producers = new ClientProducers(context);
     this.order = new SendOrder(context);
-    this.raw = new RawClient(context);
+    this.raw = new RawClient(context, this.members);
     this.transactions = new Transactions(context, this.members);
     this.queues = new Queues(context, send);
   }

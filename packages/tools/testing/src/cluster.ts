@@ -340,7 +340,7 @@ class ClusterInProcess implements TestCluster {
       isVirtual: this.#options.clock === "virtual",
     };
     try {
-      await this.run(waitUntilDrained(varve, groups, options, time));
+      await this.run(waitUntilDrained(varve, groups, options, time, this.#clients));
     } finally {
       await varve.close();
     }

@@ -49,11 +49,13 @@ export function drained(varve: Varve, groups: string | readonly string[], option
   return waitUntilDrained(varve, groups, options, realTime);
 }
 
+/** @param clients those whose group members need not wait for their commit interval. */
 export async function waitUntilDrained(
   varve: Varve,
   groups: string | readonly string[],
   { timeoutMs = defaultTimeoutMs, ignoreDelayed = false }: DrainOptions,
   time: DrainTime,
+  clients: Iterable<Varve> = [varve],
 ): Promise<void> {
   const names = [groups].flat();
   if (names.length === 0 || names.some((name) => typeof name !== "string"))
@@ -64,6 +66,8 @@ export async function waitUntilDrained(
   let busySinceMs = time.now();
   let emptyAt: string | undefined;
   for (;;) {
+    // Virtual time skips the interval at no cost. Version 0.4.0 of the SDK lacks this call.
+    if (!time.isVirtual) for (const { raw } of clients) for (const name of names) raw.hurryCommits?.(name);
     const backlogs = await look(varve, names, ignoreDelayed, time, deadlineMs);
     const busy = backlogs.filter(({ left }) => left.length > 0);
     // One group may have passed work to another between their two readings, so an empty state must repeat.

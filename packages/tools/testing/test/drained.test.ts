@@ -29,6 +29,19 @@ test.each(["virtual", "real"] as const)("a group that feeds a queue drains with 
   await varve.close();
 });
 
+test("a group drains without waiting for its commit interval", async () => {
+  await using scene = await startWith({ clock: "real" }, "orders");
+  const { cluster, varve } = scene;
+  const billed: string[] = [];
+  const options = { group: "billing", from: "earliest", commitIntervalMs: 600_000 } as const;
+  void varve.run("orders", options, (record) => billed.push(record.text()));
+  await varve.send("orders", { value: "a" });
+  await cluster.drained("billing");
+  await varve.send("orders", { value: "b" });
+  await drained(varve, "billing");
+  expect(billed).toEqual(["a", "b"]);
+});
+
 test("a delayed job counts unless it is ignored, and virtual time skips to it", async () => {
   await using scene = await startWith({ clock: "virtual" }, "mail");
   const { cluster, varve } = scene;

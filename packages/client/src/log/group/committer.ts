@@ -57,6 +57,11 @@ export class Committer {
     return this.#waiting;
   }
 
+  /** Commits what is queued without waiting for the commit interval. */
+  hurry(): void {
+    if (this.#queued.size > 0 && !this.#session.signal.aborted) void this.flush();
+  }
+
   /** As `flush`, but throws if one of `partitions` was rejected. */
   async commit(partitions: readonly OwnedPartition[]): Promise<void> {
     const rejections = await this.flush();
