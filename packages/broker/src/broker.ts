@@ -361,6 +361,7 @@ export function createBroker(
     partition: (id) => partitions.get(id),
     backlogRejection: context.backlogRejection,
     groupsOn: queues.groupsOn,
+    queueRatesOf: queues.ratesOf,
     get image() {
       return metadata.image;
     },

@@ -45,6 +45,7 @@ import type { ClientRedirects } from "./metadata/client-redirects.ts";
 import type { ViewMonitor } from "./metadata/view-monitor.ts";
 import type { StartMirrors } from "./mirror/mirror-host.ts";
 import type { ProcessUsage } from "./observations/resource-monitor.ts";
+import type { QueueRates } from "./queues/monitoring/delivery-rates.ts";
 import type { ScheduleOptions } from "./schedules/context.ts";
 
 export interface BrokerOptions {
@@ -147,6 +148,8 @@ export interface Broker {
   backlogRejection(partition: Partition): Failure | undefined;
   /** The share groups that read the topic. Linearizable. @throws {ClusterError} COORDINATOR_NOT_AVAILABLE */
   groupsOn(topicId: TopicId, signal: AbortSignal): Promise<string[]>;
+  /** The recent deliveries per second of a queue that this broker coordinates. Empty if they are unknown. */
+  queueRatesOf(groupId: string, topicName: string): QueueRates;
   /** The applied metadata, and the index of its last entry. */
   readonly image: MetadataImage;
   readonly imageIndex: number;

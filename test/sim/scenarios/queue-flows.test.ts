@@ -57,7 +57,9 @@ test("a parent waits for a failed child beyond the retention of results, and fin
     children: [{ status: { state: "accepted" } }, { status: { state: "deadLettered" } }],
   });
   const { partitions } = await world.run(world.queue.describe());
-  expect(partitions[0]!.status!.problems).toMatchObject([{ kind: "failed-children" }]);
+  expect(partitions[0]!.status!.problems).toMatchObject([
+    { kind: "failed-children", what: 'in queue q, job "sum" at q-0 offset 0 waits for a child that has failed' },
+  ]);
   world.broken.clear();
   await world.run(flow.children[1]!.retry());
   expect(await world.run(flow.result())).toBe(3);

@@ -116,6 +116,10 @@ export interface Backlog {
   readonly groupId: string;
   readonly topicName: string;
   readonly size: number;
+  /** For a queue, its recent deliveries per second that were accepted. Undefined if unknown. */
+  readonly acceptedRate?: number | undefined;
+  /** The same for those that were released or rejected, or whose lock expired. */
+  readonly failedRate?: number | undefined;
 }
 
 export interface ProducerStateQuery {

@@ -3056,12 +3056,26 @@ export interface BacklogInput {
   groupId?: string | undefined;
   topicName?: string | undefined;
   size?: number | undefined;
+  /**
+   * For a queue, its recent deliveries per second that were accepted, and that failed. Absent if unknown.
+   */
+  acceptedRate?: (number | string) | undefined;
+  failedRate?: (number | string) | undefined;
+  _acceptedRate?: "acceptedRate" | undefined;
+  _failedRate?: "failedRate" | undefined;
 }
 
 export interface Backlog {
   groupId: string;
   topicName: string;
   size: number;
+  /**
+   * For a queue, its recent deliveries per second that were accepted, and that failed. Absent if unknown.
+   */
+  acceptedRate?: number | undefined;
+  failedRate?: number | undefined;
+  _acceptedRate?: "acceptedRate" | undefined;
+  _failedRate?: "failedRate" | undefined;
 }
 
 export interface BrokerSampleRequestInput {

@@ -20729,6 +20729,19 @@ this[ks[i]] = p[ks[i]];
 Backlog.prototype.groupId = "";
 Backlog.prototype.topicName = "";
 Backlog.prototype.size = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+Backlog.prototype.acceptedRate = null;
+Backlog.prototype.failedRate = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(Backlog.prototype, "_acceptedRate", {
+get: $util.oneOfGetter($oneOfFields = ["acceptedRate"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(Backlog.prototype, "_failedRate", {
+get: $util.oneOfGetter($oneOfFields = ["failedRate"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 Backlog.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -20742,6 +20755,10 @@ if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName"))
 w.uint32(18).string(m.topicName);
 if (m.size != null && Object.hasOwnProperty.call(m, "size"))
 w.uint32(24).int64(m.size);
+if (m.acceptedRate != null && Object.hasOwnProperty.call(m, "acceptedRate"))
+w.uint32(33).double(m.acceptedRate);
+if (m.failedRate != null && Object.hasOwnProperty.call(m, "failedRate"))
+w.uint32(41).double(m.failedRate);
 return w;
 };
 Backlog.decode = function decode(r, l, e, n) {
@@ -20767,6 +20784,14 @@ break;
 }
 case 3: {
 m.size = r.int64();
+break;
+}
+case 4: {
+m.acceptedRate = r.double();
+break;
+}
+case 5: {
+m.failedRate = r.double();
 break;
 }
 default:
@@ -20806,6 +20831,16 @@ else if (typeof m.size === "number")
 d.size = o.longs === String ? String(m.size) : m.size;
 else
 d.size = o.longs === String ? $util.Long.prototype.toString.call(m.size) : o.longs === Number ? new $util.LongBits(m.size.low >>> 0, m.size.high >>> 0).toNumber() : m.size;
+}
+if (m.acceptedRate != null && Object.hasOwnProperty.call(m, "acceptedRate")) {
+d.acceptedRate = o.json && !isFinite(m.acceptedRate) ? String(m.acceptedRate) : m.acceptedRate;
+if (o.oneofs)
+d._acceptedRate = "acceptedRate";
+}
+if (m.failedRate != null && Object.hasOwnProperty.call(m, "failedRate")) {
+d.failedRate = o.json && !isFinite(m.failedRate) ? String(m.failedRate) : m.failedRate;
+if (o.oneofs)
+d._failedRate = "failedRate";
 }
 return d;
 };

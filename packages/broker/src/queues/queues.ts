@@ -19,6 +19,7 @@ import { queuePeerApi } from "./api/queue-peer-api.ts";
 import { reportCoordinators } from "./capacity/coordinator-capacity.ts";
 import { LeaderCapacity } from "./capacity/leader-capacity.ts";
 import { recordCacheBytesMax, recordCacheBytesMin, taggedReadBytesMax } from "./limits.ts";
+import type { QueueRates } from "./monitoring/delivery-rates.ts";
 import { queueMetrics } from "./monitoring/queue-metrics.ts";
 import { QueueMonitor } from "./monitoring/queue-monitor.ts";
 import type { QueueContext } from "./queue-context.ts";
@@ -42,6 +43,7 @@ export interface Queues {
   /** See `BrokerContext.backlogRejection`. */
   rejectionOf(partition: Partition, batch?: Uint8Array): Failure | undefined;
   groupsOn(topicId: TopicId, signal: AbortSignal): Promise<string[]>;
+  ratesOf(groupId: string, topicName: string): QueueRates;
   start(metadata: AppliedMetadata): void;
   /**
    * Prepares this broker's queues for a shutdown. Stores all locks, and stops marking undelivered offsets
@@ -114,6 +116,7 @@ export function createQueues(
     peerApi,
     expiryGateOf,
     groupsOn: (topicId, within) => groupsOn(context, topicId, within),
+    ratesOf: (groupId, topicName) => monitor.ratesOf(groupId, topicName),
     start(metadata) {
       const help =
         "Unix time at which the next delayed job is due or a lock may expire, in the queues loaded here. 0 if there is none.";

@@ -109,3 +109,11 @@ test("at the limit, a group with lag replaces one that has had none, and no othe
   expect(lags(historyOf([{ 1: lagging(...crowd(0)) }, { 1: lagging(late) }]), "late")).toEqual([null, 4]);
   expect(lags(historyOf([{ 1: lagging(...crowd(1)) }, { 1: lagging(late) }]), "late")).toEqual([null, null]);
 });
+
+test("a queue's deliveries sum its topics, and are unknown while a broker reports none", () => {
+  const queues = (...queueDepths: Backlog[]) => ({ 1: sample(1, 0, { queueDepths }) });
+  const busy = (topic: string, acceptedRate: number) => ({ ...lag("mail", topic, 0), acceptedRate, failedRate: 0.1 });
+  const history = historyOf([queues(lag("mail", "a", 0)), queues(busy("a", 2.5), busy("b", 4)), { 1: undefined }]);
+  expect(history.deliveries("acceptedRate", "mail", () => true)).toEqual([null, 6.5, null]);
+  expect(history.deliveries("failedRate", "mail", (topic) => topic === "a")).toEqual([null, 0.1, null]);
+});

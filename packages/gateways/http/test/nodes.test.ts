@@ -68,6 +68,12 @@ test("every node has the history of the whole cluster's rates, a group's lag and
       return ["producedRecords", "acceptedJobs", "failedJobs"].filter((rate) => samples.some((one) => one[rate] > 0));
     };
     await expect.poll(ratesSeen, { ...patience, interval: 250 }).toHaveLength(3);
+    const queueRatesSeen = async () => {
+      await ratesSeen();
+      const { samples } = await history("queues/senders");
+      return ["acceptedJobs", "failedJobs"].filter((rate) => samples.some((one) => one[rate] > 0));
+    };
+    await expect.poll(queueRatesSeen, { ...patience, interval: 250 }).toHaveLength(2);
     await expect.poll(async () => (await history("groups/billing")).samples.at(-1).size, patience).toBe(5);
     await expect.poll(async () => (await history("queues/mailers")).samples.at(-1).size, patience).toBe(4);
     const { nowMs, samples } = await history("cluster");

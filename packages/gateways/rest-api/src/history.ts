@@ -32,3 +32,17 @@ export const backlogHistorySchema = object({
     "Oldest first, summed over the topics that the caller may see. Null if a part was unknown.",
   ),
 });
+
+export type QueueHistory = Static<typeof queueHistorySchema>;
+export const queueHistorySchema = object({
+  nowMs,
+  samples: array(
+    object({
+      timeMs: integer(),
+      size: nullable(integer()),
+      acceptedJobs: nullable(number("Per second.")),
+      failedJobs: nullable(number("Deliveries per second that were released or rejected, or whose lock expired.")),
+    }),
+    "Oldest first, summed over the topics that the caller may see. Null if a part was unknown.",
+  ),
+});

@@ -57,7 +57,10 @@ export function nodeFigures(
         failedJobs: tap.jobs("failed"),
         deadLetteredJobs: tap.jobs("dead-lettered", "dropped"),
         groupLags: largest(tap.backlogs("varve_group_lag")),
-        queueDepths: largest(tap.backlogs("varve_queue_depth")),
+        queueDepths: largest(tap.backlogs("varve_queue_depth")).map((queue) => ({
+          ...queue,
+          ...broker.queueRatesOf(queue.groupId, queue.topicName),
+        })),
       };
     },
   };

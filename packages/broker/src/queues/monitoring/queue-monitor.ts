@@ -10,6 +10,7 @@ import type { BoundsCache } from "../../group-lag/bounds-cache.ts";
 import type { LocalFinding } from "../../health/health-sources.ts";
 import { UnattendedQueues } from "../../health/unattended-queues.ts";
 import type { QueueContext } from "../queue-context.ts";
+import { DeliveryRates, type QueueRates } from "./delivery-rates.ts";
 import { overdueProblem } from "./queue-problems.ts";
 import { queueStatuses } from "./queue-statuses.ts";
 
@@ -21,6 +22,9 @@ interface TopicReport {
    */
   depth: number;
   oldestAgeMs: number;
+  /** The accepted and the failed deliveries so far. NaN if a partition is unknown. */
+  accepted: number;
+  failed: number;
   /** The problems that the topic's partitions report, keeping only the first of each kind. */
   readonly problems: QueueProblem[];
 }
@@ -75,6 +79,7 @@ export class QueueMonitor {
   readonly #shards: () => readonly QueueShard[];
   readonly #bounds: BoundsCache;
   readonly #unattended: UnattendedQueues;
+  readonly #rates: DeliveryRates;
   /** By group id, the latest depth, age and problems of each topic that the group reads. */
   #reports = new Map<string, readonly TopicReport[]>();
   /**
@@ -88,6 +93,7 @@ export class QueueMonitor {
     this.#shards = shards;
     this.#bounds = bounds;
     this.#unattended = new UnattendedQueues(context.broker);
+    this.#rates = new DeliveryRates(context.broker.clock.monotonicMs());
   }
 
   /** Registers the gauges and keeps the reports current. Rejects when the broker shuts down. */
@@ -138,6 +144,12 @@ export class QueueMonitor {
   problemsOf(groupId: string, topicNames: readonly string[]): QueueProblem[] {
     const reports = this.#reports.get(groupId)?.filter(({ labels }) => topicNames.includes(labels.topic)) ?? [];
     return reports.flatMap(({ problems }) => problems.filter(({ kind }) => workerKinds.includes(kind)));
+  }
+
+  /** The recent deliveries per second of a group that this broker coordinates, in one topic. */
+  ratesOf(groupId: string, topicName: string): QueueRates {
+    const report = this.#reports.get(groupId)?.find(({ labels }) => labels.topic === topicName);
+    return report === undefined ? {} : this.#rates.of(groupId, report);
   }
 
   /**
@@ -217,12 +229,14 @@ export class QueueMonitor {
       if (this.#partitionsOf(queue).every(isFinished)) next.set(queue.groupId, this.#reports.get(queue.groupId)!);
       else polled.push({ shard, queue });
     }
+    const before = new Map(polled.map(({ queue }) => [queue.groupId, this.#reports.get(queue.groupId) ?? []]));
     while (polled.length > 0) {
       await Promise.all(
         polled.splice(0, concurrentGroups).map(async (one) => next.set(one.queue.groupId, await this.#poll(one))),
       );
     }
     this.#reports = next;
+    this.#rates.endPass(broker.clock.monotonicMs(), before);
     this.#fingerprints = fingerprints;
     this.#unattended.endPass();
   }
@@ -257,17 +271,23 @@ export class QueueMonitor {
         labels: { group: queue.groupId, topic: topicName },
         depth: 0,
         oldestAgeMs: 0,
+        accepted: 0,
+        failed: 0,
         problems: [],
       };
       topics.set(topicName, report);
       if (status.kind === "ok") {
         report.depth += status.value.depth;
+        report.accepted += status.value.accepted;
+        report.failed += status.value.failedDeliveries;
         report.oldestAgeMs = Math.max(report.oldestAgeMs, status.value.oldestAgeMs);
         report.problems.push(
           ...status.value.problems.filter(({ kind }) => !report.problems.some((known) => known.kind === kind)),
         );
       } else if (status.failure.code !== "GROUP_ID_NOT_FOUND") {
         report.depth = Number.NaN;
+        report.accepted = Number.NaN;
+        report.failed = Number.NaN;
       }
     }
     return [...topics.values()];

@@ -22,6 +22,8 @@ export interface QueueCondition {
   readonly capacityProblem: QueueProblem | undefined;
   /** The name of a job for which no waiting worker has a handler. */
   readonly unhandledName?: string | undefined;
+  /** One of the parent jobs that wait for a failed child. */
+  readonly stalledParent?: { readonly offset: number; readonly name: string | undefined } | undefined;
   /** How long the same open transaction has been seen to hold back records. */
   readonly heldBackMs: number;
   /** Milliseconds until the queue's rate limit allows the next delivery; 0 if it does now. */
@@ -124,7 +126,9 @@ export function* queueProblems(context: QueueContext, condition: QueueCondition)
   }
 }
 
-function* ruleProblems({ place: { groupId }, jobs, unhandledName, now }: QueueCondition): Iterable<QueueProblem> {
+function* ruleProblems(condition: QueueCondition): Iterable<QueueProblem> {
+  const { place, jobs, unhandledName, stalledParent, now } = condition;
+  const { groupId, partition } = place;
   const paused = [...parsePausedKeys(jobs.settings["share.paused.keys"])].filter(([, untilMs]) => untilMs > now.wallMs);
   if (paused.length > 0)
     yield {
@@ -132,13 +136,17 @@ function* ruleProblems({ place: { groupId }, jobs, unhandledName, now }: QueueCo
       what: `queue ${groupId} has paused keys (${paused.length} now, such as ${JSON.stringify(paused[0]![0].slice(0, 100))})`,
       next: `${commandAdvice("queue resume", groupId, "--key KEY")} resumes one`,
     };
-  const [parent] = jobs.stalledParents;
-  if (parent !== undefined)
+  if (stalledParent !== undefined && jobs.stalledParents.has(stalledParent.offset)) {
+    const { name, offset } = stalledParent;
+    const job = `${name === undefined ? "the job" : `job ${JSON.stringify(name)}`} at ${partition.topicName}-${partition.id.partition} offset ${offset}`;
+    const others = jobs.stalledParents.size - 1;
+    const more = others === 0 ? "" : `, as ${others === 1 ? "does 1 other parent" : `do ${others} other parents`}`;
     yield {
       kind: "failed-children",
-      what: `parents in queue ${groupId} wait for children that have failed (${jobs.stalledParents.size} now, one of them at offset ${parent})`,
+      what: `in queue ${groupId}, ${job} waits for a child that has failed${more}`,
       next: `${commandAdvice("queue redrive", groupId)} runs the children again; cancel a parent whose child you discard`,
     };
+  }
   if (unhandledName !== undefined)
     yield {
       kind: "no-handler",

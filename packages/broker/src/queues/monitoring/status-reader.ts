@@ -72,6 +72,8 @@ export class StatusReader {
       await turn(this.#context.broker.clock);
     }
     const unhandledName = this.#queue.waiters.size > 0 ? await this.#unhandledName(this.#queue.advance()) : undefined;
+    const [offset] = this.#queue.jobs.stalledParents;
+    const stalledParent = offset === undefined ? undefined : { offset, name: await this.#nameOf(offset) };
     const now = this.#queue.advance();
     // The monitor asks for the status of every queue that has unread records.
     this.#backlogReader.start();
@@ -92,6 +94,7 @@ export class StatusReader {
       readFailure: source.readFailure,
       capacityProblem: this.#queue.capacity.problem,
       unhandledName,
+      stalledParent,
       heldBackMs,
       throttledMs: throttle.waitMs(now),
       sinceSuspectMs: now.monotonicMs - suspectMs,
@@ -104,14 +107,20 @@ export class StatusReader {
   /** The name of the first ready job, if it has long been due while workers wait that have no handler for it. */
   async #unhandledName(now: Instant): Promise<string | undefined> {
     const queue = this.#queue;
-    const { jobs, source, waiters } = queue;
+    const { jobs, waiters } = queue;
     if (jobs.settings["share.policy"] === "workers" || queue.isSuspended) return undefined;
     if ([...waiters.values()].some((selection) => selection.view === undefined || queue.hasWork(selection)))
       return undefined;
     const job = jobs.next(now);
     if (job === undefined || now.wallMs - job.dueMs < unhandledMsMin) return undefined;
-    if (source.cachedRun(job.offset) === undefined) await (async () => source.fetch(job.offset))().catch(failureOf);
-    const name = source.cached(job.offset)?.headers.findLast(({ key }) => key === workerHeaders.name)?.value;
+    return this.#nameOf(job.offset);
+  }
+
+  /** Undefined for a job without a name, or whose record cannot be read. */
+  async #nameOf(offset: number): Promise<string | undefined> {
+    const { source } = this.#queue;
+    if (source.cachedRun(offset) === undefined) await (async () => source.fetch(offset))().catch(failureOf);
+    const name = source.cached(offset)?.headers.findLast(({ key }) => key === workerHeaders.name)?.value;
     return name ? comparedTextOf(name.subarray(0, quotedBytesMax)) : undefined;
   }
 

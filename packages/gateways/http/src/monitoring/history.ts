@@ -9,12 +9,15 @@ import { historyBacklogsMax, historySamplesMax } from "./limits.ts";
 /** Has every live broker. One that did not respond is undefined. */
 export type Reading = ReadonlyMap<NodeId, BrokerSample | undefined>;
 export type BacklogKind = "groupLags" | "queueDepths";
+type DeliveryRate = "acceptedRate" | "failedRate";
 
-interface Series extends Omit<Backlog, "size"> {
+interface Series extends Pick<Backlog, "groupId" | "topicName"> {
   readonly kind: BacklogKind;
   /** A ring, by the sample's number. NaN where unknown. */
   readonly sizes: Float64Array;
-  /** The numbers of the first and last samples that had it, and of the last in which it was not 0. */
+  /** For a queue, rings of its deliveries per second. */
+  readonly rates: Readonly<Record<DeliveryRate, Float32Array>> | undefined;
+  /** The numbers of the first and last samples that had it, and of the last in which a figure was not 0. */
   readonly first: number;
   last: number;
   lastNonZero: number;
@@ -49,14 +52,34 @@ export class History {
     groupId: string,
     isVisible: (topicName: string) => boolean,
   ): readonly { readonly atMs: number; readonly size: number | null }[] {
+    const sizes = this.#sums(kind, groupId, isVisible, (series) => series.sizes);
+    return this.#samples.map(({ atMs }, at) => ({ atMs, size: sizes[at] ?? null }));
+  }
+
+  /** A queue's deliveries per second for each sample, summed as in `backlog`. */
+  deliveries(
+    rate: DeliveryRate,
+    groupId: string,
+    isVisible: (topicName: string) => boolean,
+  ): readonly (number | null)[] {
+    const sums = this.#sums("queueDepths", groupId, isVisible, (series) => series.rates![rate]);
+    return sums.map((sum) => sum && Math.round(sum * 100) / 100);
+  }
+
+  #sums(
+    kind: BacklogKind,
+    groupId: string,
+    isVisible: (topicName: string) => boolean,
+    ringOf: (series: Series) => ArrayLike<number>,
+  ): readonly (number | null)[] {
     const parts = [...this.#series.values()].filter(
       (series) => series.kind === kind && series.groupId === groupId && isVisible(series.topicName),
     );
-    return this.#samples.map(({ atMs }, at) => {
+    return this.#samples.map((_, at) => {
       const number = this.#count - this.#samples.length + at;
       const due = parts.filter(({ first, last }) => first <= number && number <= last + missingSamplesMax);
-      const size = due.reduce((sum, { sizes }) => sum + sizes[number % historySamplesMax]!, 0);
-      return { atMs, size: due.length === 0 || Number.isNaN(size) ? null : size };
+      const total = due.reduce((sum, series) => sum + ringOf(series)[number % historySamplesMax]!, 0);
+      return due.length === 0 || Number.isNaN(total) ? null : total;
     });
   }
 
@@ -66,26 +89,33 @@ export class History {
     /** These give way to a series that has something to show. */
     const flat: string[] = [];
     for (const [key, series] of this.#series) {
-      series.sizes[slot] = Number.NaN;
+      for (const ring of [series.sizes, ...Object.values(series.rates ?? {})]) ring[slot] = Number.NaN;
       if (series.last <= expired) this.#series.delete(key);
       else if (series.lastNonZero <= expired) flat.push(key);
     }
     for (const sample of reading.values()) {
       for (const kind of ["groupLags", "queueDepths"] as const) {
-        for (const { groupId, topicName, size } of sample?.[kind] ?? []) {
+        for (const backlog of sample?.[kind] ?? []) {
+          const { groupId, topicName, size, acceptedRate = 0, failedRate = 0 } = backlog;
+          const isFlat = size + acceptedRate + failedRate === 0;
           // Topic names contain no space, so keys are unambiguous.
           const key = `${kind} ${topicName} ${groupId}`;
           let series = this.#series.get(key);
           if (series === undefined) {
-            if (!this.#makeSpace(size > 0 ? flat : [], expired)) continue;
+            if (!this.#makeSpace(isFlat ? [] : flat, expired)) continue;
             const sizes = new Float64Array(historySamplesMax).fill(Number.NaN);
-            series = { kind, groupId, topicName, sizes, first: number, last: number, lastNonZero: expired };
+            const rates = kind === "queueDepths" ? { acceptedRate: rateRing(), failedRate: rateRing() } : undefined;
+            series = { kind, groupId, topicName, sizes, rates, first: number, last: number, lastNonZero: expired };
             this.#series.set(key, series);
           }
           // After a failover, the old and the new coordinator may both report it.
           series.sizes[slot] = Math.max(series.sizes[slot] || 0, size);
+          if (series.rates !== undefined && backlog.acceptedRate !== undefined) {
+            series.rates.acceptedRate[slot] = acceptedRate;
+            series.rates.failedRate[slot] = failedRate;
+          }
           series.last = number;
-          if (size > 0) series.lastNonZero = number;
+          if (!isFlat) series.lastNonZero = number;
         }
       }
     }
@@ -98,6 +128,10 @@ export class History {
     }
     return this.#series.size < historyBacklogsMax;
   }
+}
+
+function rateRing(): Float32Array {
+  return new Float32Array(historySamplesMax).fill(Number.NaN);
 }
 
 /** Known only if the same processes responded both times, so that no counter was reset and none is missing. */

@@ -1,7 +1,14 @@
-// Serves the last hour of the cluster's rates, of a group's lag and of a queue's depth.
+// Serves the last hour of the cluster's rates, of a group's lag and of a queue's depth and deliveries.
 
 import { clusterResource } from "@varve/model";
-import { backlogHistorySchema, groupParams, queueParams, rateHistorySchema, responses } from "@varve/rest-api";
+import {
+  backlogHistorySchema,
+  groupParams,
+  queueHistorySchema,
+  queueParams,
+  rateHistorySchema,
+  responses,
+} from "@varve/rest-api";
 import type { Caller } from "../access/caller.ts";
 import { requirePermission } from "../admin/permissions.ts";
 import type { App, AppContext } from "../context.ts";
@@ -24,8 +31,21 @@ export function historyRoutes(app: App, context: AppContext): void {
 
   function backlogOf(caller: Caller, kind: BacklogKind, groupId: string) {
     requirePermission(caller, "describe", { type: "group", name: groupId });
-    const isVisible = (name: string) => caller.permissions.allows("describe", { type: "topic", name });
-    return dated(history.backlog(kind, groupId, isVisible), ({ size }) => ({ size }));
+    return dated(history.backlog(kind, groupId, visibleTo(caller)), ({ size }) => ({ size }));
+  }
+
+  function queueHistoryOf(caller: Caller, groupId: string) {
+    const { nowMs, samples } = backlogOf(caller, "queueDepths", groupId);
+    const accepted = history.deliveries("acceptedRate", groupId, visibleTo(caller));
+    const failed = history.deliveries("failedRate", groupId, visibleTo(caller));
+    return {
+      nowMs,
+      samples: samples.map((one, at) => ({
+        ...one,
+        acceptedJobs: accepted[at] ?? null,
+        failedJobs: failed[at] ?? null,
+      })),
+    };
   }
 
   app.get(
@@ -63,12 +83,16 @@ export function historyRoutes(app: App, context: AppContext): void {
     {
       schema: {
         operationId: "getQueueHistory",
-        summary: "Get the last hour of a queue's depth",
+        summary: "Get the last hour of a queue's depth and deliveries",
         tags: ["queues"],
         params: queueParams,
-        response: responses({ 200: backlogHistorySchema }),
+        response: responses({ 200: queueHistorySchema }),
       },
     },
-    async ({ caller, params }) => backlogOf(caller, "queueDepths", params.queue),
+    async ({ caller, params }) => queueHistoryOf(caller, params.queue),
   );
+}
+
+function visibleTo(caller: Caller): (topicName: string) => boolean {
+  return (name) => caller.permissions.allows("describe", { type: "topic", name });
 }

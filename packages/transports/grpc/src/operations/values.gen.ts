@@ -11039,17 +11039,23 @@ export type Backlog = {
   readonly groupId: string;
   readonly topicName: string;
   readonly size: number;
+  readonly acceptedRate: number | undefined;
+  readonly failedRate: number | undefined;
 };
 export type BacklogInput = {
   readonly groupId?: string | undefined;
   readonly topicName?: string | undefined;
   readonly size?: number | undefined;
+  readonly acceptedRate?: number | undefined;
+  readonly failedRate?: number | undefined;
 };
 export function toBacklog(message: contract.Backlog, _bounds: Bounds): Backlog {
 return {
   groupId: message.groupId,
   topicName: message.topicName,
   size: toSafeInteger(message.size, "size"),
+  acceptedRate: message.acceptedRate != null ? message.acceptedRate : undefined,
+  failedRate: message.failedRate != null ? message.failedRate : undefined,
 };
 }
 export function fromBacklog(value: BacklogInput): contract.BacklogInput {
@@ -11057,6 +11063,8 @@ return {
   groupId: value.groupId,
   topicName: value.topicName,
   size: value.size,
+  acceptedRate: value.acceptedRate,
+  failedRate: value.failedRate,
 };
 }
 

@@ -1,6 +1,6 @@
 // Loads the samples that the node remembers, in the form that a chart takes.
 
-import type { BacklogHistory } from "@varve/rest-api";
+import type { BacklogHistory, QueueHistory } from "@varve/rest-api";
 import { useMemo } from "preact/hooks";
 import { useResource } from "./use-resource.ts";
 
@@ -20,7 +20,16 @@ export function useChartHistory<Sample extends { readonly timeMs: number }>(
   }, [history]);
 }
 
-/** @param path of a group or queue. A failure only leaves the chart without its past. */
+/** @param path of a group. A failure only leaves the chart without its past. */
 export function useBacklogHistory(path: string) {
   return useChartHistory(useResource<BacklogHistory>(`${path}/history`).data, ({ size }) => [size]);
+}
+
+/** As `useBacklogHistory`, for the two charts of a queue. */
+export function useQueueHistory(path: string) {
+  const { data } = useResource<QueueHistory>(`${path}/history`);
+  return {
+    depth: useChartHistory(data, ({ size }) => [size]),
+    deliveries: useChartHistory(data, ({ acceptedJobs, failedJobs }) => [acceptedJobs, failedJobs]),
+  };
 }

@@ -2,8 +2,9 @@
 
 import type { Queue } from "@varve/rest-api";
 import { url } from "../api/url.ts";
-import { useBacklogHistory } from "../api/use-history.ts";
+import { useQueueHistory } from "../api/use-history.ts";
 import { compact, count, duration, rate } from "../text/format.ts";
+import { withNames } from "../text/member-name.ts";
 import { Chart } from "../ui/chart.tsx";
 import { Badge, Card, Figures, TopicLinks } from "../ui/page.tsx";
 import { Prose } from "../ui/prose.tsx";
@@ -21,7 +22,7 @@ const chartSpanMs = 10_000;
 export function QueueStatus({ queue }: { queue: Queue }) {
   const { depth, locked, delayed, oldestAgeMs, accepted, failed, problems, partitions, members } = queue;
   const [acceptedRate, failedRate] = [useRate(accepted, queue), useRate(failed, queue)];
-  const history = useBacklogHistory(url`/queues/${queue.groupId}`);
+  const history = useQueueHistory(url`/queues/${queue.groupId}`);
   const recentRates = [useRate(accepted, queue, chartSpanMs), useRate(failed, queue, chartSpanMs)];
   return (
     <>
@@ -48,7 +49,7 @@ export function QueueStatus({ queue }: { queue: Queue }) {
           <Chart
             labels={["Depth", "Delayed", "Running"]}
             values={[depth, delayed, locked]}
-            history={history}
+            history={history.depth}
             sampleKey={queue}
             format={compact}
           />
@@ -58,6 +59,7 @@ export function QueueStatus({ queue }: { queue: Queue }) {
             labels={["Accepted", "Failed or lock expired"]}
             colors={["good", "bad"]}
             values={recentRates}
+            history={history.deliveries}
             sampleKey={queue}
             format={compact}
           />
@@ -74,7 +76,7 @@ export function QueueStatus({ queue }: { queue: Queue }) {
         />
       </Card>
       <Card title="Workers">
-        <Table columns={workerColumns} rows={members} empty={<Empty title="No workers" />} />
+        <Table columns={workerColumns} rows={withNames(members)} empty={<Empty title="No workers" />} />
       </Card>
     </>
   );

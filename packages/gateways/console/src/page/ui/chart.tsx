@@ -25,6 +25,8 @@ const height = 168;
 const windowSeconds = { min: 30, max: 3_600 };
 /** A longer time between samples, as in a hidden tab, breaks the line. */
 const gapSeconds = 45;
+/** Seconds between time labels. No step is over twice the one before, so even a narrow chart has several labels. */
+const timeSteps = [1, 2, 3, 5, 10, 15, 30, 60, 120, 180, 300, 600, 900, 1_800];
 /** These work on both the light and the dark background. */
 const lineColors = { good: "#14a394", info: "#7c83f2", warn: "#d9922b", bad: "#e5645c" };
 const frameColors = { axis: "#858e99", grid: "#858e9926" };
@@ -129,7 +131,7 @@ function optionsOf(
       y: { range: (_, __, max) => [0, Math.max(4, max * 1.15)] },
     },
     axes: [
-      { ...axis, size: 26, space: 90, grid: { show: false }, values: (_, ticks) => ticks.map(clock) },
+      { ...axis, size: 26, space: 70, incrs: timeSteps, grid: { show: false }, values: (_, ticks) => ticks.map(clock) },
       {
         ...axis,
         size: 68,

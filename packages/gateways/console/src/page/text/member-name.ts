@@ -1,0 +1,28 @@
+// Names the members of a group or the workers of a queue so that no two look alike.
+
+interface Member {
+  readonly memberId: string;
+  readonly clientId: string;
+}
+
+const suffixLength = 6;
+
+/**
+ * By member id, its client id. Members often share one, such as the SDK's default. Those get the end of their
+ * member id too, since a Kafka client's member id starts with its client id.
+ */
+export function memberNames(members: readonly Member[]): ReadonlyMap<string, string> {
+  const byClient = Map.groupBy(members, ({ clientId }) => clientId);
+  return new Map(
+    members.map(({ memberId, clientId }) => {
+      const isDistinct = clientId !== "" && byClient.get(clientId)!.length === 1;
+      return [memberId, isDistinct ? clientId : `${clientId || "member"}-${memberId.slice(-suffixLength)}`];
+    }),
+  );
+}
+
+/** Copies of the members, with their names as `clientId`. */
+export function withNames<Row extends Member>(members: readonly Row[]): readonly Row[] {
+  const names = memberNames(members);
+  return members.map((member) => ({ ...member, clientId: names.get(member.memberId)! }));
+}
