@@ -247,3 +247,31 @@ test("partition commands cover the offsets topic, which topic ls hides", async (
   expect((await cli("topic ls")).out).not.toContain("__consumer_offsets");
   expect((await cli("partition ls")).out).toContain("__consumer_offsets");
 });
+
+test("health and desc count a group's own dead letters in a shared topic, until they are settled", async () => {
+  await createTopic("refunds", 3);
+  const options = { from: "earliest", until: "end", deadLetter: "refunds.dlq", retry: { attempts: 1 } } as const;
+  for (const [group, failing] of [
+    ["payer", 2],
+    ["notifier", 1],
+  ] as const) {
+    await client.run("refunds", { ...options, group, onError() {} }, ({ offset }) => {
+      if (offset < failing) throw new Error("the bank is closed");
+    });
+  }
+  const warnings = async () => (await cli("cluster health")).out.match(/group \w+ has .* dead letters? in \S+/g);
+  expect(await warnings()).toEqual([
+    "group payer has 2 dead letters in refunds.dlq",
+    "group notifier has 1 dead letter in refunds.dlq",
+  ]);
+  expect((await cli("group desc payer")).out).toContain("2 dead letters in refunds.dlq: `varve queue errors payer");
+  expect(await cli("queue discard payer --all --yes")).toMatchObject({ code: 0 });
+  expect(JSON.parse((await cli("group desc payer --format json")).out).deadLetters).toEqual({
+    topic: "refunds.dlq",
+    count: 0,
+    isExact: true,
+  });
+  await client.admin.deleteTopic("refunds.dlq");
+  expect(await warnings()).toBeNull();
+  expect((await cli("group desc notifier")).out).toContain("an unknown number of dead letters in refunds.dlq");
+});

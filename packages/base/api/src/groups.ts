@@ -101,6 +101,11 @@ export interface GroupHeartbeatRequest {
   readonly reason: string | undefined;
   /** The restores that a pipeline's member is running. The coordinator shows them until the next heartbeat. */
   readonly restores?: readonly PartitionRestore[] | undefined;
+  /**
+   * Where the member writes dead letters. The group stores it if the member is joining, or if it has
+   * none yet. Ignored below feature level 8.
+   */
+  readonly deadLetterTopic?: string | undefined;
 }
 
 export interface GroupHeartbeatResponse {
@@ -179,6 +184,11 @@ export interface GroupSummary {
    * describe the changelog.
    */
   readonly pipeline?: PipelineSummary | undefined;
+  /**
+   * The `deadLetter` topic of the group's `run` or pipeline. Absent without one, below feature level 8, and
+   * if the caller may not describe the topic.
+   */
+  readonly deadLetterTopic?: string | undefined;
 }
 
 export interface GroupPage {
@@ -247,6 +257,11 @@ export interface GroupDescription {
    * describe the changelog.
    */
   readonly pipeline?: PipelineStatus | undefined;
+  /**
+   * The `deadLetter` topic of the group's `run` or pipeline. Absent without one, below feature level 8, and
+   * if the caller may not describe the topic.
+   */
+  readonly deadLetterTopic?: string | undefined;
 }
 
 /**

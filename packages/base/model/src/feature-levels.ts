@@ -169,6 +169,8 @@ export const featureLevels = {
   restoreOrigins: 8,
   /** Brokers exchange memory reports with all nodes, and not only with their successors. */
   memoryRounds: 8,
+  /** A consumer group stores the name of its dead-letter topic. */
+  groupDeadLetters: 8,
 } as const;
 
 /** The run-time settings that a node does not know below a level. */

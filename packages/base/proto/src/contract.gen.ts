@@ -7206,8 +7206,13 @@ export interface DescribeGroupResponseInput {
    * Set for a pipeline with state.
    */
   pipeline?: PipelineStatusInput | null | undefined;
+  /**
+   * Set if a member has named one.
+   */
+  deadLetterTopic?: string | undefined;
   _classicProtocolType?: "classicProtocolType" | undefined;
   _writeProblem?: "writeProblem" | undefined;
+  _deadLetterTopic?: "deadLetterTopic" | undefined;
 }
 
 export interface DescribeGroupResponse {
@@ -7232,8 +7237,13 @@ export interface DescribeGroupResponse {
    * Set for a pipeline with state.
    */
   pipeline: PipelineStatus | null;
+  /**
+   * Set if a member has named one.
+   */
+  deadLetterTopic?: string | undefined;
   _classicProtocolType?: "classicProtocolType" | undefined;
   _writeProblem?: "writeProblem" | undefined;
+  _deadLetterTopic?: "deadLetterTopic" | undefined;
 }
 
 export interface ExportGroupRequestInput {
@@ -7371,6 +7381,11 @@ export interface GroupSummaryInput {
    * Set for a pipeline with state.
    */
   pipeline?: PipelineSummaryInput | null | undefined;
+  /**
+   * Set if a member has named one.
+   */
+  deadLetterTopic?: string | undefined;
+  _deadLetterTopic?: "deadLetterTopic" | undefined;
 }
 
 export interface GroupSummary {
@@ -7384,6 +7399,11 @@ export interface GroupSummary {
    * Set for a pipeline with state.
    */
   pipeline: PipelineSummary | null;
+  /**
+   * Set if a member has named one.
+   */
+  deadLetterTopic?: string | undefined;
+  _deadLetterTopic?: "deadLetterTopic" | undefined;
 }
 
 export interface KnownTopicInput {
@@ -7512,7 +7532,12 @@ export interface MemberHeartbeatInput {
    * The restores that a pipeline's member is running. They are shown until its next heartbeat.
    */
   restores?: readonly PartitionRestoreInput[] | undefined;
+  /**
+   * Where the member writes dead letters. From feature level 8, the group keeps that of the latest member to join.
+   */
+  deadLetterTopic?: string | undefined;
   _reason?: "reason" | undefined;
+  _deadLetterTopic?: "deadLetterTopic" | undefined;
 }
 
 export interface MemberHeartbeat {
@@ -7553,7 +7578,12 @@ export interface MemberHeartbeat {
    * The restores that a pipeline's member is running. They are shown until its next heartbeat.
    */
   restores: readonly PartitionRestore[];
+  /**
+   * Where the member writes dead letters. From feature level 8, the group keeps that of the latest member to join.
+   */
+  deadLetterTopic?: string | undefined;
   _reason?: "reason" | undefined;
+  _deadLetterTopic?: "deadLetterTopic" | undefined;
 }
 
 export interface MemberHeartbeatResultInput {

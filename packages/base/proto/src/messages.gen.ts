@@ -25674,10 +25674,16 @@ MemberHeartbeat.prototype.owned = null;
 MemberHeartbeat.prototype.waitMs = 0;
 MemberHeartbeat.prototype.reason = null;
 MemberHeartbeat.prototype.restores = $util.emptyArray;
+MemberHeartbeat.prototype.deadLetterTopic = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(MemberHeartbeat.prototype, "_reason", {
 get: $util.oneOfGetter($oneOfFields = ["reason"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(MemberHeartbeat.prototype, "_deadLetterTopic", {
+get: $util.oneOfGetter($oneOfFields = ["deadLetterTopic"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 MemberHeartbeat.encode = function encode(m, w, q) {
@@ -25709,6 +25715,8 @@ if (m.restores != null && m.restores.length) {
 for (var i = 0; i < m.restores.length; ++i)
 $root.varve.v1.PartitionRestore.encode(m.restores[i], w.uint32(82).fork(), q + 1).ldelim();
 }
+if (m.deadLetterTopic != null && Object.hasOwnProperty.call(m, "deadLetterTopic"))
+w.uint32(90).string(m.deadLetterTopic);
 return w;
 };
 MemberHeartbeat.decode = function decode(r, l, e, n) {
@@ -25764,6 +25772,10 @@ case 10: {
 if (!(m.restores && m.restores.length))
 m.restores = [];
 m.restores.push($root.varve.v1.PartitionRestore.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 11: {
+m.deadLetterTopic = r.string();
 break;
 }
 default:
@@ -25837,6 +25849,11 @@ d.restores = [];
 for (var j = 0; j < m.restores.length; ++j) {
 d.restores[j] = $root.varve.v1.PartitionRestore.toObject(m.restores[j], o, q + 1);
 }
+}
+if (m.deadLetterTopic != null && Object.hasOwnProperty.call(m, "deadLetterTopic")) {
+d.deadLetterTopic = m.deadLetterTopic;
+if (o.oneofs)
+d._deadLetterTopic = "deadLetterTopic";
 }
 return d;
 };
@@ -27634,6 +27651,13 @@ GroupSummary.prototype.groupId = "";
 GroupSummary.prototype.state = "";
 GroupSummary.prototype.memberCount = 0;
 GroupSummary.prototype.pipeline = null;
+GroupSummary.prototype.deadLetterTopic = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(GroupSummary.prototype, "_deadLetterTopic", {
+get: $util.oneOfGetter($oneOfFields = ["deadLetterTopic"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 GroupSummary.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -27649,6 +27673,8 @@ if (m.memberCount != null && Object.hasOwnProperty.call(m, "memberCount"))
 w.uint32(24).int32(m.memberCount);
 if (m.pipeline != null && Object.hasOwnProperty.call(m, "pipeline"))
 $root.varve.v1.PipelineSummary.encode(m.pipeline, w.uint32(34).fork(), q + 1).ldelim();
+if (m.deadLetterTopic != null && Object.hasOwnProperty.call(m, "deadLetterTopic"))
+w.uint32(42).string(m.deadLetterTopic);
 return w;
 };
 GroupSummary.decode = function decode(r, l, e, n) {
@@ -27678,6 +27704,10 @@ break;
 }
 case 4: {
 m.pipeline = $root.varve.v1.PipelineSummary.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 5: {
+m.deadLetterTopic = r.string();
 break;
 }
 default:
@@ -27712,6 +27742,11 @@ d.memberCount = m.memberCount;
 }
 if (m.pipeline != null && Object.hasOwnProperty.call(m, "pipeline")) {
 d.pipeline = $root.varve.v1.PipelineSummary.toObject(m.pipeline, o, q + 1);
+}
+if (m.deadLetterTopic != null && Object.hasOwnProperty.call(m, "deadLetterTopic")) {
+d.deadLetterTopic = m.deadLetterTopic;
+if (o.oneofs)
+d._deadLetterTopic = "deadLetterTopic";
 }
 return d;
 };
@@ -27796,6 +27831,7 @@ DescribeGroupResponse.prototype.rebalances = $util.emptyArray;
 DescribeGroupResponse.prototype.classicProtocolType = null;
 DescribeGroupResponse.prototype.writeProblem = null;
 DescribeGroupResponse.prototype.pipeline = null;
+DescribeGroupResponse.prototype.deadLetterTopic = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(DescribeGroupResponse.prototype, "_classicProtocolType", {
@@ -27805,6 +27841,11 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(DescribeGroupResponse.prototype, "_writeProblem", {
 get: $util.oneOfGetter($oneOfFields = ["writeProblem"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(DescribeGroupResponse.prototype, "_deadLetterTopic", {
+get: $util.oneOfGetter($oneOfFields = ["deadLetterTopic"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 DescribeGroupResponse.encode = function encode(m, w, q) {
@@ -27836,6 +27877,8 @@ if (m.writeProblem != null && Object.hasOwnProperty.call(m, "writeProblem"))
 w.uint32(66).string(m.writeProblem);
 if (m.pipeline != null && Object.hasOwnProperty.call(m, "pipeline"))
 $root.varve.v1.PipelineStatus.encode(m.pipeline, w.uint32(74).fork(), q + 1).ldelim();
+if (m.deadLetterTopic != null && Object.hasOwnProperty.call(m, "deadLetterTopic"))
+w.uint32(82).string(m.deadLetterTopic);
 return w;
 };
 DescribeGroupResponse.decode = function decode(r, l, e, n) {
@@ -27889,6 +27932,10 @@ break;
 }
 case 9: {
 m.pipeline = $root.varve.v1.PipelineStatus.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 10: {
+m.deadLetterTopic = r.string();
 break;
 }
 default:
@@ -27953,6 +28000,11 @@ d._writeProblem = "writeProblem";
 }
 if (m.pipeline != null && Object.hasOwnProperty.call(m, "pipeline")) {
 d.pipeline = $root.varve.v1.PipelineStatus.toObject(m.pipeline, o, q + 1);
+}
+if (m.deadLetterTopic != null && Object.hasOwnProperty.call(m, "deadLetterTopic")) {
+d.deadLetterTopic = m.deadLetterTopic;
+if (o.oneofs)
+d._deadLetterTopic = "deadLetterTopic";
 }
 return d;
 };

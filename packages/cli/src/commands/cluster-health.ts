@@ -10,16 +10,18 @@ import { resolveTarget } from "../cluster/target.ts";
 import type { healthFlags } from "../definition/cluster-flags.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import { deadLetterFindings } from "../group/dead-letters.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 
 type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof healthFlags;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { flags, output, signal } = invocation;
-  const health = await withCluster(invocation, ({ admin }) => {
+  const health = await withCluster(invocation, async (varve) => {
     const isDone = (seen: ClusterHealth) => !flags.wait || healthProblems(seen).length === 0;
-    const check = async () => withAddresses(await admin.describeHealth({ signal }), invocation);
-    return pollUntil(invocation, check, isDone, { timeoutMs: flags.timeout, signal });
+    const check = async () => withAddresses(await varve.admin.describeHealth({ signal }), invocation);
+    const last = await pollUntil(invocation, check, isDone, { timeoutMs: flags.timeout, signal });
+    return { ...last, findings: [...(last.findings ?? []), ...(await deadLetterFindings(varve, last, signal))] };
   });
   const problems = healthProblems(health);
   const warnings = healthWarnings(health);

@@ -1,21 +1,26 @@
-// `varve group desc`: shows a group's members, their partitions and its committed offsets.
+// `varve group desc`: shows a group's members, their partitions, its committed offsets and its dead letters.
 
 import { assignmentText } from "@varve/client/tooling";
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
+import { lettersAdvice, lettersOf, lettersText } from "../group/dead-letters.ts";
 import type { GroupFlags } from "../group/flags.ts";
 import { pipelineText } from "../group/pipeline-text.ts";
 import { counted, printable, table } from "../terminal/table.ts";
 
 export async function run(invocation: Invocation<GroupFlags>): Promise<number> {
   const { args, flags, output, signal } = invocation;
-  const [{ groupId, state, groupEpoch, assignor, classicProtocolType, members, pipeline }, offsets] = await withCluster(
-    invocation,
-    ({ admin: { groups } }) =>
-      Promise.all([groups.describe(args[0]!, { signal }), groups.offsets(args[0]!, { signal })]),
-  );
+  const { group, offsets, deadLetters } = await withCluster(invocation, async (varve) => {
+    const { groups } = varve.admin;
+    const [group, offsets] = await Promise.all([
+      groups.describe(args[0]!, { signal }),
+      groups.offsets(args[0]!, { signal }),
+    ]);
+    return { group, offsets, deadLetters: await lettersOf(varve, group, signal) };
+  });
+  const { groupId, state, groupEpoch, assignor, classicProtocolType, members, pipeline } = group;
   if (flags.format === "json") {
-    output.json({ groupId, state, groupEpoch, assignor, classicProtocolType, members, offsets, pipeline });
+    output.json({ groupId, state, groupEpoch, assignor, classicProtocolType, members, offsets, pipeline, deadLetters });
     return 0;
   }
   const protocol = classicProtocolType === undefined ? "" : `, classic ${classicProtocolType} protocol`;
@@ -24,6 +29,10 @@ export async function run(invocation: Invocation<GroupFlags>): Promise<number> {
       `${groupId}  ${state}, ${counted(members.length, "member")}, epoch ${groupEpoch}, ${assignor || "no"} assignor${protocol}`,
     ),
   );
+  if (deadLetters !== undefined) {
+    const advice = deadLetters.count === 0 ? "" : `: ${lettersAdvice(groupId, deadLetters)}`;
+    output.print(printable(`${lettersText(deadLetters)}${advice}`));
+  }
   if (pipeline !== undefined) output.print(`\n${pipelineText(groupId, pipeline)}`);
   if (members.length > 0) {
     const rows = members.map(({ memberId, memberEpoch, settings, assigned, revoking }) => {

@@ -55,7 +55,7 @@ export const deadLetterFlags = {
   "dead-letter-topic": {
     kind: "text",
     value: "name",
-    about: "For the group of `run` or a pipeline: its dead-letter topic, unless that is `dlq.<group>`",
+    about: "For the group of `run` or a pipeline: its dead-letter topic, unless the cluster knows it",
   },
 } as const;
 

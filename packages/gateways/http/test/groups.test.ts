@@ -173,3 +173,15 @@ test("health names a lost node, and traffic and lag are still served", async () 
     });
   await expect.poll(async () => (await call("GET /v1/groups?search=lag.b")).json.groups?.[0].lag, patiently).toBe(30);
 });
+
+test("a group names its dead-letter topic, and is listed with the count of its letters", async () => {
+  const options = { from: "earliest", until: "end", deadLetter: "orders.dlq", retry: { attempts: 1 } } as const;
+  await varve.run("orders", { ...options, group: "failing", onError() {} }, ({ offset }) => {
+    if (offset === 0) throw new Error("a bug");
+  });
+  await varve.run("orders", { ...options, group: "working" }, () => {});
+  expect((await call("GET /v1/groups/failing")).json.deadLetterTopic).toBe("orders.dlq");
+  await expect
+    .poll(async () => (await call("GET /v1/cluster/lag?deadLetters=true")).json.deadLetters, patiently)
+    .toEqual([{ groupId: "failing", deadLetterTopic: "orders.dlq", count: 3, isExact: true }]);
+});

@@ -6,6 +6,16 @@ import { array, boolean, integer, nullable, object, type Static, text } from "./
 
 const groupState = text(undefined, { enum: ["empty", "reconciling", "stable"] });
 
+const deadLetterTopic = text("Where the group's `run` or pipeline writes dead letters. Needs feature level 8.");
+
+export type GroupLetters = Static<typeof groupLettersSchema>;
+export const groupLettersSchema = object({
+  groupId: text(),
+  deadLetterTopic,
+  count: integer("Dead letters that are neither redriven nor discarded."),
+  isExact: boolean("False if `count` is an upper bound."),
+});
+
 export type GroupRow = Static<typeof groupRowSchema>;
 export const groupRowSchema = object(
   {
@@ -15,7 +25,7 @@ export const groupRowSchema = object(
     lag: nullable(integer("Over the topics that the caller may see. Null if it could not be measured.")),
     topics: array(text()),
   },
-  { ...figureAge, pipeline: pipelineSummarySchema },
+  { ...figureAge, pipeline: pipelineSummarySchema, deadLetterTopic },
 );
 
 export type Assignment = Static<ReturnType<typeof assignment>>;
@@ -48,7 +58,7 @@ export const groupSchema = object(
     ),
     notes: array(text(), "What a rebalance waits for, and how to avoid the ones above."),
   },
-  { pipeline: pipelineStatusSchema },
+  { pipeline: pipelineStatusSchema, deadLetterTopic },
 );
 
 export type GroupLag = Static<typeof groupLagSchema>;

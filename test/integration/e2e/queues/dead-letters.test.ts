@@ -138,7 +138,8 @@ test.each(["run", "pipeline"])("a redriven dead letter of a %s reaches only its 
     void varve.run("jobs", { group: "beside", from: "earliest" }, (record) => void beside.push(record.text()));
     await varve.send("jobs", numbered(3));
     await cluster.pass(3_000);
-    await expect(queues.redrive("billing")).rejects.toThrow("name its dead-letter topic");
+    await expect(queues.redrive("beside")).rejects.toThrow("name its dead-letter topic");
+    expect(await queues.redrive("billing", { dryRun: true })).toMatchObject({ deadLetterTopic: "failed", redriven: 3 });
     const where = { deadLetterTopic: "failed" };
     expect(await queues.countDeadLetters("billing", where)).toEqual({ count: 3, isExact: true });
     const { jobs: letters } = await queues.deadLetters("billing", where);

@@ -1,5 +1,6 @@
 // Finds where the dead letters of a queue, a `run` group or a pipeline are, and where they may go back to.
 
+import type { GroupDescription } from "@varve/api";
 import { ClusterError, groupIdLengthMax, redriveProgressSuffix, validateTopicName } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -12,7 +13,7 @@ export interface DeadLetterOptions extends CallOptions {
   /**
    * The topic that holds the dead letters. For a queue, the default is its configured topic. For the
    * consumer group of `run` or a pipeline, the default is the topic of its earlier `redrive` or
-   * `discard` calls, or else `dlq.<group>`.
+   * `discard` calls, or else `dlq.<group>` if that exists, or else its members' `deadLetter` topic.
    */
   readonly deadLetterTopic?: string | undefined;
 }
@@ -95,16 +96,21 @@ async function groupOwner(
     ...(await fetchOffsets(context, groupId, signal)).map(({ topic }) => topic),
   ];
   const sources = partitionsOf(await describeTopics(context, names, "skip", signal));
-  return { kind: "group", groupId, deadLetterTopic: given ?? (await usualTopic(context, groupId, signal)), sources };
+  return { kind: "group", groupId, deadLetterTopic: given ?? (await usualTopic(context, group, signal)), sources };
 }
 
-async function usualTopic(context: ClientContext, groupId: string, signal: AbortSignal | undefined): Promise<string> {
+async function usualTopic(
+  context: ClientContext,
+  { groupId, deadLetterTopic }: GroupDescription,
+  signal: AbortSignal | undefined,
+): Promise<string> {
   const progress = await fetchOffsets(context, progressGroupOf(groupId), signal);
   const used = new Set(progress.map(({ topic }) => topic));
   if (used.size === 1) return progress[0]!.topic;
   const name = `dlq.${groupId}`;
   const found = used.size === 0 && (await describeTopics(context, [name], "skip", signal).catch(ignoreInvalidName));
   if (found && found.length > 0) return name;
+  if (deadLetterTopic !== undefined) return deadLetterTopic;
   throw new ClusterError(
     "GROUP_ID_NOT_FOUND",
     `${groupId} is a consumer group, not a queue; name its dead-letter topic with deadLetterTopic (--dead-letter-topic)`,

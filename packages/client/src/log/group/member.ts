@@ -45,10 +45,20 @@ export interface MemberExtension {
   hasReachedEnd(): Promise<boolean>;
 }
 
+/** What `run` or a pipeline adds to a plain member. */
+export interface MemberRole {
+  /** Runs before the member joins, and again after a transient error. */
+  readonly prepare?: (signal: AbortSignal) => Promise<void>;
+  readonly extension?: MemberExtension | undefined;
+  /** Where failed records go. The cluster keeps the name, so that operators can find them. */
+  readonly deadLetterTopic?: string | undefined;
+}
+
 export class Member implements OwnershipHost {
   readonly context: ClientContext;
   readonly options: Resolved<GroupConsumerOptions>;
   readonly settings: MemberSettings;
+  readonly deadLetterTopic: string | undefined;
   readonly timeouts: GroupTimeouts;
   readonly reader: PartitionReader;
   readonly extension: MemberExtension | undefined;
@@ -69,7 +79,6 @@ export class Member implements OwnershipHost {
 
   /**
    * @param members The client's open members. This one is among them until it has closed.
-   * @param prepare Runs before the member joins, and again after a transient error.
    * @throws {ClusterError} For invalid options.
    */
   constructor(
@@ -77,9 +86,9 @@ export class Member implements OwnershipHost {
     topics: Subscription,
     options: GroupConsumerOptions,
     members: Set<Member>,
-    prepare?: (signal: AbortSignal) => Promise<void>,
-    extension?: MemberExtension,
+    { prepare, extension, deadLetterTopic }: MemberRole = {},
   ) {
+    this.deadLetterTopic = deadLetterTopic;
     this.context = context;
     this.extension = extension;
     this.options = resolveRange(context, options);

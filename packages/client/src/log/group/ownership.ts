@@ -27,6 +27,7 @@ export interface OwnershipHost {
   readonly context: ClientContext;
   readonly options: Resolved<GroupConsumerOptions>;
   readonly settings: MemberSettings;
+  readonly deadLetterTopic: string | undefined;
   readonly timeouts: GroupTimeouts;
   readonly reader: PartitionReader;
   readonly extension:
@@ -63,6 +64,7 @@ export class Ownership {
     const { context, options, settings, timeouts } = host;
     this.#host = host;
     this.session = new Session(context, options.group, settings, {
+      deadLetterTopic: host.deadLetterTopic,
       owned: () => toTopicPartitions([...this.#held.values(), ...this.#target.values()].map(({ id }) => id)),
       assigned: (topics) => this.#assigned(topics),
     });

@@ -34,6 +34,8 @@ const fencingCodes: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 export interface SessionOwner {
+  /** Where the member writes dead letters, which each heartbeat tells the coordinator. */
+  readonly deadLetterTopic?: string | undefined;
   /** Every partition that the member may still process or commit. */
   owned(): readonly TopicPartitions[];
   assigned(topics: readonly AssignedTopic[]): void;
@@ -191,6 +193,7 @@ export class Session {
       owned: this.#owner.owned(),
       waitMs,
       reason: undefined,
+      ...(this.#owner.deadLetterTopic !== undefined && { deadLetterTopic: this.#owner.deadLetterTopic }),
       ...(this.#restores.size > 0 && { restores: Array.from(this.#restores, (progress) => progress()) }),
     };
   }

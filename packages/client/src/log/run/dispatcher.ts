@@ -27,9 +27,10 @@ export function startRun(
   checkChoice("commit", (options as GroupConsumerOptions).commit, ["after"]);
   const limits = withDefaults(runBounds, options);
   const policy = new FailurePolicy(context, options.group, topics, options);
-  const member = new Member(context, topics, options, members, async (signal) =>
-    policy.deadLetters?.createIfMissing(signal),
-  );
+  const member = new Member(context, topics, options, members, {
+    prepare: async (signal) => policy.deadLetters?.createIfMissing(signal),
+    deadLetterTopic: policy.deadLetters?.name,
+  });
   return toGroupRun(member, new Dispatcher({ member, options, handler, policy }, limits).run());
 }
 

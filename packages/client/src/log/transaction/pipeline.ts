@@ -99,12 +99,8 @@ class PipelineRunner {
     this.#limits = limits;
     this.#backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
     this.#producer = this.#newProducer();
-    this.member = new Member(
-      context,
-      topics,
-      { ...options, group: options.id, from, commit: "manual" },
-      members,
-      async (signal) => {
+    this.member = new Member(context, topics, { ...options, group: options.id, from, commit: "manual" }, members, {
+      prepare: async (signal) => {
         await policy.deadLetters?.createIfMissing(signal);
         await extension?.prepare(signal);
         await retryIndefinitely(context, this.#backoff, signal, () =>
@@ -112,7 +108,8 @@ class PipelineRunner {
         );
       },
       extension,
-    );
+      deadLetterTopic: policy.deadLetters?.name,
+    });
     this.#attempts = new PipelineAttempts(this.member, handler, policy);
     this.#feed =
       extension?.createFeed(this.member, this.#attempts, limits) ??

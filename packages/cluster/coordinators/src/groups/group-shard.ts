@@ -56,7 +56,7 @@ import { MixedGroups } from "./migration/mixed-groups.ts";
 import { MirrorCommits } from "./mirror-commits.ts";
 import { type CommitTransaction, OffsetTransactions } from "./offset-transactions.ts";
 import { pipelineOf } from "./pipelines.ts";
-import { hasPendingOffsets, listGroups, namedOffsetsOf, offsetsOf } from "./queries.ts";
+import { deadLetterFieldOf, hasPendingOffsets, listGroups, namedOffsetsOf, offsetsOf } from "./queries.ts";
 import { decode, encode } from "./records/codec.ts";
 import type { GroupRecord, OffsetRecord } from "./records/record.ts";
 import { existingGroup, type Group, Groups, groupOrNew, replay } from "./state.ts";
@@ -200,6 +200,7 @@ export class GroupShard {
       return {
         ...describeAsConsumer(group, this.#classic.get(groupId), this.#options.topics),
         ...(pipeline && { pipeline }),
+        ...deadLetterFieldOf(group),
       };
     });
   }
@@ -304,7 +305,7 @@ export class GroupShard {
   }
 
   #summaryOf(group: Group): GroupSummary {
-    const summary = summaryOf(group, this.#classic.get(group.groupId));
+    const summary = { ...summaryOf(group, this.#classic.get(group.groupId)), ...deadLetterFieldOf(group) };
     const status = this.#pipelineOf(group);
     if (status === undefined) return summary;
     const { partitions: _onlyDescribed, ...pipeline } = status;

@@ -41,7 +41,8 @@ export function pendingBytes({ groupId, topicName, value }: PendingOffsetRecord)
 
 export function metadataBytes(metadata: GroupMetadata | undefined): number {
   if (metadata === undefined) return 0;
-  return 50 + textBytes(metadata.lastPattern) + listBytes(metadata.rebalances, ({ detail }) => 140 + textBytes(detail));
+  const namesBytes = textBytes(metadata.lastPattern) + textBytes(metadata.deadLetterTopic);
+  return 50 + namesBytes + listBytes(metadata.rebalances, ({ detail }) => 140 + textBytes(detail));
 }
 
 export function topicsBytes(topics: ReadonlyMap<unknown, GroupTopic>): number {

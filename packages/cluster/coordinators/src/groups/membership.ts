@@ -19,6 +19,7 @@ import { type ReplicatedState, StepQueue } from "../shard/index.ts";
 import { changeMembers, type MemberChange } from "./decide/change-members.ts";
 import { consumerResponse, resumeStaticMember, toHeartbeat } from "./decide/consumer-heartbeat.ts";
 import type { DecisionContext } from "./decide/context.ts";
+import { noteDeadLetterTopic } from "./decide/dead-letter-topic.ts";
 import { admit, hasSameSubscription } from "./decide/join.ts";
 import { type ExpiryCause, leave, removalByExpiry, removalByLeave, removalByOperator, remove } from "./decide/leave.ts";
 import { refreshTopics } from "./decide/rebalance.ts";
@@ -217,6 +218,8 @@ export class Membership {
     this.accept(groupId, admit(store.state, request, livenessOf, context()));
 
     const group = store.state.get(groupId)!;
+    // This record changes no assignment, so `accept` must not report it as a rebalance.
+    store.accept(noteDeadLetterTopic(group, request, context()));
     const { disconnectTimeoutMs, instanceId } = group.members.get(memberId)!;
     const session = this.renew(groupId, memberId);
     session.release();

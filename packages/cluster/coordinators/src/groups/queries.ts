@@ -109,6 +109,11 @@ export function describeGroup(group: Group): GroupDescription {
   };
 }
 
+/** The field `deadLetterTopic` of a summary or description, or no field. */
+export function deadLetterFieldOf({ metadata }: Group): Pick<GroupSummary, "deadLetterTopic"> {
+  return metadata?.deadLetterTopic === undefined ? {} : { deadLetterTopic: metadata.deadLetterTopic };
+}
+
 export function stateOf({ current, targets }: Group): GroupState {
   for (const [memberId, { epoch, assigned, revoking }] of current) {
     if (epoch !== staticLeaveEpoch && (revoking.length > 0 || !isSameSet(assigned, targets.get(memberId)!)))

@@ -130,12 +130,14 @@ test("a group's dead letter is retried from the group's screen", async () => {
   await varve.admin.createTopic({ name: "refunds", partitions: 1 });
   await varve.send("refunds", { value: "r-1" });
   let attempts = 0;
-  const options = { group: "refunder", from: "earliest", retry: { attempts: 1 }, deadLetter: "dlq.refunder" } as const;
+  const options = { group: "refunder", from: "earliest", retry: { attempts: 1 }, deadLetter: "refunds.dlq" } as const;
   const runner = varve.run("refunds", { ...options, onError: () => {} }, () => {
     if (++attempts === 1) throw new Error("the bank is closed");
   });
   onTestFinished(() => runner.close());
   await expect.poll(() => attempts, patience).toBe(1);
+  const overview = await open("/");
+  await overview.sees("refunds.dlq", overview.region("Groups with dead letters"));
   const screen = await open("/topics/refunds/consumers");
   await screen.click("refunder");
   await screen.sees("127.0.0.1", screen.region("Members"));

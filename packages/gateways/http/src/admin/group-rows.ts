@@ -1,7 +1,8 @@
-// Adds each group's lag and topics to a list of groups.
+// Measures the lag, topics and dead letters of the groups in a list.
 
 import type { GroupSummary } from "@varve/client";
-import type { GroupRow } from "@varve/rest-api";
+import { redriveProgressSuffix } from "@varve/model";
+import type { GroupLetters, GroupRow } from "@varve/rest-api";
 import type { Caller } from "../access/caller.ts";
 import { KnownFigures } from "./known-figures.ts";
 
@@ -21,4 +22,34 @@ export async function withLag(
     lastKnown,
   );
   return groups.map((group) => ({ ...group, lag: null, topics: [], ...lags.get(group.groupId) }));
+}
+
+const knownLetters = new KnownFigures(async ({ groups, queues }, groupId, signal) => {
+  const { deadLetterTopic } = await groups.describe(groupId, { signal });
+  return queues.countDeadLetters(groupId, { deadLetterTopic, signal });
+});
+
+/** The groups that are known to have dead letters, the most first. */
+export async function lettersOf(
+  caller: Caller,
+  groups: readonly GroupSummary[],
+  lastKnown: boolean,
+): Promise<readonly GroupLetters[]> {
+  // A count reads the progress of the group's redrives. Denials would fill the audit log on each poll.
+  const named = groups.flatMap(({ groupId, deadLetterTopic }) =>
+    deadLetterTopic && caller.permissions.allows("describe", { type: "group", name: groupId + redriveProgressSuffix })
+      ? { groupId, deadLetterTopic }
+      : [],
+  );
+  const counts = await knownLetters.of(
+    caller,
+    named.map(({ groupId }) => groupId),
+    lastKnown,
+  );
+  return named
+    .flatMap((group) => {
+      const { count = 0, isExact = false } = counts.get(group.groupId) ?? {};
+      return count > 0 ? { ...group, count, isExact } : [];
+    })
+    .sort((one, other) => other.count - one.count);
 }

@@ -5,9 +5,11 @@ import { healthProblems } from "@varve/client/tooling";
 import { ClusterError, clusterResource } from "@varve/model";
 import {
   array,
+  boolean,
   type Cluster,
   type ClusterNode,
   clusterSchema,
+  groupLettersSchema,
   groupRowSchema,
   integer,
   lastKnown,
@@ -16,7 +18,7 @@ import {
   trafficSchema,
 } from "@varve/rest-api";
 import type { Caller } from "../access/caller.ts";
-import { withLag } from "../admin/group-rows.ts";
+import { lettersOf, withLag } from "../admin/group-rows.ts";
 import { listRowsMax } from "../admin/limits.ts";
 import { requirePermission } from "../admin/permissions.ts";
 import type { App } from "../context.ts";
@@ -75,14 +77,26 @@ export function clusterRoutes(app: App): void {
         tags,
         querystring: object(
           {},
-          { limit: integer(undefined, { default: 5, minimum: 1, maximum: listRowsMax }), lastKnown },
+          {
+            limit: integer(undefined, { default: 5, minimum: 1, maximum: listRowsMax }),
+            lastKnown,
+            deadLetters: boolean("Also lists the groups with the most dead letters.", { default: false }),
+          },
         ),
         response: responses({
-          200: object({
-            groups: array(groupRowSchema, "Largest lag first."),
-            total: integer("Groups that the caller may list."),
-            measured: integer("Those whose lag is known. Groups with members are measured first."),
-          }),
+          200: object(
+            {
+              groups: array(groupRowSchema, "Largest lag first."),
+              total: integer("Groups that the caller may list."),
+              measured: integer("Those whose lag is known. Groups with members are measured first."),
+            },
+            {
+              deadLetters: array(
+                groupLettersSchema,
+                "If asked for: up to `limit` groups that have some, the most first.",
+              ),
+            },
+          ),
         }),
       },
     },
@@ -91,10 +105,17 @@ export function clusterRoutes(app: App): void {
       const all = (await admin.groups.list({ signal: caller.signal })).toSorted(
         (a, b) => b.memberCount - a.memberCount,
       );
-      const measured = (await withLag(caller, all, query.lastKnown))
-        .filter(({ lag }) => lag !== null)
-        .sort((a, b) => b.lag! - a.lag!);
-      return { groups: measured.slice(0, query.limit), total: all.length, measured: measured.length };
+      const [rows, letters] = await Promise.all([
+        withLag(caller, all, query.lastKnown),
+        query.deadLetters ? lettersOf(caller, all, query.lastKnown) : undefined,
+      ]);
+      const measured = rows.filter(({ lag }) => lag !== null).sort((a, b) => b.lag! - a.lag!);
+      return {
+        groups: measured.slice(0, query.limit),
+        total: all.length,
+        measured: measured.length,
+        ...(letters && { deadLetters: letters.slice(0, query.limit) }),
+      };
     },
   );
 }

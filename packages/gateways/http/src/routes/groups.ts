@@ -122,7 +122,7 @@ export function groupRoutes(app: App): void {
 }
 
 function describe(group: GroupDescription): Group {
-  const { groupId, state, groupEpoch, assignor, classicProtocolType, rebalances, pipeline } = group;
+  const { groupId, state, groupEpoch, assignor, classicProtocolType, rebalances, pipeline, deadLetterTopic } = group;
   const named = (topics: readonly AssignedTopic[]) =>
     topics.map(({ topicName, partitions }) => ({ topic: topicName, partitions }));
   const members = group.members.map(({ memberId, settings, assigned, revoking, target }) => ({
@@ -147,5 +147,6 @@ function describe(group: GroupDescription): Group {
     rebalances,
     notes: rebalanceNotes(group),
     pipeline,
+    deadLetterTopic,
   };
 }

@@ -54,6 +54,7 @@ export function toHeartbeatRequest(
     owned: message.owned === null ? undefined : toTopicPartitions(message.owned.topics),
     waitMs: atLeast(0, message.waitMs, "wait_ms"),
     reason: message.reason,
+    ...(message.deadLetterTopic !== undefined && { deadLetterTopic: message.deadLetterTopic }),
     ...(message.restores.length > 0 && {
       restores: bounded(message.restores, "restores", groupPartitionsMax).map(toRestore),
     }),

@@ -4055,12 +4055,14 @@ export type GroupSummary = {
   readonly state: api.GroupState;
   readonly memberCount: number;
   readonly pipeline?: PipelineSummary;
+  readonly deadLetterTopic: string | undefined;
 };
 export type GroupSummaryInput = {
   readonly groupId?: string | undefined;
   readonly state?: api.GroupState | undefined;
   readonly memberCount?: number | undefined;
   readonly pipeline?: PipelineSummaryInput | undefined;
+  readonly deadLetterTopic?: string | undefined;
 };
 export function toGroupSummary(message: contract.GroupSummary, bounds: Bounds): GroupSummary {
 return {
@@ -4068,6 +4070,7 @@ return {
   state: message.state as api.GroupState,
   memberCount: message.memberCount,
   ...(message.pipeline != null && { pipeline: toPipelineSummary(message.pipeline, bounds) }),
+  deadLetterTopic: message.deadLetterTopic != null ? message.deadLetterTopic : undefined,
 };
 }
 export function fromGroupSummary(value: GroupSummaryInput): contract.GroupSummaryInput {
@@ -4076,6 +4079,7 @@ return {
   state: value.state,
   memberCount: value.memberCount,
   pipeline: value.pipeline === undefined ? undefined : fromPipelineSummary(value.pipeline),
+  deadLetterTopic: value.deadLetterTopic,
 };
 }
 
@@ -4172,6 +4176,7 @@ export type DescribeGroupResponse = {
   readonly classicProtocolType: string | undefined;
   readonly writeProblem: string | undefined;
   readonly pipeline?: PipelineStatus;
+  readonly deadLetterTopic: string | undefined;
 };
 export type DescribeGroupResponseInput = {
   readonly groupId?: string | undefined;
@@ -4183,6 +4188,7 @@ export type DescribeGroupResponseInput = {
   readonly classicProtocolType?: string | undefined;
   readonly writeProblem?: string | undefined;
   readonly pipeline?: PipelineStatusInput | undefined;
+  readonly deadLetterTopic?: string | undefined;
 };
 export function toDescribeGroupResponse(message: contract.DescribeGroupResponse, bounds: Bounds): DescribeGroupResponse {
 return {
@@ -4195,6 +4201,7 @@ return {
   classicProtocolType: message.classicProtocolType != null ? message.classicProtocolType : undefined,
   writeProblem: message.writeProblem != null ? message.writeProblem : undefined,
   ...(message.pipeline != null && { pipeline: toPipelineStatus(message.pipeline, bounds) }),
+  deadLetterTopic: message.deadLetterTopic != null ? message.deadLetterTopic : undefined,
 };
 }
 export function fromDescribeGroupResponse(value: DescribeGroupResponseInput): contract.DescribeGroupResponseInput {
@@ -4208,6 +4215,7 @@ return {
   classicProtocolType: value.classicProtocolType,
   writeProblem: value.writeProblem,
   pipeline: value.pipeline === undefined ? undefined : fromPipelineStatus(value.pipeline),
+  deadLetterTopic: value.deadLetterTopic,
 };
 }
 

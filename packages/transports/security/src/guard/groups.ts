@@ -58,6 +58,13 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
     return { ...group, pipeline: isShown ? { ...pipeline, inputs } : undefined };
   }
 
+  function withVisibleDeadLetters<Group extends GroupSummary | GroupDescription>(group: Group): Group {
+    const { groupId: name, deadLetterTopic } = group;
+    if (deadLetterTopic === undefined) return group;
+    const isShown = caller.allows("describe", { type: "group", name }) && topics.isVisible(deadLetterTopic);
+    return isShown ? group : { ...group, deadLetterTopic: undefined };
+  }
+
   function withoutHiddenTopics(group: GroupDescription): GroupDescription {
     if (caller.isUnrestricted) return group;
     const members = group.members.map((member) => ({
@@ -73,7 +80,7 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
       const changes = rebalance.detail.split("; ").filter((change) => topics.isVisible(topicOfChange(change)));
       return changes.length === 0 ? [] : { ...rebalance, detail: changes.join("; "), movedPartitions: 0 };
     });
-    return { ...withVisiblePipeline(group), members, rebalances };
+    return { ...withVisibleDeadLetters(withVisiblePipeline(group)), members, rebalances };
   }
 
   return {
@@ -160,7 +167,7 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
         after,
         async (from) => {
           const page = await groups.listGroups(partition, from, signal);
-          return { ...page, groups: page.groups.map(withVisiblePipeline) };
+          return { ...page, groups: page.groups.map(withVisiblePipeline).map(withVisibleDeadLetters) };
         },
       ),
     listLocalGroups: async () => (await groups.listLocalGroups()).filter(isListed),

@@ -65,7 +65,9 @@ export function rebalance(
   const entry = { groupEpoch: epoch, timeMs: context.nowMs, cause, detail, movedPartitions };
   const rebalances = withRebalance(group.metadata?.rebalances ?? [], entry);
   const lastPattern = members.size === 0 ? [...group.members.values()][0]?.topicPattern : undefined;
-  return [...records, { kind: "group", groupId, value: { epoch, rebalances, lastPattern } }];
+  const deadLetterTopic = group.metadata?.deadLetterTopic;
+  const value = { epoch, rebalances, lastPattern, ...(deadLetterTopic !== undefined && { deadLetterTopic }) };
+  return [...records, { kind: "group", groupId, value }];
 }
 
 /** Appends to a history and keeps it within its limits. */

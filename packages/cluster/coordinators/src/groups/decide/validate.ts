@@ -20,7 +20,8 @@ import { assignors } from "./rebalance.ts";
 const unprintable = /[\p{Cc}\p{Cs}]/u;
 
 /** @throws {ClusterError} */
-export function validateHeartbeat({ memberId, memberEpoch, settings }: GroupHeartbeatRequest): void {
+export function validateHeartbeat({ memberId, memberEpoch, settings, deadLetterTopic }: GroupHeartbeatRequest): void {
+  if (deadLetterTopic !== undefined) validateTopicName(deadLetterTopic);
   checkId("member id", memberId);
   check(memberEpoch >= staticLeaveEpoch, `${memberEpoch} is not a member epoch`);
   if (settings !== undefined) validateSettings(settings);

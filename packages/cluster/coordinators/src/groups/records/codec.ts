@@ -146,15 +146,18 @@ export const layouts: readonly Layout[] = [
         array(struct({ groupEpoch: int32, timeMs: int64, cause: string, detail: string, movedPartitions: int32 })),
       ),
       lastPattern: tagged(1001, string),
+      deadLetterTopic: tagged(1002, string),
     }),
-    toStored: ({ epoch, rebalances, lastPattern }) => ({
+    toStored: ({ epoch, rebalances, lastPattern, deadLetterTopic }) => ({
       epoch,
       lastPattern,
+      deadLetterTopic,
       rebalances: rebalances.map((entry) => ({ ...entry, timeMs: BigInt(entry.timeMs) })),
     }),
-    fromStored: ({ epoch, rebalances = [], lastPattern }) => ({
+    fromStored: ({ epoch, rebalances = [], lastPattern, deadLetterTopic }) => ({
       epoch,
       lastPattern,
+      ...(deadLetterTopic !== undefined && { deadLetterTopic }),
       rebalances: rebalances.map((entry) => ({
         ...entry,
         timeMs: Number(entry.timeMs),

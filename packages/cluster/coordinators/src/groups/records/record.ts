@@ -46,6 +46,8 @@ export interface GroupMetadata {
   readonly rebalances: readonly Rebalance[];
   /** While the group is empty, the pattern that its last member subscribed to. */
   readonly lastPattern: string | undefined;
+  /** Where the members write dead letters. It outlasts them, as their letters do. */
+  readonly deadLetterTopic?: string | undefined;
 }
 
 /** A topic that the group subscribes to, or did within the offset retention time. */

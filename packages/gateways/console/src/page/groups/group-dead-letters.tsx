@@ -1,4 +1,4 @@
-// The dead letters of a `run` group or a pipeline. The brokers do not know its dead-letter topic.
+// The dead letters of a `run` group or a pipeline.
 
 import type { DeadLetterCount, TopicRow } from "@varve/rest-api";
 import { useState } from "preact/hooks";
@@ -10,12 +10,15 @@ import { Form, TextField } from "../ui/controls.tsx";
 import { Card } from "../ui/page.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
 
-/** The topic is the one in the URL, or else `dlq.<group>` if that exists. */
-export function useGroupLetters(id: string) {
+/**
+ * The topic is the one in the URL, or else the one that the members have named, or else `dlq.<group>` if
+ * that exists.
+ */
+export function useGroupLetters(id: string, named: string | undefined) {
   const { topic: given } = useRoute().query;
   const usual = `dlq.${id}`;
   const search = useResource<{ topics: readonly TopicRow[] }>(withQuery("/topics", { search: usual }));
-  const topic = given || search.data?.topics.find(({ name }) => name === usual)?.name;
+  const topic = given || named || search.data?.topics.find(({ name }) => name === usual)?.name;
   const count = useResource<DeadLetterCount>(
     topic && url`/queues/${id}/dead-letters/count?deadLetterTopic=${topic}`,
     slowPollMs,

@@ -7,6 +7,7 @@ import { pollMs, useResource } from "../api/use-resource.ts";
 import { Permitted } from "../shell/permitted.tsx";
 import { useRoute } from "../shell/router.ts";
 import { compact, count, sentence } from "../text/format.ts";
+import { memberNames, withNames } from "../text/member-name.ts";
 import { Chart } from "../ui/chart.tsx";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { DeleteButton } from "../ui/delete-button.tsx";
@@ -28,7 +29,7 @@ export function GroupScreen({ id }: { id: string }) {
   const group = useResource<Group>(url`/groups/${id}`, pollMs);
   const lag = useResource<GroupLag>(url`/groups/${id}/lag`, pollMs);
   const tab = useRoute().segments[2];
-  const letters = useGroupLetters(id);
+  const letters = useGroupLetters(id, group.data?.deadLetterTopic);
   const tabs = { "": "Status", "dead-letters": <TabCount label="Dead letters" value={letters.total} tone="bad" /> };
   const topics = [...new Set(lag.data?.partitions.map(({ topic }) => topic))];
   const pipeline = group.data?.pipeline;
@@ -91,7 +92,7 @@ export function GroupScreen({ id }: { id: string }) {
               )}
               <Loaded resource={lag}>{(data) => <Lag lag={data} members={members} />}</Loaded>
               <Card title="Members">
-                <Table columns={memberColumns} rows={members} empty={<Empty title="No members" />} />
+                <Table columns={memberColumns} rows={withNames(members)} empty={<Empty title="No members" />} />
               </Card>
               <Card title="Rebalances">
                 <Table
@@ -112,7 +113,7 @@ function Lag({ lag, members }: { lag: GroupLag; members: readonly Member[] }) {
   const history = useBacklogHistory(url`/groups/${lag.groupId}`);
   // The history has only the partitions with a committed offset.
   const committed = lag.partitions.filter((one) => one.committed !== null);
-  const clients = new Map(members.map(({ memberId, clientId }) => [memberId, clientId]));
+  const clients = memberNames(members);
   const columns = [
     column<PartitionLag>("Topic", ({ topic }) => <TopicLinks topics={[topic]} />),
     column<PartitionLag>("Partition", ({ partition }) => partition),

@@ -1,6 +1,6 @@
 // The first screen: health with its reasons, mirrors, throughput, dead letters, nodes, and the groups that lag most.
 
-import type { Cluster, ClusterNode, GroupRow, RateHistory } from "@varve/rest-api";
+import type { Cluster, ClusterNode, GroupLetters, GroupRow, RateHistory } from "@varve/rest-api";
 import { pollMs, slowPollMs, useResource } from "../api/use-resource.ts";
 import { groupColumns } from "../groups/group-list.tsx";
 import { NodeState, rolesOf } from "../nodes/node-columns.tsx";
@@ -9,6 +9,7 @@ import { CopyCli } from "../ui/copy-cli.tsx";
 import { Card, PageHeader } from "../ui/page.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
 import { column, Table } from "../ui/table.tsx";
+import { GroupsWithLetters } from "./group-letters.tsx";
 import { Health, HealthBadge } from "./health.tsx";
 import { Mirrors } from "./mirrors.tsx";
 import { QueueActivity } from "./queue-activity.tsx";
@@ -17,7 +18,19 @@ import { Throughput } from "./throughput.tsx";
 /** As often as the node takes a sample. */
 const historyPollMs = 10_000;
 
+interface WorstGroups {
+  readonly groups: readonly GroupRow[];
+  readonly total: number;
+  readonly measured: number;
+  readonly deadLetters?: readonly GroupLetters[];
+}
+
+function useWorstGroups() {
+  return useResource<WorstGroups>("/cluster/lag?limit=5&lastKnown=true&deadLetters=true", slowPollMs);
+}
+
 export function Overview() {
+  const worst = useWorstGroups();
   const cluster = useResource<Cluster>("/cluster", pollMs);
   const { data: history } = useResource<RateHistory>("/cluster/history", historyPollMs);
   // A status that could not be refreshed says nothing about the present.
@@ -34,6 +47,7 @@ export function Overview() {
             <Mirrors />
             <Throughput history={history} />
             <QueueActivity history={history} />
+            <GroupsWithLetters groups={worst.data?.deadLetters} />
             <Card title="Nodes" actions={<a href="#/nodes">Disks, leaders and balancing</a>}>
               <Table
                 columns={data.nodes.some(({ rack }) => rack) ? [...nodeColumns, rackColumn] : nodeColumns}
@@ -48,7 +62,7 @@ export function Overview() {
           </>
         )}
       </Loaded>
-      <WorstLag />
+      <WorstLag lag={worst} />
     </>
   );
 }
@@ -61,11 +75,7 @@ const nodeColumns = [
 ];
 const rackColumn = column<ClusterNode>("Rack", ({ rack }) => rack || "–");
 
-function WorstLag() {
-  const lag = useResource<{ groups: readonly GroupRow[]; total: number; measured: number }>(
-    "/cluster/lag?limit=5&lastKnown=true",
-    slowPollMs,
-  );
+function WorstLag({ lag }: { lag: ReturnType<typeof useWorstGroups> }) {
   const { measured = 0, total = 0 } = lag.data ?? {};
   const link = (
     <a href="#/groups">{measured < total ? `Measured ${count(measured)} of ${count(total)} groups` : "All groups"}</a>
