@@ -42,6 +42,11 @@ export interface TransactionOptions {
    * other clients that use it. By default the client generates ids, and calls run concurrently.
    */
   readonly id?: string | undefined;
+  /**
+   * Takes `id` over again, as this client's first call with it did, even if another client has fenced this one
+   * since. Pass it when an election has made this process the id's owner. Default false.
+   */
+  readonly takeOver?: boolean | undefined;
   /** A transaction that has not begun to commit after this long aborts. Default 60,000. */
   readonly timeoutMs?: number | undefined;
   /** The codec for record batches. Default "none". */
@@ -144,6 +149,7 @@ pipelineBounds satisfies BoundsTable;
 
 export const transactionOptionNames: Record<keyof TransactionOptions, unknown> = {
   id: true,
+  takeOver: true,
   ...transactionBounds,
   compression: true,
   signal: true,

@@ -33,7 +33,7 @@ const idleProducersMax = 16;
 export class Transactions {
   readonly #context: TransactionContext;
   readonly #members: Set<Member>;
-  readonly #named = new Map<string, { readonly producer: TransactionalProducer; readonly mutex: Semaphore }>();
+  readonly #named = new Map<string, { producer: TransactionalProducer; readonly mutex: Semaphore }>();
   readonly #poolPermits = new Semaphore(pooledTransactionsMax);
   /** The pool's producers that are not in use. */
   readonly #pool: TransactionalProducer[] = [];
@@ -55,7 +55,9 @@ export class Transactions {
     if (this.#isClosed) throw closedError();
     if (typeof body !== "function")
       throw new ClusterError("INVALID_CONFIG", "transaction takes a function, and then its options");
-    const { id, compression = "none" } = options;
+    const { id, takeOver = false, compression = "none" } = options;
+    if (takeOver !== false && (takeOver !== true || id === undefined))
+      throw new ClusterError("INVALID_CONFIG", "takeOver must be true or false, and needs an id");
     checkChoice("compression", compression, codecs);
     const { timeoutMs } = withDefaults(transactionBounds, options);
     // A derived signal keeps the listeners of many waiting calls off the shared ones.
@@ -77,7 +79,7 @@ export class Transactions {
                 () => body(tx),
               ),
     };
-    const run = () => (id === undefined ? this.#runPooled(plan) : this.#runNamed(id, plan));
+    const run = () => (id === undefined ? this.#runPooled(plan) : this.#runNamed(id, takeOver, plan));
     return this.#track(this.#context.tracing.transaction(run));
   }
 
@@ -96,7 +98,7 @@ export class Transactions {
     for (const producer of this.#idle) producer.release();
   }
 
-  #runNamed<T>(id: string, plan: TransactionPlan<T>): Promise<T> {
+  #runNamed<T>(id: string, takeOver: boolean, plan: TransactionPlan<T>): Promise<T> {
     if (typeof id !== "string") throw new ClusterError("INVALID_CONFIG", "a transaction's id must be a string");
     validateTransactionalId(id);
     if (!this.#named.has(id)) {
@@ -106,8 +108,17 @@ export class Transactions {
       }
       this.#named.set(id, { producer: new TransactionalProducer(this.#context, id), mutex: new Semaphore(1) });
     }
-    const { producer, mutex } = this.#named.get(id)!;
-    return mutex.run(() => this.#runOn(producer, plan), plan.signal);
+    const named = this.#named.get(id)!;
+    return named.mutex.run(async () => {
+      if (takeOver) {
+        // The old producer's abort could otherwise obtain a later epoch than its replacement.
+        await abandonable(named.producer.idle, plan.signal);
+        this.#idle.delete(named.producer);
+        named.producer.release();
+        named.producer = new TransactionalProducer(this.#context, id);
+      }
+      return this.#runOn(named.producer, plan);
+    }, plan.signal);
   }
 
   #runPooled<T>(plan: TransactionPlan<T>): Promise<T> {
