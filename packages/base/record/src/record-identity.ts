@@ -19,6 +19,8 @@ export interface RecordOrigin {
  * redrives. Applications forward headers, so it starts with a scope, and means nothing on any other record.
  */
 const originHeader = "varve.queue.origin";
+/** The header with the id of the database row that a record was sent from. After a loss, an outbox sends it again. */
+const rowIdHeader = "varve.outbox.id";
 const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 
@@ -29,9 +31,11 @@ const encoder = new TextEncoder();
  */
 export function idempotencyKeyOf(record: Content & RecordOrigin, topicId: string): string {
   const scope = scopeOf(record, topicId);
+  const hashOf = (text: string) => (murmur2(encoder.encode(text)) >>> 0).toString(16).padStart(8, "0");
+  const rowId = record.headers.find(({ key }) => key === rowIdHeader)?.value;
+  if (rowId?.length === 36) return `${topicId}:${decoder.decode(rowId)}:${hashOf(scope)}`;
   const { partition, offset, timestamp } = redrivenOriginOf(record, scope) ?? record;
-  const hash = murmur2(encoder.encode(`${scope} ${timestamp}`)) >>> 0;
-  return `${topicId}:${partition}:${offset}:${hash.toString(16).padStart(8, "0")}`;
+  return `${topicId}:${partition}:${offset}:${hashOf(`${scope} ${timestamp}`)}`;
 }
 
 /**

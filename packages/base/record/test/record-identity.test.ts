@@ -24,3 +24,13 @@ test("a copy takes the key of its origin, and a malformed origin is ignored", ()
   expect(keyWith(text)).toBe(idempotencyKeyOf(record, "T"));
   expect(keyWith(`${text}x`)).toBe(idempotencyKeyOf(copy, "T"));
 });
+
+test("an outbox row keeps its key when it is sent again, but a record that forwards its header has another", () => {
+  const row = {
+    ...record,
+    headers: [{ key: "varve.outbox.id", value: bytes("0f8fad5b-d9cb-469f-a165-70867728950e") }],
+  };
+  expect(idempotencyKeyOf(row, "T")).toMatchInlineSnapshot(`"T:0f8fad5b-d9cb-469f-a165-70867728950e:22385e66"`);
+  expect(idempotencyKeyOf({ ...row, offset: 3, timestamp: 9_000 }, "T")).toBe(idempotencyKeyOf(row, "T"));
+  expect(idempotencyKeyOf({ ...row, value: bytes("derived") }, "T")).not.toBe(idempotencyKeyOf(row, "T"));
+});
