@@ -18,6 +18,7 @@ catalog:
   "@biomejs/biome": 2.6.8
   "@bufbuild/protobuf": 2.17.0
   "@confluentinc/schemaregistry": 1.10.1
+  "@electric-sql/pglite": 0.6.4
   "@fastify/swagger": 9.9.5
   "@fastify/websocket": 11.3.8
   "@google-cloud/pubsub": 6.5.2
@@ -26,6 +27,8 @@ catalog:
   "@kafkajs/confluent-schema-registry": 4.1.0
   "@marcbachmann/cel-js": 8.0.0
   "@nats-io/transport-node": 3.5.0
+  "@nestjs/common": 12.7.2
+  "@nestjs/core": 12.7.0
   "@node-rs/crc32": 1.10.8
   "@opentelemetry/api": 1.10.0
   "@opentelemetry/sdk-trace-node": 2.12.2
@@ -36,6 +39,7 @@ catalog:
   "@socket.io/redis-adapter": 8.3.0
   "@stomp/stompjs": 7.5.0
   "@types/node": 26.6.6
+  "@types/pg": 8.23.1
   "@types/ws": 8.18.2
   ajv: 8.20.0
   amqplib: 2.4.4
@@ -64,6 +68,7 @@ catalog:
   oidc-provider: 9.13.3
   openid-client: 6.9.1
   opentelemetry-api-1.0: npm:@opentelemetry/api@1.0.0
+  pg: 8.23.1
   pino: 10.4.0
   playwright-core: 1.66.1
   preact: 11.3.0

@@ -29,6 +29,7 @@ const ENTRIES = {
   soak: ["test/runner/soak.ts"],
   sim: ["test/sim/main.ts"],
   bench: ["bench/main.ts"],
+  shop: ["examples/shop.ts"],
   varve: [bundledSources.varve],
   pack: ["scripts/packaging/pack.ts"],
   lint: [BIOME, "check"],

@@ -26,6 +26,8 @@ const packages: Readonly<Record<string, PackageSource>> = {
   "@varve/client": { directory: "packages/client", kind: "library", shares: [], subpaths: ["state"] },
   "@varve/testing": { directory: "packages/tools/testing", kind: "library", shares: ["@varve/client"] },
   "@varve/replay": { directory: "packages/replay", kind: "library", shares: ["@varve/client"] },
+  "@varve/nestjs": { directory: "packages/integrations/nestjs", kind: "library", shares: ["@varve/client"] },
+  "@varve/postgres": { directory: "packages/integrations/postgres", kind: "library", shares: ["@varve/client"] },
   "@varve/socket.io-adapter": {
     directory: "packages/integrations/socket.io-adapter",
     kind: "library",

@@ -63,6 +63,7 @@ const guideChapters: readonly Chapter[] = [
   { name: "state", title: "State, windows and joins", guide: "state.md", holds: /\/state |\/tables\// },
   { name: "testing", title: "Testing", guide: "testing.md", holds: /^@varve\/testing / },
   { name: "replay", title: "Replay", guide: "replay.md", holds: /^@varve\/replay / },
+  { name: "postgres", title: "PostgreSQL", guide: "postgres.md", holds: /^@varve\/postgres / },
   { name: "socket-io", title: "Socket.IO", guide: "socket-io.md", holds: /^@varve\/socket/ },
 ];
 

@@ -17,6 +17,7 @@ const libraries: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   [client]: { index: "src/index.ts", state: "src/state/index.ts", tooling: "src/tooling.ts" },
   "@varve/testing": { index: "src/index.ts" },
   "@varve/replay": { index: "src/index.ts" },
+  "@varve/postgres": { index: "src/index.ts" },
   "@varve/socket.io-adapter": { index: "src/index.ts" },
 };
 

@@ -24,6 +24,11 @@ export const expectedOutputs: Readonly<Record<string, Readonly<Record<string, Ou
       mayWarn: true,
     },
   },
+  "docs/postgres.md": {
+    "page.ts": {
+      lines: ['[{"customer":"ada","amount":40}]', "{ backlog: 0, oldestAgeMs: 0, failed: 0, problem: undefined }"],
+    },
+  },
   "docs/groups.md": {
     "page.ts": {
       lines: [

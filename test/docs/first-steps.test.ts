@@ -8,6 +8,8 @@ const pages = [
   "docs/install.md",
   "docs/getting-started.md",
   "packages/client/README.md",
+  "packages/integrations/nestjs/README.md",
+  "packages/integrations/postgres/README.md",
   "packages/integrations/socket.io-adapter/README.md",
   "packages/replay/README.md",
   "packages/tools/testing/README.md",

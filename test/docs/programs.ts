@@ -20,7 +20,7 @@ export const tableFile = "table.ts";
 export const spansFile = "spans.ts";
 
 /** Their libraries are not in the workspace. The system tests of the recipes install them, compile and run. */
-const pagesTestedElsewhere = ["docs/recipes/nestjs.md", "docs/recipes/outbox.md"];
+const pagesTestedElsewhere = ["docs/nestjs.md", "docs/recipes/nextjs.md"];
 
 export const pages: readonly string[] = [
   "README.md",

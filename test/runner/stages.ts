@@ -362,6 +362,28 @@ export const parts: readonly Part[] = [
     paths: ["packages/client/src/", "test/system/unruly-worker.ts"],
   },
   {
+    name: "postgres",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 420,
+    files: /^packages\/integrations\/postgres\/test\/system\/(kills|disasters)\.test/,
+    paths: ["packages/integrations/postgres/"],
+  },
+  {
+    name: "frameworks",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 600,
+    files: /^test\/system\/recipes\//,
+    paths: [
+      "docs/nestjs.md",
+      "docs/recipes/nextjs.md",
+      "examples/shop.ts",
+      "packages/integrations/nestjs/",
+      "packages/integrations/postgres/src/database/",
+    ],
+  },
+  {
     name: "releases",
     tier: "system",
     load: "processes",
@@ -376,7 +398,6 @@ export const parts: readonly Part[] = [
     budgetSeconds: 720,
     programs: [{ name: "published packages", args: ["test/system/published/main.ts"] }],
     paths: [
-      "docs/recipes/",
       "package.json",
       "pnpm-lock.yaml",
       "scripts/packaging/",

@@ -8,7 +8,16 @@ import { packageOf, partOf, type Rule, sources, type Tree } from "./tree.ts";
 const requiredLibraries = ["@grpc/grpc-js", "@grpc/proto-loader", "protobufjs", "level", "pino"];
 
 /** Dependencies of the root that are run, hold types, or are imported by scripts/, which is no package. */
-const programs = ["node", "@biomejs/biome", "@types/node", "@types/ws", "rolldown-plugin-dts", "typescript", "vitest"];
+const programs = [
+  "node",
+  "@biomejs/biome",
+  "@types/node",
+  "@types/pg",
+  "@types/ws",
+  "rolldown-plugin-dts",
+  "typescript",
+  "vitest",
+];
 
 interface Manifest {
   readonly dependencies?: Readonly<Record<string, string>>;

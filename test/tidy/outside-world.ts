@@ -12,7 +12,7 @@ const exemptDirectories = [
   "packages/transports/grpc/src/node/",
   "packages/gateways/http/src/",
   "packages/gateways/console/src/",
-  "packages/integrations/socket.io-adapter/src/",
+  "packages/integrations/",
   "packages/server/src/",
   "packages/cli/src/",
   "packages/replay/src/node/",

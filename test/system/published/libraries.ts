@@ -48,7 +48,7 @@ export async function checkExamples(project: Project, bootstrap: string): Promis
   await project.run("node", tsc);
 
   const withoutNodeTypes = { compilerOptions: { ...compilerOptions, types: [] }, files: ["bare.cts"] };
-  const entries = ["client", "client/state", "client/tooling", "replay", "testing"];
+  const entries = ["client", "client/state", "client/tooling", "postgres", "replay", "testing"];
   project.write("bare.cts", entries.map((entry) => `import "@varve/${entry}";\n`).join(""));
   project.write("bare.json", JSON.stringify(withoutNodeTypes));
   await project.run("node", tsc, "-p", "bare.json");
@@ -61,6 +61,7 @@ export async function checkNodeApis(project: Project): Promise<void> {
     "cli/src/main.ts",
     "client/src/state/index.ts",
     "tools/testing/src/index.ts",
+    "integrations/postgres/src/index.ts",
     "integrations/socket.io-adapter/src/index.ts",
   ];
   const files = entries.map((entry) => join(root, "packages", entry));

@@ -8,8 +8,7 @@ import { join } from "node:path";
 import { checkPackage, createPackageFromTarballData } from "@arethetypeswrong/core";
 import { publint } from "publint";
 import { formatMessage } from "publint/utils";
-import { postgresPrograms } from "../recipes/postgres.ts";
-import { buildRecipes, checkNestRecipe, checkOutboxRecipe, checkTracing } from "../recipes/recipes.ts";
+import { checkTracing, installTraced } from "../recipes/recipes.ts";
 import { checkCommand, checkLibraryDependencies, checkSecurity, snapshotRepository, withCluster } from "./command.ts";
 import { checkBundles, checkExamples, checkNodeApis } from "./libraries.ts";
 import { installNode, nodeVersions, Project, pack } from "./project.ts";
@@ -87,13 +86,9 @@ async function main(directory: string): Promise<void> {
   await withCluster(onNode24, app.path(localBin), async (bootstrap) => {
     await step("bundles without node_modules, Node 20", () => checkBundles(app, project("bundles"), bootstrap));
     await step("documented examples, Node 24", () => checkExamples(onNode24, bootstrap));
-    const recipes = project("recipes", node24);
-    await step("recipes compile", () => buildRecipes(recipes, tarballs.find((path) => /client[^/]*$/.test(path))!));
-    await step("tracing, plain and bundled", () => checkTracing(recipes, project("bundles"), bootstrap));
-    await step("NestJS recipe", () => checkNestRecipe(recipes, bootstrap));
-    if (postgresPrograms() === undefined && process.env.CI !== "true")
-      console.log("  skipped: the outbox recipe needs PostgreSQL");
-    else await step("outbox recipe", () => checkOutboxRecipe(recipes, bootstrap));
+    const traced = project("traced", node24);
+    await installTraced(traced, tarballs.find((path) => /client[^/]*$/.test(path))!);
+    await step("tracing, plain and bundled", () => checkTracing(traced, project("bundles"), bootstrap));
   });
 }
 

@@ -6,7 +6,14 @@ import { pathToFileURL } from "node:url";
 import { freeAddresses, VersionedNode } from "../../support/processes/versioned-node.ts";
 import { packagesIn } from "./release.ts";
 
-const libraries = ["@varve/client", "@varve/testing", "@varve/replay", "@varve/socket.io-adapter"];
+const libraries = [
+  "@varve/client",
+  "@varve/testing",
+  "@varve/replay",
+  "@varve/postgres",
+  "@varve/nestjs",
+  "@varve/socket.io-adapter",
+];
 const settingTables = ["serverConfigTable", "topicConfigTable", "queueConfigTable", "groupConfigTable"];
 
 const load = (file: string) => import(pathToFileURL(file).href);

@@ -12,6 +12,7 @@ const before = names();
 for (const name of [
   "@varve/client",
   "@varve/client/state",
+  "@varve/postgres",
   "@varve/replay",
   "@varve/socket.io-adapter",
   "@varve/testing",

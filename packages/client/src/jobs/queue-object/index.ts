@@ -11,6 +11,7 @@ export type {
   AddOptions,
   ChildJob,
   Deduplication,
+  EncodeArguments,
   Flow,
   FlowJob,
   JobCounts,

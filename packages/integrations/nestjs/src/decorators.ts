@@ -1,0 +1,62 @@
+// `@OnJob` and `@OnRecord`, which mark a provider's methods as handlers.
+
+import type {
+  JobDefinitions,
+  QueueDefinition,
+  QueueWorkOptions,
+  RunOptions,
+  TopicRef,
+  TypedOptions,
+} from "@varve/client";
+import { invalid } from "./options.ts";
+import { checkDefinition } from "./queues.ts";
+
+/** The options of `varve.run`. */
+export type OnRecordOptions = TypedOptions<RunOptions>;
+
+export type Subscription =
+  | { readonly kind: "job"; readonly queue: QueueDefinition; readonly name: string; readonly options: QueueWorkOptions }
+  | {
+      readonly kind: "record";
+      readonly topics: TopicRef | readonly TopicRef[] | RegExp;
+      readonly options: OnRecordOptions;
+    };
+
+export type MarkedMethod = Subscription & { readonly method: string | symbol };
+
+/** By the prototype that declares them. Other decorators may replace a method, so its function is no key. */
+const markedMethods = new WeakMap<object, MarkedMethod[]>();
+
+/**
+ * Makes a method the handler of a queue's jobs of one name. One worker serves all handlers of the queue, so
+ * `options` apply to them together.
+ */
+export function OnJob<Jobs extends JobDefinitions>(
+  queue: QueueDefinition<Jobs>,
+  name: keyof Jobs & string,
+  options: QueueWorkOptions = {},
+): MethodDecorator {
+  checkDefinition("@OnJob", queue);
+  return marking({ kind: "job", queue: queue as QueueDefinition, name, options });
+}
+
+/** Makes a method the handler of a consumer group, as in `varve.run`. */
+export function OnRecord(topics: TopicRef | readonly TopicRef[] | RegExp, options: OnRecordOptions): MethodDecorator {
+  if (typeof options?.group !== "string") throw invalid('@OnRecord needs a group, as in { group: "billing" }');
+  return marking({ kind: "record", topics, options });
+}
+
+function marking(subscription: Subscription): MethodDecorator {
+  return (prototype, method) => {
+    if (typeof prototype === "function") throw invalid(`the handler ${String(method)} must not be static`);
+    markedMethods.set(prototype, [...(markedMethods.get(prototype) ?? []), { ...subscription, method }]);
+  };
+}
+
+/** The handlers of an object or a prototype, with those that it inherits and has not marked again. */
+export function markedMethodsOf(object: object | null): readonly MarkedMethod[] {
+  if (object === null) return [];
+  const own = markedMethods.get(object) ?? [];
+  const inherited = markedMethodsOf(Object.getPrototypeOf(object));
+  return [...own, ...inherited.filter(({ method }) => !own.some((marked) => marked.method === method))];
+}

@@ -1,0 +1,56 @@
+// `VarveModule`: provides the client to the whole application, and closes it last.
+
+import { type DynamicModule, type FactoryProvider, Logger, Module, type ModuleMetadata } from "@nestjs/common";
+import { ModulesContainer } from "@nestjs/core";
+import { type ClientLogger, createClient, Varve } from "@varve/client";
+import { VarveHealth } from "./health.ts";
+import { checkOptions, optionsToken, type VarveModuleOptions } from "./options.ts";
+import { VarveQueuesModule } from "./queues.ts";
+import { placeModule, VarveWorkersModule } from "./workers.ts";
+
+export interface VarveModuleAsyncOptions
+  extends Pick<ModuleMetadata, "imports">,
+    Pick<FactoryProvider<VarveModuleOptions>, "inject" | "useFactory"> {}
+
+/** Import it once, in the root module. Every module can then inject `Varve`, `VarveHealth` and queues. */
+// biome-ignore lint/complexity/noStaticOnlyClass: Nest identifies a module by its class
+export class VarveModule {
+  /** The client connects on its first use, so the application starts without a broker. */
+  static forRoot(options: VarveModuleOptions): DynamicModule {
+    return VarveModule.forRootAsync({ useFactory: () => options });
+  }
+
+  /** As `forRoot`, with options from other providers. */
+  static forRootAsync({ imports = [], inject = [], useFactory }: VarveModuleAsyncOptions): DynamicModule {
+    return {
+      module: VarveModule,
+      global: true,
+      imports: [...imports, VarveQueuesModule, VarveWorkersModule],
+      providers: [
+        { provide: optionsToken, inject, useFactory },
+        { provide: Varve, inject: [optionsToken], useFactory: clientOf },
+        { provide: VarveHealth, inject: [Varve], useFactory: (varve: Varve) => new VarveHealth(varve) },
+        { provide: Symbol("the closing of Varve"), inject: [Varve, ModulesContainer], useFactory: closerOf },
+      ],
+      exports: [optionsToken, Varve, VarveHealth, VarveQueuesModule],
+    };
+  }
+}
+Module({})(VarveModule);
+
+function clientOf(options: VarveModuleOptions): Varve {
+  checkOptions(options);
+  const log = new Logger("Varve");
+  // Nest would print a second argument as a line of its own.
+  const logger: ClientLogger = {
+    info: (message) => log.log(message),
+    warn: (message) => log.warn(message),
+    error: (message) => log.error(message),
+  };
+  return createClient(options.bootstrap, { logger, ...options.client });
+}
+
+function closerOf(varve: Varve, modules: ModulesContainer): { onApplicationShutdown(): Promise<void> } {
+  placeModule(modules, VarveModule, Number.POSITIVE_INFINITY);
+  return { onApplicationShutdown: () => varve.close() };
+}

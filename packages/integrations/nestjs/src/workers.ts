@@ -1,0 +1,54 @@
+// Starts the handlers after every other module's bootstrap, and stops them before any other module's shutdown.
+
+import { Module } from "@nestjs/common";
+import { ModuleRef, ModulesContainer } from "@nestjs/core";
+import { Varve } from "@varve/client";
+import { planWorkers } from "./handlers.ts";
+import { invalid, optionsToken, type VarveModuleOptions } from "./options.ts";
+
+export class VarveWorkersModule {}
+
+/**
+ * Nest starts modules in the order of falling distance from the root, and stops them in reverse.
+ * @param distance must be set before the first hook, when Nest sorts the modules.
+ */
+export function placeModule(modules: ModulesContainer, metatype: unknown, distance: number): void {
+  for (const module of modules.values()) if (module.metatype === metatype) module.distance = distance;
+}
+
+function createWorkers(varve: Varve, options: VarveModuleOptions, modules: ModulesContainer, moduleRef: ModuleRef) {
+  placeModule(modules, VarveWorkersModule, -1);
+  const { workers = true, workerOptions = {} } = options;
+  const runs: (Promise<void> & { close(): void })[] = [];
+  const stop = async () => {
+    const stopping = runs.splice(0);
+    for (const run of stopping) run.close();
+    const failed = (await Promise.allSettled(stopping)).find((outcome) => outcome.status === "rejected");
+    if (failed !== undefined) throw failed.reason;
+  };
+  return {
+    /** Does not wait for the cluster. A worker that fails for good is an unhandled rejection, as without Nest. */
+    async onApplicationBootstrap(): Promise<void> {
+      const plans = planWorkers(modules, moduleRef);
+      const names = plans.map(({ name }) => name);
+      const listed = typeof workers === "boolean" ? [] : workers;
+      const unknown = [...listed, ...Object.keys(workerOptions)].find((name) => !names.includes(name));
+      if (unknown !== undefined)
+        throw invalid(`no handler has the queue or group ${unknown}; the handlers have ${names.join(", ") || "none"}`);
+      try {
+        for (const { name, start } of plans)
+          if (workers === true || listed.includes(name))
+            runs.push(start(varve, Object.hasOwn(workerOptions, name) ? workerOptions[name] : undefined));
+      } catch (error) {
+        await stop().catch(() => {});
+        throw error;
+      }
+    },
+    onModuleDestroy: stop,
+  };
+}
+
+const inject = [Varve, optionsToken, ModulesContainer, ModuleRef];
+Module({ providers: [{ provide: Symbol("the Varve workers"), inject, useFactory: createWorkers }] })(
+  VarveWorkersModule,
+);

@@ -1,0 +1,201 @@
+// The module in real Nest applications. Node runs no decorator syntax, so the tests call the decorators.
+
+import { Global, Inject, Injectable, Module, Scope } from "@nestjs/common";
+import { NestFactory, REQUEST } from "@nestjs/core";
+import { defineQueue, topic, Varve } from "@varve/client";
+import { InjectQueue, OnJob, OnRecord, VarveHealth, VarveModule } from "@varve/nestjs";
+import { startCluster } from "@varve/testing";
+import { afterAll, expect, onTestFinished, test } from "vitest";
+import { z } from "zod";
+
+const cluster = await startCluster({ brokers: 1, ports: true });
+const varve = await cluster.connect();
+afterAll(() => cluster[Symbol.asyncDispose]());
+const patiently = { timeout: 60_000 };
+const jobs = { confirm: z.object({ to: z.string() }), remind: z.object({ to: z.string() }) };
+
+/** Applies the decorators of methods and constructor parameters, and then `Injectable`. */
+function provider(type, methods = {}, parameters = [], options = {}) {
+  for (const [name, decorator] of Object.entries(methods)) decorator(type.prototype, name);
+  for (const [index, decorator] of parameters.entries()) decorator(type, undefined, index);
+  Injectable(options)(type);
+  return type;
+}
+
+function moduleOf(metadata) {
+  class TestModule {}
+  Module(metadata)(TestModule);
+  return TestModule;
+}
+
+async function start(providers, options = {}, imports = []) {
+  const root = moduleOf({
+    imports: [VarveModule.forRoot({ bootstrap: cluster.bootstrap, ...options }), ...imports],
+    providers,
+  });
+  const app = await NestFactory.createApplicationContext(root, { logger: false, abortOnError: false });
+  onTestFinished(() => app.close());
+  return app;
+}
+
+test("a record's handler adds a job through an injected queue, and the job's handler runs it", async () => {
+  const orders = topic("orders", z.object({ to: z.string() }));
+  const mail = defineQueue("mail", { jobs });
+  await varve.admin.createTopic(orders);
+  await varve.send(orders, { value: { to: "ada" } });
+  class Mail {
+    sent = [];
+    constructor(queue) {
+      this.queue = queue;
+    }
+    async ordered({ value }) {
+      await this.queue.add("confirm", value);
+    }
+    confirm({ data }) {
+      this.sent.push(data.to);
+    }
+  }
+  const methods = {
+    ordered: OnRecord(orders, { group: "confirmations", from: "earliest" }),
+    confirm: OnJob(mail, "confirm"),
+  };
+  const app = await start([], {}, [moduleOf({ providers: [provider(Mail, methods, [InjectQueue(mail)])] })]);
+  await expect.poll(() => app.get(Mail).sent, patiently).toEqual(["ada"]);
+  expect(await app.get(VarveHealth).check("varve", 60_000)).toEqual({ varve: { status: "up" } });
+});
+
+test("a queue's handlers share one worker, whose options the module overrides", async () => {
+  const queue = defineQueue("shared", { jobs });
+  const gate = Promise.withResolvers();
+  let running = 0;
+  class Slow {
+    async confirm() {
+      running += 1;
+      await gate.promise;
+    }
+    remind() {
+      return this.confirm();
+    }
+  }
+  for (const name of ["confirm", "remind", "confirm", "remind"]) await varve.queue(queue).add(name, { to: "ada" });
+  const methods = { confirm: OnJob(queue, "confirm", { concurrency: 1 }), remind: OnJob(queue, "remind") };
+  await start([provider(Slow, methods)], { workerOptions: { shared: { concurrency: 3, prefetch: 0 } } });
+  await expect.poll(() => running, patiently).toBe(3);
+  expect(await varve.queue(queue).counts()).toMatchObject({ waiting: 1 });
+  gate.resolve();
+});
+
+test("only the listed workers run", async () => {
+  const [listed, other] = ["listed", "other"].map((name) => defineQueue(name, { jobs }));
+  class Both {
+    first() {}
+    second() {}
+  }
+  provider(Both, { first: OnJob(listed, "confirm"), second: OnJob(other, "confirm") });
+  for (const queue of [other, listed]) await varve.queue(queue).add("confirm", { to: "ada" });
+  await start([Both], { workers: false });
+  await start([Both], { workers: ["listed"] });
+  await cluster.drained("listed");
+  expect(await varve.queue(other).counts()).toMatchObject({ waiting: 1 });
+});
+
+test("a running job ends, and can add a job, before any other provider shuts down", async () => {
+  const queue = defineQueue("closing", { jobs });
+  const events = [];
+  const [running, closing] = [Promise.withResolvers(), Promise.withResolvers()];
+  class Database {
+    onApplicationBootstrap() {
+      events.push("database ready");
+    }
+    onModuleDestroy() {
+      events.push("database closed");
+    }
+  }
+  class LastWords {
+    constructor(client) {
+      this.client = client;
+    }
+    async onApplicationShutdown() {
+      await this.client.queue(queue).add("remind", { to: "operator" });
+    }
+  }
+  class Worker {
+    constructor(injected) {
+      this.queue = injected;
+    }
+    async confirm() {
+      running.resolve();
+      await closing.promise;
+      await this.queue.add("remind", { to: "ada" });
+      events.push("job done");
+    }
+  }
+  await varve.queue(queue).add("confirm", { to: "ada" });
+  const shared = moduleOf({ providers: [provider(LastWords, {}, [Inject(Varve)])] });
+  Global()(shared);
+  const root = moduleOf({
+    imports: [shared, VarveModule.forRoot({ bootstrap: cluster.bootstrap })],
+    providers: [provider(Database), provider(Worker, { confirm: OnJob(queue, "confirm") }, [InjectQueue(queue)])],
+  });
+  const app = await NestFactory.createApplicationContext(root, { logger: false });
+  await running.promise;
+  const closed = app.close();
+  setImmediate(closing.resolve);
+  await closed;
+  expect(events).toEqual(["database ready", "job done", "database closed"]);
+  expect(await varve.queue(queue).counts()).toMatchObject({ waiting: 2 });
+});
+
+test("a request-scoped provider is created for each job, which is its request", async () => {
+  const queue = defineQueue("scoped", { jobs });
+  const seen = [];
+  class PerJob {
+    constructor(request) {
+      this.request = request;
+    }
+    confirm() {
+      seen.push(this.request.data.to);
+    }
+  }
+  await start([provider(PerJob, { confirm: OnJob(queue, "confirm") }, [Inject(REQUEST)], { scope: Scope.REQUEST })]);
+  for (const to of ["ada", "grace"]) await varve.queue(queue).add("confirm", { to });
+  await expect.poll(() => seen, patiently).toEqual(["ada", "grace"]);
+});
+
+test("an application starts and stops while no broker responds, and its health says so", async () => {
+  const queue = defineQueue("absent", { jobs });
+  class Idle {
+    confirm() {}
+  }
+  await using stopped = await startCluster({ brokers: 1, ports: true });
+  stopped.kill(1);
+  const app = await start([provider(Idle, { confirm: OnJob(queue, "confirm") })], { bootstrap: stopped.bootstrap });
+  expect(await app.get(VarveHealth).check("varve", 50)).toMatchObject({ varve: { status: "down" } });
+  await app.close();
+});
+
+const conflicts = defineQueue("conflicts", { jobs });
+test.for([
+  { a: OnJob(conflicts, "confirm"), b: OnJob(conflicts, "confirm"), error: "Two.a and Two.b would compete" },
+  { a: OnRecord("x", { group: "g" }), b: OnRecord("y", { group: "g" }), error: "would compete as g" },
+  { a: OnJob(conflicts, "confirm"), b: OnJob(defineQueue("conflicts"), "remind"), error: "must share one definition" },
+  {
+    a: OnJob(conflicts, "confirm", { concurrency: 1 }),
+    b: OnJob(conflicts, "remind", { concurrency: 2 }),
+    error: "different values for concurrency",
+  },
+  { a: OnJob(conflicts, "confrim"), error: "confrim" },
+  {
+    a: OnJob(conflicts, "confirm"),
+    options: { workers: ["conflict"] },
+    error: "no handler has the queue or group conflict;",
+  },
+  { options: { workers: "false" }, error: "workers must be true, false" },
+  { options: { worker: false }, error: "there is no option worker" },
+])("the bootstrap fails with $error", async ({ options, error, ...methods }) => {
+  class Two {
+    a() {}
+    b() {}
+  }
+  await expect(start([provider(Two, methods)], options)).rejects.toThrow(error);
+});

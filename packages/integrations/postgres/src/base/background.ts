@@ -1,0 +1,104 @@
+// Keeps a relay or a sink running: starts it again after each outage, and says what it waits for.
+
+import type { CallOptions, GroupRun, Varve } from "@varve/client";
+import { checkFunction, invalid, messageOf } from "./options.ts";
+import { abandonable, Scope, sleep } from "./signals.ts";
+
+export interface BackgroundOptions {
+  /** Aborting it has the effect of `close()`. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Called with each failure that is waited out or worked around. One that lasts is reported every 30 s.
+   * By default the message goes to `console.error`.
+   */
+  readonly onError?: ((error: Error) => void) | undefined;
+}
+
+export interface Attempt {
+  /** Aborts when the application closes the relay or the sink. */
+  readonly closing: AbortSignal;
+  /** Resolves the application's `ready()`. */
+  markReady(): void;
+  /** Tells the application of a failure. Never throws. */
+  report(error: unknown): void;
+}
+
+export interface Background {
+  /** Begins each message, such as "outbox shop". */
+  readonly name: string;
+  readonly varve: Varve;
+  /** Whether the application has ended the pool. */
+  isPoolEnded(): boolean;
+  /** Runs until a failure or until `closing` aborts. It is called again whenever it settles. */
+  attempt(attempt: Attempt): Promise<void>;
+  /** Whether a failure of `attempt` ends the run. */
+  isFatal(error: unknown): boolean;
+}
+
+const backoffMsMin = 100;
+const backoffMsMax = 5_000;
+const repeatAfterMs = 30_000;
+const rememberedMessagesMax = 100;
+
+/** The run also ends, without an error, once the application has closed the client or ended the pool. */
+export function runInBackground(background: Background, options: BackgroundOptions): GroupRun {
+  const { name, varve } = background;
+  if (typeof varve?.consume !== "function") throw invalid(name, "expected a client, as from createClient(address)");
+  const report = reporter(name, options.onError);
+  const scope = new Scope(options.signal);
+  const started = Promise.withResolvers<void>();
+  const attempt: Attempt = { closing: scope.signal, markReady: started.resolve, report };
+  const run = repeat(background, attempt).finally(() => scope[Symbol.dispose]());
+  // Without a handler of its own, a failed run that the application ignores stays an unhandled rejection.
+  const ready = ({ signal }: CallOptions = {}) => {
+    const ended = run.then(() => Promise.reject(new Error(`${name} was closed before it was ready`)));
+    return abandonable(Promise.race([started.promise, ended]), signal);
+  };
+  return Object.assign(run, { ready, close: () => scope.abort() });
+}
+
+async function repeat(background: Background, attempt: Attempt): Promise<void> {
+  const { closing, report } = attempt;
+  const isOver = () => closing.aborted || background.isPoolEnded() || isClosed(background.varve);
+  let backoffMs = backoffMsMin;
+  while (!isOver()) {
+    const startMs = performance.now();
+    try {
+      await background.attempt(attempt);
+    } catch (error) {
+      if (background.isFatal(error)) throw error;
+      if (isOver()) return;
+      report(error);
+    }
+    backoffMs = performance.now() - startMs > backoffMsMax ? backoffMsMin : Math.min(backoffMsMax, 2 * backoffMs);
+    if (!isOver()) await sleep(backoffMs * (0.5 + Math.random() / 2), closing).catch(() => {});
+  }
+}
+
+/** A closed client rejects a new consumer at once. This one is closed before it has sent anything. */
+function isClosed(varve: Varve): boolean {
+  try {
+    varve.consume("varve.probe").close();
+    return false;
+  } catch {
+    return true;
+  }
+}
+
+function reporter(name: string, onError: BackgroundOptions["onError"]): Attempt["report"] {
+  if (onError !== undefined) checkFunction(name, "onError", onError);
+  const reportedAtMs = new Map<string, number>();
+  return (cause) => {
+    const message = `${name}: ${messageOf(cause)}`;
+    const nowMs = performance.now();
+    if (nowMs - (reportedAtMs.get(message) ?? Number.NEGATIVE_INFINITY) < repeatAfterMs) return;
+    if (reportedAtMs.size === rememberedMessagesMax) reportedAtMs.clear();
+    reportedAtMs.set(message, nowMs);
+    try {
+      if (onError === undefined) console.error(message);
+      else onError(new Error(message, { cause }));
+    } catch (thrown) {
+      console.error(thrown);
+    }
+  };
+}

@@ -1,0 +1,34 @@
+// Checks of the options that applications pass.
+
+import { ClusterError, OutageError } from "@varve/client";
+
+export function invalid(call: string, problem: string): ClusterError {
+  return new ClusterError("INVALID_CONFIG", `${call}: ${problem}`);
+}
+
+/** @throws {ClusterError} INVALID_CONFIG unless `given` is an object whose keys are among `names`. */
+export function checkNames(call: string, given: unknown, names: readonly string[]): void {
+  if (typeof given !== "object" || given === null || Array.isArray(given))
+    throw invalid(call, `expected an object with ${names.join(", ")}`);
+  const unknown = Object.keys(given).find((name) => !names.includes(name));
+  if (unknown !== undefined)
+    throw invalid(call, `${JSON.stringify(unknown)} is not supported; the choices are ${names.join(", ")}`);
+}
+
+/** @throws {ClusterError} INVALID_CONFIG unless `value` is a whole number from `min` to `max`. */
+export function checkWhole(call: string, name: string, value: number, min: number, max: number): number {
+  if (Number.isInteger(value) && value >= min && value <= max) return value;
+  throw invalid(call, `${name} must be a whole number from ${min} to ${max}`);
+}
+
+/** @throws {ClusterError} INVALID_CONFIG */
+export function checkFunction(call: string, name: string, value: unknown): void {
+  if (typeof value !== "function") throw invalid(call, `${name} must be a function`);
+}
+
+export function messageOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  if (error instanceof OutageError && error.cause !== undefined) return `${error.message}: ${messageOf(error.cause)}`;
+  // Node reports a host with several addresses that all reject as an AggregateError without a message.
+  return error.message || (error instanceof AggregateError ? messageOf(error.errors[0]) : error.name);
+}

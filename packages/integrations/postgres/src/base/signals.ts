@@ -1,0 +1,37 @@
+// Waits that end when a signal aborts.
+
+import { setTimeout } from "node:timers/promises";
+
+/** Settles like `work`, or rejects with the signal's reason. The work itself goes on. */
+export function abandonable<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return work;
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal.reason);
+    signal.addEventListener("abort", abort, { once: true });
+    work.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
+    if (signal.aborted) abort();
+  });
+}
+
+/** @throws the signal's reason. */
+export function sleep(durationMs: number, signal: AbortSignal): Promise<void> {
+  return setTimeout(durationMs, undefined, { signal }).catch(() => signal.throwIfAborted());
+}
+
+/** A controller that also aborts with any of its parents, and when it is disposed. */
+export class Scope extends AbortController implements Disposable {
+  readonly #parents: readonly AbortSignal[];
+  readonly #follow = (): void => this.abort(this.#parents.find(({ aborted }) => aborted)?.reason);
+
+  constructor(...parents: readonly (AbortSignal | undefined)[]) {
+    super();
+    this.#parents = parents.filter((parent) => parent !== undefined);
+    for (const parent of this.#parents) parent.addEventListener("abort", this.#follow);
+    if (this.#parents.some(({ aborted }) => aborted)) this.#follow();
+  }
+
+  [Symbol.dispose](): void {
+    for (const parent of this.#parents) parent.removeEventListener("abort", this.#follow);
+    this.abort();
+  }
+}

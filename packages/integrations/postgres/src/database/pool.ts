@@ -1,0 +1,44 @@
+// The shapes of a `pg` pool and of PGlite, so that the package needs the types of neither.
+
+/** A connection or a transaction on which statements run. */
+export interface Connection {
+  // biome-ignore lint/suspicious/noExplicitAny: as in pg, a row has the type that the caller names
+  query<Row = any>(text: string, values?: any[]): Promise<{ readonly rows: Row[] }>;
+}
+
+export interface PooledConnection extends Connection {
+  /** @param destroy closes the connection instead of returning it to the pool. */
+  release(destroy?: boolean): void;
+  on(event: "error", listener: () => void): unknown;
+  off(event: "error", listener: () => void): unknown;
+}
+
+export interface PgPool {
+  readonly totalCount: number;
+  readonly ending?: boolean;
+  connect(): Promise<PooledConnection>;
+  on(event: "error", listener: () => void): unknown;
+  off(event: "error", listener: () => void): unknown;
+}
+
+export interface Pglite extends Connection {
+  readonly waitReady: Promise<void>;
+  readonly closed: boolean;
+  transaction<T>(body: (tx: Connection) => Promise<T>): Promise<T>;
+}
+
+/** A `Pool` of `pg`, or a `PGlite`. */
+export type Pool = PgPool | Pglite;
+
+/** The connection that a handler gets from this kind of pool: a `PoolClient`, or PGlite's transaction. */
+export type ConnectionOf<P> = P extends { connect(): Promise<infer Client>; connect(callback: never): void }
+  ? Client
+  : Connection;
+
+export function isPgPool(value: unknown): value is PgPool {
+  return typeof (value as PgPool | undefined)?.connect === "function" && "totalCount" in (value as object);
+}
+
+export function isPglite(value: unknown): value is Pglite {
+  return typeof (value as Pglite | undefined)?.transaction === "function" && "waitReady" in (value as object);
+}

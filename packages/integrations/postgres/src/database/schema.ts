@@ -1,0 +1,55 @@
+// Names and creates the package's tables, and checks their version. See docs/formats/postgres.md.
+
+import { invalid } from "../base/options.ts";
+import { sqlStateOf } from "./database.ts";
+
+/** The version of the tables that this release creates and understands. */
+export const tablesVersion = 1;
+/** The key of the advisory lock under which tables are created: "varve" in ASCII. */
+const creationLock = 0x76_61_72_76_65;
+
+/**
+ * Returns a function that quotes a table's name. Without a schema, the connection's `search_path` applies.
+ * @throws {ClusterError} INVALID_CONFIG for a schema with a character that some library takes for a placeholder or a quote.
+ */
+export function tableNamer(call: string, schema: string | undefined): (table: string) => string {
+  if (schema === undefined) return (table) => `"${table}"`;
+  if (typeof schema !== "string" || !/^[\p{L}\p{N}_ .-]+$/u.test(schema) || Buffer.byteLength(schema) > 63)
+    throw invalid(call, "schema must be 1 to 63 bytes of letters, digits, spaces, dots, dashes or underscores");
+  return (table) => `"${schema}"."${table}"`;
+}
+
+/**
+ * One statement that runs `statements` unless `versionTable` exists. Instances that start together wait for each
+ * other, and later runs lock no table.
+ */
+export function creationSql(versionTable: string, statements: string): string {
+  return `DO $$ BEGIN
+PERFORM pg_advisory_xact_lock(${creationLock});
+IF to_regclass('${versionTable}') IS NULL THEN
+${statements.trim()}
+END IF;
+INSERT INTO ${versionTable} (version) SELECT ${tablesVersion} WHERE NOT EXISTS (SELECT FROM ${versionTable});
+END $$;`;
+}
+
+/**
+ * Resolves with the one row of a version table.
+ * @param sqlName how the application gets the SQL that creates the table.
+ */
+export async function readVersionRow<Row extends { readonly version: number }>(
+  reading: Promise<Row[]>,
+  table: string,
+  sqlName: string,
+): Promise<Row> {
+  const rows = await reading.catch((cause: unknown) => {
+    if (sqlStateOf(cause) !== "42P01") throw cause;
+    throw new Error(`the table ${table} does not exist; run ${sqlName} in a migration`, { cause });
+  });
+  const [row] = rows;
+  if (row === undefined || rows.length > 1)
+    throw new Error(`${table} must have one row, but has ${rows.length}; run ${sqlName} again to add a missing one`);
+  if (Number(row.version) !== tablesVersion)
+    throw new Error(`${table} has version ${row.version}, but this @varve/postgres needs ${tablesVersion}; upgrade it`);
+  return row;
+}

@@ -1,0 +1,13 @@
+// Exactly once between PostgreSQL and Varve. See docs/postgres.md.
+
+export type { BackgroundOptions } from "./base/background.ts";
+export type { Connection, ConnectionOf, Pool } from "./database/pool.ts";
+export { defineOutbox, type Outbox, type OutboxOptions } from "./outbox/outbox.ts";
+export type { FailedRow, OutboxStatus } from "./outbox/status.ts";
+export type { OutboxWriter } from "./outbox/writer.ts";
+export { type Keyed, type OnceOptions, once } from "./sink/once.ts";
+export type { SinkHandler, SinkOptions } from "./sink/options.ts";
+export { SinkError } from "./sink/position-checks.ts";
+export { type RewindOptions, resumeSink, rewindSink, type SinkName } from "./sink/reposition.ts";
+export { sink } from "./sink/sink.ts";
+export { sinkSql } from "./sink/tables.ts";

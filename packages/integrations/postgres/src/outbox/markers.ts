@@ -1,0 +1,95 @@
+// An outbox's marker topic. Each batch commits together with a marker that lists its rows, so that the next
+// relay learns which rows were sent. See docs/formats/postgres.md.
+
+import type { Receipt, TypedTransaction, Varve } from "@varve/client";
+
+/** A place in a partition, which the leader epoch makes unique across restores and promotions. */
+export interface Stored {
+  readonly partition: number;
+  readonly offset: number;
+  readonly leaderEpoch: number | undefined;
+}
+
+/** A sent row: its position and id in the outbox, and where its record is. */
+export type RowReceipt = readonly [
+  position: string,
+  id: string,
+  partition: number,
+  offset: number,
+  epoch: number | null,
+];
+
+export interface Marker {
+  /** Counts the batches of one set of tables, from 1. */
+  readonly batch: number;
+  readonly rows: readonly RowReceipt[];
+}
+
+/** Names a record's row. The SDK derives `idempotencyKey` from it, so that stays the same if the row is sent again. */
+export const rowIdHeader = "varve.outbox.id";
+
+/** A database that is restored to within this time finds every marker that it has missed. */
+const historyMs = 7 * 86_400_000;
+/** A relay that dies holds up the readers of its topics until its successor starts, or for this long. */
+const transactionTimeoutMs = 10_000;
+
+/** The markers of one set of tables. Databases whose outboxes have the same name share a topic, but no markers. */
+export class Markers {
+  readonly topic: string;
+  /** The name of the election's group, and the transactional id. */
+  readonly relayId: string;
+  readonly #varve: Varve;
+  readonly #tablesId: string;
+
+  constructor(varve: Varve, name: string, tablesId: string) {
+    this.topic = `outbox.${name}`;
+    this.relayId = `${this.topic}.${tablesId}`;
+    this.#varve = varve;
+    this.#tablesId = tablesId;
+  }
+
+  /** Creates the topic unless it exists. @returns its id. */
+  async createTopic(signal: AbortSignal): Promise<string> {
+    const config = { "cleanup.policy": "compact", "min.compaction.lag.ms": historyMs, "segment.bytes": 67_108_864 };
+    const spec = { name: this.topic, partitions: 1, config, ifNotExists: true };
+    return (await this.#varve.admin.createTopic(spec, { signal })).topicId;
+  }
+
+  /** Ends the previous relay's transaction, and rejects its later ones. @returns a place after all its markers. */
+  async fence(signal: AbortSignal): Promise<Stored> {
+    const record = { partition: 0, key: `${this.#tablesId}.fence`, value: "" };
+    const options = { id: this.relayId, timeoutMs: transactionTimeoutMs, takeOver: true, signal };
+    return storedAt(await this.#varve.transaction((tx) => tx.send(this.topic, record), options));
+  }
+
+  /** Commits the records that `send` writes together with their marker. */
+  commit(
+    batch: number,
+    send: (tx: TypedTransaction) => Promise<readonly RowReceipt[]>,
+    signal: AbortSignal,
+  ): Promise<Marker & Stored> {
+    const body = async (tx: TypedTransaction) => {
+      const marker: Marker = { batch, rows: await send(tx) };
+      const receipt = await tx.send(this.topic, { partition: 0, key: this.#tablesId, value: JSON.stringify(marker) });
+      return { ...marker, ...storedAt(receipt) };
+    };
+    return this.#varve.transaction(body, { id: this.relayId, timeoutMs: transactionTimeoutMs, signal });
+  }
+
+  /** The committed markers after `offset`, or from the first, up to a fence. */
+  async *between(offset: number | undefined, fence: Stored, signal: AbortSignal): AsyncIterable<Marker & Stored> {
+    const from = offset === undefined ? "earliest" : { offset: offset + 1 };
+    const options = { partitions: [0], from, until: { offset: fence.offset + 1 }, signal } as const;
+    for await (const record of this.#varve.consume(this.topic, { ...options, onOutOfRange: "earliest" }))
+      if (record.keyText() === this.#tablesId)
+        yield { ...record.json<Marker>(), partition: 0, offset: record.offset, leaderEpoch: record.leaderEpoch };
+  }
+}
+
+/** @throws if a broker has recognized a resent batch but no longer knows its offset. The transaction then aborts. */
+export function storedAt(receipt: Receipt): Stored {
+  const { topic, partition, offset } = receipt;
+  if (offset === undefined) throw new Error(`the broker did not return an offset in ${topic}-${partition}`);
+  // A receipt has the leader epoch only in its JSON.
+  return { partition, offset, leaderEpoch: (receipt as { toJSON?(): Stored }).toJSON?.().leaderEpoch };
+}

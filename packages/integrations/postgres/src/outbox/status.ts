@@ -1,0 +1,76 @@
+// What an operator sees of an outbox, and the remedies. None of it needs the cluster.
+
+import type { Database } from "../database/database.ts";
+import { readState } from "./relay-store.ts";
+import { type OutboxTables, rowColumns } from "./tables.ts";
+import { stopMessage } from "./takeover.ts";
+
+export interface OutboxStatus {
+  /** The number of committed rows that wait to be sent, including those behind a failed row of their key. */
+  readonly backlog: number;
+  /** The age of the oldest waiting row, or 0. Alert on this. */
+  readonly oldestAgeMs: number;
+  /** The number of rows that are set aside. */
+  readonly failed: number;
+  /** Why rows are not being sent, if they are not. */
+  readonly problem: string | undefined;
+}
+
+/** A row that the cluster has rejected. */
+export interface FailedRow {
+  readonly id: string;
+  readonly topic: string;
+  /** The record's key as UTF-8, or undefined if it has none. */
+  readonly key: string | undefined;
+  readonly error: string;
+  readonly failedAt: Date;
+}
+
+/** The active relay writes its row every 5 s. */
+const silentAfterSeconds = 30;
+const failedRowsMax = 1_000;
+
+export async function readStatus(database: Database, tables: OutboxTables): Promise<OutboxStatus> {
+  const stopped = stopMessage(await readState(database, tables));
+  const sql = `SELECT json_build_object('backlog', p.count, 'oldestAgeMs', coalesce(round(p.age * 1000), 0),
+      'failed', (SELECT count(*) FROM ${tables.failed}), 'problem', problem,
+      'isSilent', coalesce(seen_at < now() - interval '${silentAfterSeconds} s', true))::text AS json
+    FROM ${tables.state}, (SELECT count(*), extract(epoch FROM clock_timestamp() - min(created_at)) AS age FROM ${tables.pending}) p`;
+  const [row] = await database.queryJson<OutboxStatus & { isSilent: boolean }>(sql, []);
+  const { backlog, oldestAgeMs, failed, problem, isSilent } = row!;
+  const silence = isSilent ? "no relay is active: none is running, or none can reach the cluster" : undefined;
+  const setAside = failed > 0 ? `${failed} rows are set aside; see outbox.failed(pool)` : undefined;
+  return { backlog, oldestAgeMs, failed, problem: stopped ?? silence ?? problem ?? setAside };
+}
+
+export async function readFailed(database: Database, { failed }: OutboxTables): Promise<FailedRow[]> {
+  const sql = `SELECT json_build_object('id', id, 'topic', topic, 'key', encode(key, 'hex'), 'error', error,
+    'failedAt', round(extract(epoch FROM failed_at) * 1000))::text AS json FROM ${failed} ORDER BY position LIMIT ${failedRowsMax}`;
+  const rows = await database.queryJson<Omit<FailedRow, "failedAt"> & { failedAt: number }>(sql, []);
+  return rows.map(({ key, failedAt, ...row }) => ({
+    ...row,
+    key: typeof key === "string" ? Buffer.from(key, "hex").toString() : undefined,
+    failedAt: new Date(failedAt),
+  }));
+}
+
+/**
+ * Takes rows out of the failed table, and with "retry" makes them pending at their old positions.
+ * @returns the number of rows.
+ */
+export async function releaseFailed(
+  database: Database,
+  { failed, pending }: OutboxTables,
+  action: "retry" | "discard",
+  ids: readonly string[] | "all",
+): Promise<number> {
+  const requeue = `, requeued AS (INSERT INTO ${pending} (${rowColumns}) SELECT ${rowColumns} FROM released)`;
+  const sql = `WITH released AS (DELETE FROM ${failed} WHERE $1::text[] IS NULL OR id::text = ANY ($1::text[]) RETURNING *)
+    ${action === "retry" ? requeue : ""} SELECT count(*)::text AS json FROM released`;
+  return (await database.queryJson<number>(sql, [ids === "all" ? null : ids]))[0]!;
+}
+
+/** Without the anchor's epoch, the next takeover accepts any cluster, and compares the tables with its log. */
+export async function resume(database: Database, { state }: OutboxTables): Promise<void> {
+  await database.query(`UPDATE ${state} SET orphans = 0, stop_reason = NULL, problem = NULL, marker_epoch = NULL`, []);
+}

@@ -1,0 +1,80 @@
+// What a relay does before it sends: it fences its predecessor, and brings the tables and the log into agreement.
+// It does so after every failure too, so no other code has to reason about an unknown outcome.
+
+import type { Varve } from "@varve/client";
+import { isLost } from "../base/log-entry.ts";
+import type { Database } from "../database/database.ts";
+import { requeueLostRows, settleStoredRows } from "./lost-records.ts";
+import type { Markers } from "./markers.ts";
+import { RelayStore, readState } from "./relay-store.ts";
+import type { OutboxTables } from "./tables.ts";
+
+export interface Term {
+  readonly varve: Varve;
+  readonly database: Database;
+  readonly tables: OutboxTables;
+  readonly tablesId: string;
+  readonly markers: Markers;
+  /** Aborts when this relay is no longer the active one. */
+  readonly signal: AbortSignal;
+  report(error: unknown): void;
+}
+
+const markersExpired =
+  "the database has gone back further than the markers that the cluster keeps, so pending rows may have been sent already";
+
+/** @returns the store with which to send. */
+export async function takeOver(term: Term): Promise<RelayStore> {
+  const { varve, database, tables, markers, signal } = term;
+  const fence = await markers.fence(signal);
+  // The predecessor may change the tables until it is fenced, so they are read afterwards.
+  const state = await readState(database, tables, signal);
+  if (state.id !== term.tablesId) throw new Error("the tables have been created again; joining their election");
+  const topicId = await markers.createTopic(signal);
+  const { clusterId } = await varve.admin.describeCluster({ signal });
+  const isSameTopic = state.markerTopicId === topicId;
+  if (isSameTopic && (fence.leaderEpoch ?? Number.POSITIVE_INFINITY) < (state.markerEpoch ?? 0))
+    throw new Error(
+      `cluster ${clusterId} has been replaced by ${state.clusterId}, to which rows were sent since; ` +
+        "connect to that one, or call outbox.resume(pool) to use this one",
+    );
+
+  const store = new RelayStore(database, tables, state, signal);
+  const isNew = state.markerOffset === null;
+  const anchor = { topic: markers.topic, partition: 0, offset: state.markerOffset ?? 0 };
+  // `resume` clears the epoch, since the anchor may be another cluster's.
+  const isAnchored =
+    isNew || (isSameTopic && state.markerEpoch !== null && !(await isLost(varve, anchor, state.markerEpoch, signal)));
+  let hasGap = false;
+  if (isAnchored) {
+    for await (const marker of markers.between(state.markerOffset ?? undefined, fence, signal)) {
+      if (marker.batch <= store.batch) continue;
+      if (marker.batch > store.batch + 1) {
+        hasGap = true;
+        await store.stop(markersExpired);
+      }
+      await store.settle(marker, true);
+    }
+  }
+  // A forced promotion cuts each partition at another point, so a marker proves nothing about its records.
+  if (hasGap || !isAnchored || (!isNew && state.clusterId !== clusterId)) {
+    await settleStoredRows(varve, store);
+    await requeueLostRows(varve, store, term.report);
+  }
+  await store.anchor(clusterId, topicId, fence);
+  return store;
+}
+
+/** Why the relay must not send, with the remedy. Undefined if the result is exact. */
+export function stopMessage({
+  orphans,
+  stopReason,
+}: {
+  orphans: number;
+  stopReason: string | null;
+}): string | undefined {
+  const orphaned = `${orphans} rows were sent whose transactions the database has lost, as after a restore`;
+  const reasons = [...(orphans > 0 ? [orphaned] : []), ...(stopReason === null ? [] : [stopReason])];
+  if (reasons.length === 0) return undefined;
+  return `stopped: ${reasons.join("; ")}. Correct what depends on them, and then call outbox.resume(pool)`;
+}

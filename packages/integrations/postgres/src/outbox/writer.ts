@@ -1,0 +1,144 @@
+// Validates records and jobs, and inserts them into the outbox in the application's transaction.
+
+import {
+  type AddOptions,
+  ClusterError,
+  type EncodeArguments,
+  type JobDefinitions,
+  type ProducerRecord,
+  type ProducerRecordOf,
+  type QueueDefinition,
+  type RecordField,
+  type TopicRef,
+  topicName,
+  traceHeaders,
+} from "@varve/client";
+import { checkNames, checkWhole, invalid } from "../base/options.ts";
+import { type Execute, executorOf, type Statement } from "../database/adapters.ts";
+import type { Attributes, OutboxTables } from "./tables.ts";
+
+/** Adds records and jobs to one database transaction. Await each call before the transaction ends. */
+export interface OutboxWriter {
+  /**
+   * Adds records, which are sent if the transaction commits.
+   * @throws {InvalidValueError} if a value does not match a typed topic's schema; {ClusterError} MESSAGE_TOO_LARGE,
+   * INVALID_CONFIG. Then none of the records is added.
+   */
+  send<T extends TopicRef>(topic: T, records: ProducerRecordOf<T> | readonly ProducerRecordOf<T>[]): Promise<void>;
+  /**
+   * Adds a job, as `queue.add` does. A delay or an expiry counts from this call.
+   * @throws as `send`.
+   */
+  add<Jobs extends JobDefinitions, Name extends keyof Jobs & string>(
+    queue: QueueDefinition<Jobs>,
+    name: Name,
+    ...rest: EncodeArguments<Jobs[Name]>
+  ): Promise<void>;
+}
+
+export interface WriterSettings {
+  /** Begins each error message. */
+  readonly label: string;
+  readonly tables: OutboxTables;
+  readonly recordBytesMax: number;
+}
+
+/** One row as the INSERT reads it. Bytes are in base64. */
+interface NewRow {
+  readonly topic: string;
+  readonly key: string | null;
+  readonly value: string | null;
+  readonly time: number | undefined;
+  readonly attributes: string;
+}
+
+/** The last insert on each transaction, so that concurrent calls with async schemas keep their order. */
+const lastInserts = new WeakMap<object, Promise<unknown>>();
+
+/** @throws {ClusterError} INVALID_CONFIG unless `db` is a transaction. */
+export function writerOf(settings: WriterSettings, db: object): OutboxWriter {
+  const { label } = settings;
+  const execute = executorOf(label, db);
+  const insert = (rows: Promise<readonly NewRow[]>) => insertInOrder(db, execute, insertSql(settings.tables), rows);
+  const sent = async (topic: TopicRef, record: ProducerRecord, trace: Record<string, string>) => {
+    checkNames(`${label}: a record`, record, ["key", "value", "headers", "timestamp", "partition"]);
+    const value = typeof topic === "string" ? record.value : await topic.encode(record.value);
+    return rowOf(settings, topicName(topic), { ...record, value }, trace, undefined);
+  };
+  const added = async (queue: QueueDefinition, name: string, data: unknown, options: AddOptions | undefined) => {
+    if (typeof queue?.encode !== "function") throw invalid(label, "add takes a queue from defineQueue");
+    const trace = traceHeaders();
+    return [rowOf(settings, queue.name, await queue.encode(name, data, options), trace, true)];
+  };
+  return {
+    send(topic, records) {
+      const trace = traceHeaders();
+      return insert(Promise.all(([records].flat() as ProducerRecord[]).map((record) => sent(topic, record, trace))));
+    },
+    add: (queue, name, ...[data, options]) => insert(added(queue as QueueDefinition, name, data, options)),
+  };
+}
+
+async function insertInOrder(
+  db: object,
+  execute: Execute,
+  statement: Statement,
+  encoding: Promise<readonly NewRow[]>,
+): Promise<void> {
+  const previous = lastInserts.get(db);
+  const inserted = Promise.all([encoding, previous]).then(([rows]) => execute(statement, JSON.stringify(rows)));
+  // A call that fails early must not let its successor overtake its predecessor.
+  lastInserts.set(
+    db,
+    Promise.allSettled([previous, inserted]).then(() => {}),
+  );
+  await inserted;
+}
+
+function insertSql({ pending }: OutboxTables): Statement {
+  return [
+    `INSERT INTO ${pending} (topic, key, value, record_time, attributes)
+     SELECT topic, decode(key, 'base64'), decode(value, 'base64'), time, attributes FROM json_to_recordset(`,
+    "::text::json) AS given(topic text, key text, value text, time bigint, attributes text)",
+  ];
+}
+
+function rowOf(
+  { label, recordBytesMax }: WriterSettings,
+  topic: string,
+  { key = null, value, headers = [], timestamp, partition, jobOptions }: ProducerRecord,
+  trace: Record<string, string>,
+  isJob: true | undefined,
+): NewRow {
+  if (typeof topic !== "string" || !/^[\w.-]{1,249}$/.test(topic))
+    throw invalid(label, "a topic's name must be 1 to 249 letters, digits, dots, dashes or underscores");
+  if (timestamp !== undefined) checkWhole(label, "timestamp", timestamp, 0, Number.MAX_SAFE_INTEGER);
+  if (partition !== undefined) checkWhole(label, "partition", partition, 0, 2 ** 31 - 1);
+  let bytes = 0;
+  const encode = (what: string, field: RecordField): string | null => {
+    if (field === null) return null;
+    if (typeof field !== "string" && !ArrayBuffer.isView(field))
+      throw invalid(label, `a record's ${what} must be a string, a Uint8Array or null; use a typed topic for objects`);
+    bytes += Buffer.byteLength(field);
+    if (bytes <= recordBytesMax) return Buffer.from(field).toString("base64");
+    const problem = `a record for ${topic} has over ${recordBytesMax} bytes, the outbox's recordBytesMax`;
+    throw new ClusterError("MESSAGE_TOO_LARGE", `${label}: ${problem}`);
+  };
+  const pairs = pairsOf(label, headers);
+  if (!pairs.some(([name]) => name === "traceparent")) pairs.push(...Object.entries(trace));
+  for (const [name] of pairs) bytes += Buffer.byteLength(name);
+  const encoded = pairs.map(([name, field]) => [name, encode("header", field)] as const);
+  const attributes: Attributes = { headers: encoded, partition, isJob, jobOptions };
+  const fields = { key: encode("key", key), value: encode("value", value) };
+  return { topic, ...fields, time: timestamp, attributes: JSON.stringify(attributes) };
+}
+
+/** Also takes the `{ key, value }` headers of a consumed record. */
+function pairsOf(label: string, headers: NonNullable<ProducerRecord["headers"]>): (readonly [string, RecordField])[] {
+  if (typeof headers !== "object" || headers === null) throw invalid(label, "headers must be an object or pairs");
+  return (Array.isArray(headers) ? headers : Object.entries(headers)).map((header) => {
+    const [name, field] = Array.isArray(header) ? header : [header?.key, header?.value];
+    if (typeof name !== "string") throw invalid(label, "a header's name must be a string");
+    return [name, field];
+  });
+}

@@ -1,0 +1,83 @@
+// `once`: makes a job's or a record's database writes take effect once, by storing its idempotency key with them.
+
+import { createHash } from "node:crypto";
+import { checkFunction, checkNames, checkWhole, invalid } from "../base/options.ts";
+import { executorOf, type Statement } from "../database/adapters.ts";
+import { Database } from "../database/database.ts";
+import { type ConnectionOf, isPglite, isPgPool, type Pool } from "../database/pool.ts";
+import { sinkTables } from "./tables.ts";
+
+/** A job or a consumed record. */
+export interface Keyed {
+  readonly idempotencyKey: string;
+}
+
+export interface OnceOptions {
+  /**
+   * Names the effect, so that two groups can each apply the same record. It defaults to the queue's name for a
+   * job of `varve.queue`, and is required otherwise.
+   */
+  readonly scope?: string | undefined;
+  /** How long the key is kept. It must outlast the job's retries and its time as a dead letter. Default 30 days. */
+  readonly keepMs?: number | undefined;
+  /** The schema of the tables from `sinkSql`. By default the connection's `search_path` decides. */
+  readonly schema?: string | undefined;
+}
+
+/** One call in this many deletes expired keys, up to twice as many. */
+const callsPerCleanup = 100;
+let calls = 0;
+
+/**
+ * Runs `write` unless it has already committed for this job or record. Concurrent deliveries wait for each other.
+ *
+ * ```ts
+ * await once(pool, job, (db) => db.query("UPDATE accounts SET balance = balance + $1", [job.data.amount]));
+ * ```
+ * @param db a pool, on which `once` opens a transaction; or a transaction, as `outbox.in` takes it, which the
+ * caller must roll back if `once` rejects.
+ * @returns whether `write` ran.
+ * @throws {ClusterError} INVALID_CONFIG; {OutageError} if the pool has no working connection; the errors of the database and of `write`.
+ */
+export async function once<Db extends object>(
+  db: Db,
+  job: Keyed,
+  write: (db: Db extends Pool ? ConnectionOf<Db> : Db) => unknown,
+  options: OnceOptions = {},
+): Promise<boolean> {
+  checkNames("once", options, ["scope", "keepMs", "schema"]);
+  checkFunction("once", "the third argument", write);
+  if (typeof job?.idempotencyKey !== "string") throw invalid("once", "the second argument must be a job or a record");
+  const { scope = queueOf(job), keepMs = 30 * 86_400_000 } = options;
+  if (typeof scope !== "string" || !/^[^\p{Cc}\p{Cs}]{1,255}$/u.test(scope))
+    throw invalid(
+      "once",
+      "pass a scope of 1 to 255 characters, such as the group's name, since other groups see the same key",
+    );
+  checkWhole("once", "keepMs", keepMs, 1, 36_600 * 86_400_000);
+  const statement = insertSql(sinkTables("once", options.schema).keys, calls++ % callsPerCleanup === 0);
+  // A key may come from a header, and so have any length and any characters.
+  const key = createHash("sha256").update(job.idempotencyKey).digest("base64url");
+  const parameter = JSON.stringify({ scope, key, keep_ms: keepMs });
+  const run = async (tx: object) => {
+    if ((await executorOf("once", tx)(statement, parameter)) === 0) return false;
+    await write(tx as never);
+    return true;
+  };
+  return isPgPool(db) || isPglite(db) ? new Database("once", db).transaction(run) : run(db);
+}
+
+function queueOf(job: Keyed): string | undefined {
+  const { name, raw } = job as { readonly name?: string; readonly raw?: { readonly topic: string } };
+  return name === undefined ? undefined : raw?.topic;
+}
+
+function insertSql(keys: string, cleansUp: boolean): Statement {
+  const expired = `SELECT scope, key FROM ${keys} WHERE expires_at < now() ORDER BY expires_at LIMIT ${2 * callsPerCleanup}`;
+  const cleanup = `WITH cleaned AS (DELETE FROM ${keys} WHERE (scope, key) IN (${expired} FOR UPDATE SKIP LOCKED)) `;
+  return [
+    `${cleansUp ? cleanup : ""}INSERT INTO ${keys} (scope, key, expires_at)
+     SELECT scope, key, now() + keep_ms * interval '1 ms' FROM json_to_record(`,
+    "::text::json) AS given(scope text, key text, keep_ms bigint) ON CONFLICT DO NOTHING RETURNING 1",
+  ];
+}

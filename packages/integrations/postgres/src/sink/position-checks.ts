@@ -1,0 +1,56 @@
+// Checks that the log continues where a sink has stopped.
+
+import type { Varve } from "@varve/client";
+import { findTopic, isLost, offsetAt } from "../base/log-entry.ts";
+import { nameOf, type Position } from "./positions.ts";
+
+/**
+ * Why a stored position does not fit its partition.
+ * - `recreated`: the topic has another id.
+ * - `diverged`: the log has lost records that the sink has applied.
+ * - `expired`: retention has deleted records that the sink has not applied.
+ */
+export type Mismatch = "recreated" | "diverged" | "expired";
+
+const explanations: Record<Mismatch, readonly [problem: string, resumption: string]> = {
+  recreated: ["its topic has been created again, or restored by itself", "apply the new topic from its start"],
+  diverged: [
+    "the log has lost records that were applied, as after a forced promotion or a restore",
+    "keep their effects, and apply what has replaced them",
+  ],
+  expired: ["retention has deleted records that were not applied", "go on without them"],
+};
+
+/** A sink has stopped, because going on would skip or repeat records. */
+export class SinkError extends Error {
+  override readonly name = "SinkError";
+  readonly reason: Mismatch;
+  readonly topic: string;
+  readonly partition: number;
+
+  constructor(sinkId: string, position: Position, reason: Mismatch) {
+    const [problem, resumption] = explanations[reason];
+    super(
+      `sink ${sinkId} cannot continue at offset ${position.next} of ${nameOf(position)}: ${problem}. ` +
+        `Call rewindSink to rebuild its tables from the log, or resumeSink to ${resumption}`,
+    );
+    this.reason = reason;
+    this.topic = position.topic;
+    this.partition = position.partition;
+  }
+}
+
+/** @returns undefined if the position fits. @throws if the topic does not exist. */
+export async function findMismatch(
+  varve: Varve,
+  position: Position,
+  signal: AbortSignal | undefined,
+): Promise<Mismatch | undefined> {
+  const { topic, topicId, next, leaderEpoch } = position;
+  const found = await findTopic(varve, topic, signal);
+  if (found === undefined) throw new Error(`topic ${topic} does not exist`);
+  if (found.topicId !== topicId) return "recreated";
+  if (next > 0 && (await isLost(varve, { ...position, offset: next - 1 }, leaderEpoch ?? undefined, signal)))
+    return "diverged";
+  return next < (await offsetAt(varve, position, "earliest", signal)) ? "expired" : undefined;
+}

@@ -1,0 +1,47 @@
+// `sink`: applies records to PostgreSQL exactly once.
+
+import { ClusterError, type GroupRun, HandlerError, type Varve } from "@varve/client";
+import { type Attempt, runInBackground } from "../base/background.ts";
+import { checkFunction } from "../base/options.ts";
+import { Database } from "../database/database.ts";
+import type { ConnectionOf, Pool } from "../database/pool.ts";
+import { runMember } from "./member.ts";
+import { type SinkHandler, type SinkOptions, sinkOptionNames, sinkSettings, type Topics } from "./options.ts";
+import { SinkError } from "./position-checks.ts";
+import { Positions } from "./positions.ts";
+
+/**
+ * Calls `handler` with batches of records, each in a transaction that also stores their offsets. It waits out
+ * outages of the database and of the cluster. The tables come from `sinkSql()`.
+ *
+ * ```ts
+ * sink(varve, pool, { id: "totals", topics: orders }, async (records, db) => {
+ *   for (const { value } of records) await db.query("UPDATE totals SET sum = sum + $1", [value.amount]);
+ * });
+ * ```
+ * @returns a run that resolves after `close()`. It rejects with a `HandlerError` for a record that cannot be applied,
+ * and with a `SinkError` if the log does not continue at a stored position.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
+export function sink<const T extends Topics, P extends Pool>(
+  varve: Varve,
+  pool: P,
+  options: SinkOptions<T, ConnectionOf<P>>,
+  handler: SinkHandler<T, ConnectionOf<P>>,
+): GroupRun {
+  const settings = sinkSettings("sink", options as unknown as SinkOptions, sinkOptionNames);
+  const { label } = settings;
+  checkFunction(label, "the handler", handler);
+  const database = new Database(label, pool, settings.timeoutMs);
+  database.ignoreIdleErrors();
+  const shared = { varve, settings, database, positions: new Positions(database, settings.tables, settings.id) };
+  const attempt = ({ closing, markReady, report }: Attempt) =>
+    runMember({ ...shared, handler: handler as SinkHandler, signal: closing, markReady, report });
+  return runInBackground({ name: label, varve, attempt, isFatal, isPoolEnded: () => database.isEnded }, options);
+}
+
+/** Whether only a change to the application, or an operator's decision, gets the sink past this error. */
+function isFatal(error: unknown): boolean {
+  if (error instanceof HandlerError || error instanceof SinkError) return true;
+  return error instanceof ClusterError && /^INVALID_(CONFIG|GROUP_ID|TOPIC_EXCEPTION)$/.test(error.code);
+}

@@ -1,0 +1,113 @@
+// The packed libraries in projects of NestJS and Next.js, and with each database library. These are installed here,
+// so that a clone does not need them.
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, dirname, join } from "node:path";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { patiently, startSite } from "../../support/backup/site.ts";
+import { hasPostgres, PostgresServer } from "../../support/processes/postgres.ts";
+import { freeAddresses } from "../../support/processes/versioned-node.ts";
+import { Project, pack } from "../published/project.ts";
+import { runTest, writePage } from "./recipes.ts";
+
+const timeout = 900_000;
+const directory = mkdtempSync(join(tmpdir(), "varve-frameworks-"));
+/** These tools would otherwise report their use, check for updates, or download Prisma's migration engine. */
+const offline = { NEXT_TELEMETRY_DISABLED: "1", CHECKPOINT_DISABLE: "1", PRISMA_SCHEMA_ENGINE_BINARY: "/bin/false" };
+const projectAt = (name: string) => new Project(join(directory, name), dirname(process.execPath), offline);
+const zod = "zod@4.6.7";
+const tools = projectAt("tools");
+let packed: readonly string[];
+const tarballs = (...names: string[]) => packed.filter((path) => names.includes(basename(path).split("-")[1]!));
+
+beforeAll(async () => {
+  packed = await pack(tools);
+}, timeout);
+afterAll(() => rmSync(directory, { recursive: true, force: true }), timeout);
+
+/** Starts a Node program of the project, which is killed when the test ends. */
+function start(project: Project, args: readonly string[], variables: Record<string, string>) {
+  const env = { ...process.env, ...offline, ...variables };
+  const child = spawn(process.execPath, args, { cwd: project.directory, env, stdio: ["ignore", "pipe", "inherit"] });
+  onTestFinished(() => void child.kill("SIGKILL"));
+  let output = "";
+  child.stdout.on("data", (text) => {
+    output += text;
+  });
+  return { child, until: (text: string) => expect.poll(() => output, patiently).toContain(text) };
+}
+
+test.for(["esm", "cjs"])("the NestJS guide works in `nest new --type %s`", { timeout }, async (type) => {
+  await tools.install("--ignore-scripts", "@nestjs/cli@12.1.0");
+  const flags = ["--skip-git", "--skip-install", "--skip-skills", "--no-observe", "--no-interactive"];
+  await tools.run("node_modules/.bin/nest", "new", type, "--type", type, "--package-manager", "npm", ...flags);
+  const project = projectAt(`tools/${type}`);
+  await project.install("--ignore-scripts", zod, ...tarballs("client", "nestjs", "testing"));
+  writePage(project, "nestjs", "src/", (text) => (type === "cjs" ? text.replaceAll('.js";', '";') : text));
+  const main = readFileSync(project.path("src/main.ts"), "utf8");
+  project.write(
+    "src/main.ts",
+    main.replace(/await app\.listen\(.*/, 'app.enableShutdownHooks();\nawait app.listen(0, "127.0.0.1");'),
+  );
+  await project.run("npm", "test", "--", "mail.service");
+  await project.run("npm", "run", "build");
+
+  const site = await startSite();
+  await site.admin.createTopic({ name: "orders" });
+  await site.varve.send("orders", { value: '{"email":"ada@example.com"}' });
+  const { child, until } = start(project, ["dist/main.js"], { VARVE_BOOTSTRAP: site.address });
+  await until("mailed ada@example.com");
+  child.kill("SIGTERM");
+  await once(child, "exit");
+  expect(await site.varve.queue("mail").counts()).toMatchObject({ accepted: 1 });
+  expect(await site.admin.groups.lag("confirmations")).toMatchObject({ lag: 0 });
+});
+
+test("the Next.js recipe builds without a broker, and adds a job", { timeout }, async () => {
+  const project = projectAt("next");
+  project.write("package.json", "{}");
+  const libraries = [
+    "next@16.5.3",
+    "react@19.3.1",
+    "react-dom@19.3.1",
+    "typescript@6",
+    "@types/react@19",
+    "@types/node@24",
+  ];
+  await project.install("--ignore-scripts", zod, ...libraries, ...tarballs("client"));
+  writePage(project, "recipes/nextjs");
+  const [absent, address] = await freeAddresses(2);
+  await project.run("env", `VARVE_BOOTSTRAP=${absent}`, "node_modules/.bin/next", "build");
+
+  const site = await startSite();
+  const args = [
+    "node_modules/next/dist/bin/next",
+    "start",
+    "--hostname",
+    "127.0.0.1",
+    "--port",
+    address!.split(":")[1]!,
+  ];
+  await start(project, args, { VARVE_BOOTSTRAP: site.address }).until("Ready");
+  const response = await fetch(`http://${address}/signup`, { method: "POST", body: '{"email":"ada@example.com"}' });
+  expect(response.status).toBe(202);
+  expect(await site.read("mail")).toMatchObject([{ value: '{"to":"ada@example.com"}' }]);
+});
+
+test.skipIf(!hasPostgres)("the outbox and `once` take each library's transactions", { timeout }, async () => {
+  const project = projectAt("databases");
+  project.write("package.json", '{ "type": "module" }');
+  const prisma = ["prisma", "@prisma/client", "@prisma/adapter-pg"].map((name) => `${name}@7.10.1`);
+  const others = ["pg@8.23.1", "postgres@4.4.0", "drizzle-orm@0.45.4", "kysely@0.29.10", "knex@3.3.0", "typeorm@1.1.4"];
+  await project.install("--ignore-scripts", ...prisma, ...others, ...tarballs("client", "postgres"));
+  cpSync(join(import.meta.dirname, "databases"), project.directory, { recursive: true });
+  await project.run("node_modules/.bin/prisma", "generate", "--schema", "schema.prisma");
+  await using server = await PostgresServer.start();
+  await runTest(project, "postgres.test.js", {
+    VARVE_BOOTSTRAP: (await startSite()).address,
+    DATABASE_URL: server.url,
+  });
+});
