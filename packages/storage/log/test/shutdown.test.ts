@@ -64,7 +64,7 @@ test("an aborted shutdown waits for a running truncation before releasing the di
     const truncating = log.truncateTo(at(2), 0).then(() => {
       isTruncated = true;
     });
-    while (log.logEnd > 2) await sleep(ports.clock, 1);
+    while (log.logEnd > 2) await sleep(ports.clock, 10);
     await store.close();
     expect(isTruncated).toBe(true);
     await truncating;

@@ -55,6 +55,11 @@ export class Committer {
     return this.#state === "starved";
   }
 
+  /** Whether every commit in the ring is durable, and its partitions know that. */
+  get isSettled(): boolean {
+    return this.#state !== "running" && this.#state !== "failed";
+  }
+
   /** Whether an append fits in a journal file, together with the recovery point that may precede it. */
   canHold(batchBytes: number): boolean {
     return markFrameBytes + appendFrameBytes(batchBytes) <= this.#options.ring.commitBytesMax;

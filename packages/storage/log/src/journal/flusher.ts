@@ -21,6 +21,8 @@ export interface FlusherOptions {
   readonly saveCheckpoint: (floorLsn: () => number) => Promise<void>;
   /** Whether commits are waiting for a free journal file. */
   readonly isStarved: () => boolean;
+  /** Whether every commit in the ring has completed. */
+  readonly isSettled: () => boolean;
   /** A partition's `synced` has advanced. */
   readonly onSynced: (partition: JournalPartition) => void;
   /** A journal file can be reused. */
@@ -192,7 +194,7 @@ export class Flusher {
   }
 
   #hasPressure(): boolean {
-    return this.#hasUrgentWork() || this.#isAged(this.#dirty.keys().next().value);
+    return this.#hasUrgentWork() || this.#hasRetired() || this.#isAged(this.#dirty.keys().next().value);
   }
 
   /** Whether a sync is due for another reason than the age of journaled data. */
@@ -207,6 +209,11 @@ export class Flusher {
   #ringIsFull(): boolean {
     const { ring } = this.#options;
     return this.#options.isStarved() || (ring.used.length > this.#options.tuning.usedFilesTarget && !ring.hasSlack);
+  }
+
+  /** Whether the eraser is waiting for the oldest file. That is not urgent, so many logs are synced at the usual rate. */
+  #hasRetired(): boolean {
+    return this.#options.ring.oldest?.isRetired === true;
   }
 
   /** The partitions whose sync is overdue, oldest first. */
@@ -273,7 +280,12 @@ export class Flusher {
     const unjournaled = this.#unjournaledBytes > tuning.unsyncedBytesMax ? this.#unjournaled.take(1) : [];
     if (unjournaled.length > 0) return unjournaled;
     const exposed = this.#agedExposed.take(tuning.syncsAtOnceMax);
-    return exposed.length > 0 ? exposed : this.#aged.take(tuning.syncsAtOnceMax);
+    if (exposed.length > 0) return exposed;
+    if (this.#hasRetired()) {
+      const chosen = this.#pinning.take(tuning.syncsAtOnceMax);
+      if (chosen.length > 0 || this.#countFreeable() > 0) return chosen;
+    }
+    return this.#aged.take(tuning.syncsAtOnceMax);
   }
 
   /**
@@ -282,7 +294,7 @@ export class Flusher {
    */
   async #free(): Promise<boolean> {
     const { ring, saveCheckpoint, firstWaitingLsn, onFreed } = this.#options;
-    if (!this.#ringIsFull() || this.#countFreeable() === 0) return false;
+    if (!(this.#ringIsFull() || this.#hasRetired()) || this.#countFreeable() === 0) return false;
     let freed: readonly RingFile[] = [];
     // Choose the files in the same turn as the recovery points: a truncation can lower `synced`.
     await saveCheckpoint(() => {
@@ -298,12 +310,14 @@ export class Flusher {
   }
 
   /**
-   * Counts the oldest files without live frames. The active file counts only while commits are
-   * starved, since a running commit may carry a log start that the checkpoint lacks.
+   * Counts the oldest files without live frames. The active file counts only while commits are starved,
+   * or if it is retired and its last commit has completed, since a running commit may carry a log start
+   * that the checkpoint lacks.
    */
   #countFreeable(): number {
     const { used } = this.#options.ring;
-    const usable = this.#options.isStarved() ? used.length : used.length - 1;
+    const isActiveDone = this.#options.isStarved() || (used.at(-1)?.isRetired === true && this.#options.isSettled());
+    const usable = isActiveDone ? used.length : used.length - 1;
     let count = 0;
     while (count < usable && isFreeable(used[count]!)) count++;
     return count;

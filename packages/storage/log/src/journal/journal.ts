@@ -1,5 +1,5 @@
-// The redo log shared by all partitions of a broker. Wires together the ring, the committers and the
-// flusher. Design: docs/formats/journal.md.
+// The redo log shared by all partitions of a broker. Wires together the ring, the committers, the
+// flusher and the eraser. Design: docs/formats/journal.md.
 
 import type { Compression, Failure, Generation, Offset, PartitionId } from "@varve/model";
 import type { Clock, Disk, DiskError, Logger, Metrics, Timer } from "@varve/runtime";
@@ -9,6 +9,7 @@ import { Committer } from "./committer.ts";
 import type { Control } from "./committer-options.ts";
 import { DirectCommitter } from "./direct-committer.ts";
 import { DiskProbe } from "./disk-probe.ts";
+import { Eraser } from "./eraser.ts";
 import { Flusher } from "./flusher.ts";
 import { commitAlignmentBytes, partitionBytes } from "./frame.ts";
 import { journalMetrics } from "./journal-metrics.ts";
@@ -54,6 +55,7 @@ export class Journal {
   readonly #pacer: CommitPacer;
   readonly #direct: DirectCommitter;
   readonly #flusher: Flusher;
+  readonly #eraser: Eraser;
   readonly #stallDetector: StallDetector;
   readonly #probe: DiskProbe;
   readonly #clock: Clock;
@@ -94,6 +96,7 @@ export class Journal {
       stallDetector,
       onCommit: () => {
         this.#noteLoad(commitAlignmentBytes);
+        this.#eraser.noteCommit();
         this.#flusher.check();
       },
       onStarved: () => {
@@ -120,6 +123,7 @@ export class Journal {
       firstWaitingLsn: () => this.#committer.firstWaitingLsn,
       saveCheckpoint: options.saveCheckpoint,
       isStarved: () => this.#committer.isStarved,
+      isSettled: () => this.#committer.isSettled,
       onSynced: (partition) => {
         // Its frames stay in the journal meanwhile.
         this.#committer.queueRecoveryPoint(partition, partition.writesFrames && this.#flusher.hasDirty);
@@ -127,11 +131,21 @@ export class Journal {
         if (partition.isDirect && partition.hasLiveFrames) this.#committer.commitRecoveryPoints();
       },
       onFreed: () => {
-        this.#committer.resume();
-        if (ring.undersized !== undefined) this.#growNow();
+        this.#eraser.resume();
+        this.#useFreeFile();
       },
       onIdle: () => this.#committer.shrink(),
       onTransientError: options.onTransientError,
+      onFailure,
+    });
+    this.#eraser = new Eraser({
+      clock,
+      logger: ports.logger,
+      ring,
+      tuning,
+      isStarved: () => this.#committer.isStarved,
+      onRetired: () => this.#flusher.check(),
+      onReturned: () => this.#useFreeFile(),
       onFailure,
     });
   }
@@ -141,10 +155,19 @@ export class Journal {
     return new Journal(ports, options, await Ring.open(ports, { ...options, ...options.tuning }));
   }
 
-  /** Creates the ring's missing files in the background, after a delay or when a commit needs one. */
-  grow(): void {
+  /**
+   * Creates the ring's missing files in the background, after a delay or when a commit needs one, and
+   * erases those of earlier processes. This generation's first checkpoint must be durable.
+   */
+  startBackgroundTasks(): void {
+    this.#eraser.start();
     this.#mayGrow = true;
     this.#growthTimer = this.#clock.setTimer(this.#tuning.growthDelayMs, () => this.#growNow());
+  }
+
+  #useFreeFile(): void {
+    this.#committer.resume();
+    if (this.#ring.undersized !== undefined) this.#growNow();
   }
 
   #noteLoad(bytes: number): void {
@@ -158,7 +181,10 @@ export class Journal {
     this.#growth = this.#ring
       .grow(
         () => this.#isClosing,
-        () => this.#committer.resume(),
+        () => {
+          this.#eraser.resume();
+          this.#committer.resume();
+        },
         this.#onTransientError,
       )
       .catch(this.#onFailure)
@@ -295,6 +321,7 @@ export class Journal {
       this.#committer.fail(),
       this.#direct.fail(),
       this.#flusher.stop(),
+      this.#eraser.stop(),
       this.#growth,
       this.#probe.running,
     ]);
@@ -306,7 +333,7 @@ export class Journal {
     await this.#committer.barrier();
     this.#isClosing = true;
     this.#growthTimer?.cancel();
-    await this.#flusher.stop();
+    await Promise.all([this.#flusher.stop(), this.#eraser.stop()]);
     await this.#growth;
     await this.#probe.running;
   }

@@ -29,6 +29,10 @@ export interface RingFile {
   firstLsn: number;
   /** The newest LSN of each partition that pins this file. */
   readonly newest: Map<JournalPartition, number>;
+  /** The ring's `#sweeps` when the file was first written after its last erasure; undefined if it is all zeros. */
+  writtenInSweep: number | undefined;
+  /** The file takes no more commits, and must be freed even if the ring has space. */
+  isRetired: boolean;
 }
 
 /** The space allocated to a commit. */
@@ -65,11 +69,24 @@ export class Ring {
   #isClosed = false;
   #lapBytes = 0;
   #lapStartedMs: number;
+  /** Whether an earlier process has left files, which may hold its frames. */
+  readonly isInherited: boolean;
+  /** Inherited files that are too short to use. `grow` deletes them. */
+  readonly #tooShort: string[];
+  /** Counts the calls of `expireWritten`. */
+  #sweeps = 0;
+  /** The free file that is being erased, which neither commits nor `grow` may touch. */
+  #erasing: RingFile | undefined;
+  /** The file that `grow` has taken out of `#free`. */
+  #extending: RingFile | undefined;
 
-  private constructor(ports: RingPorts, options: RingOptions, files: RingFile[]) {
+  private constructor(ports: RingPorts, options: RingOptions, files: RingFile[], inherited: readonly string[]) {
     this.#ports = ports;
     this.#options = options;
     this.#free = files;
+    this.isInherited = inherited.length > 0;
+    this.#tooShort = inherited.filter((name) => !files.some((file) => file.name === name));
+    for (const file of files) if (inherited.includes(file.name)) file.writtenInSweep = 0;
     this.commitBytesMax = Math.max(...files.map(({ sizeBytes }) => sizeBytes));
     this.#targetBytes = Math.min(this.commitBytesMax, options.fileBytes);
     this.#lapStartedMs = ports.clock.monotonicMs();
@@ -81,17 +98,18 @@ export class Ring {
     const { disk } = ports;
     const files: RingFile[] = [];
     const firstBytes = Math.min(options.fileBytes, options.firstFileBytesMax);
-    for (const name of await listRing(disk)) {
+    const names = await listRing(disk);
+    for (const name of names) {
       const file = await disk.open(`${journalDirectory}/${name}`, "write");
       const wholeBytes = Math.floor(file.size / commitAlignmentBytes) * commitAlignmentBytes;
-      // `grow` extends a file that is too short because of a crash or a changed setting.
+      // `grow` replaces a file that is too short because of a crash or a changed setting.
       if (wholeBytes >= firstBytes) files.push(ringFile(name, file, wholeBytes));
       else await file.close();
     }
     // The previous process may not have synced the directory entries.
     if (files.length > 0) await disk.syncDirectory(journalDirectory);
     else files.push(await createFile(ports, ringName(0), firstBytes, zeros(firstBytes), "unthrottled"));
-    return new Ring(ports, options, files);
+    return new Ring(ports, options, files, names);
   }
 
   get sizeBytes(): number {
@@ -133,10 +151,11 @@ export class Ring {
   allocate(bytes: number, lsn: number): RingSlot | undefined {
     const active = this.#used.at(-1);
     if (active !== undefined && active.usedBytes + bytes <= active.sizeBytes) return use(active, bytes);
-    const at = this.#free.findIndex(({ sizeBytes }) => sizeBytes >= bytes);
+    const at = this.#free.findIndex((file) => file.sizeBytes >= bytes && file !== this.#erasing);
     if (at < 0) return undefined;
     const [next] = this.#free.splice(at, 1) as [RingFile];
     next.firstLsn = lsn;
+    next.writtenInSweep ??= this.#sweeps;
     this.#used.push(next);
     return use(next, bytes);
   }
@@ -152,11 +171,44 @@ export class Ring {
     invariant(file === this.#used[0], `${file.name} is not the oldest journal file`);
     this.#used.shift();
     file.usedBytes = 0;
+    file.isRetired = false;
     file.newest.clear();
     this.#free.push(file);
   }
 
-  /** Forgets a partition whose frames are all obsolete for good. On a quiet broker, its files stay in use for months. */
+  /** Makes every file that may hold frames *expired*, until it has been erased. */
+  expireWritten(): void {
+    this.#sweeps++;
+  }
+
+  get hasExpired(): boolean {
+    return [...this.#free, ...this.#used, this.#extending].some(this.#isExpired);
+  }
+
+  /** Withholds an expired free file from commits until `giveBack`. It is the last in line, as for `undersized`. */
+  takeExpired(): RingFile | undefined {
+    invariant(this.#erasing === undefined, "two journal files are being erased");
+    this.#erasing = this.#free.findLast(this.#isExpired);
+    return this.#erasing;
+  }
+
+  giveBack(file: RingFile, isErased: boolean): void {
+    if (isErased) file.writtenInSweep = undefined;
+    this.#erasing = undefined;
+  }
+
+  /** Retires the used files up to the last expired one. @returns whether there are any. */
+  retireExpired(): boolean {
+    const count = this.#used.findLastIndex(this.#isExpired) + 1;
+    for (const file of this.#used.slice(0, count)) file.isRetired = true;
+    if (count === this.#used.length) this.sealActive();
+    return count > 0;
+  }
+
+  readonly #isExpired = (file: RingFile | undefined): boolean =>
+    file?.writtenInSweep !== undefined && file.writtenInSweep < this.#sweeps;
+
+  /** Forgets a partition whose frames are all obsolete for good. On a quiet broker, its files stay in use for long. */
   unpin(partition: JournalPartition): void {
     for (const file of this.#used) file.newest.delete(partition);
   }
@@ -180,7 +232,9 @@ export class Ring {
 
   /** The free file that `grow` would extend: the last in line, so that commits do not wait for it. */
   get undersized(): RingFile | undefined {
-    return this.#free.findLast(({ name, sizeBytes }) => sizeBytes < this.#targetBytes && name !== ringName(0));
+    return this.#free.findLast(
+      (file) => file.sizeBytes < this.#targetBytes && file.name !== ringName(0) && file !== this.#erasing,
+    );
   }
 
   /**
@@ -197,6 +251,7 @@ export class Ring {
     const { files, diskFreeBytesMin } = this.#options;
     const fileBytes = this.#targetBytes;
     const { disk, logger } = this.#ports;
+    if (this.#tooShort.length > 0 && !(await this.#deleteTooShort(onTransientError))) return;
     const present = new Set([...this.#free, ...this.#used].map(({ name }) => name));
     // Shared by all files, since no garbage collection may run between them.
     const blank = zeros(fileBytes);
@@ -223,6 +278,19 @@ export class Ring {
     while (this.undersized !== undefined && !isStopped()) await this.#extendOne(blank, onGrown);
   }
 
+  /** Such a file may hold old records, and is not in the ring to be erased. @returns whether all are gone. */
+  async #deleteTooShort(onTransientError: (error: DiskError) => void): Promise<boolean> {
+    try {
+      for (; this.#tooShort.length > 0; this.#tooShort.pop())
+        await this.#ports.disk.unlink(`${journalDirectory}/${this.#tooShort.at(-1)}`);
+      return true;
+    } catch (error) {
+      if (!isTransient(error)) throw error;
+      onTransientError(error);
+      return false;
+    }
+  }
+
   async #extendOne(blank: Uint8Array, onGrown: () => void): Promise<void> {
     const { freeBytes } = await this.#ports.disk.space();
     const short = this.undersized;
@@ -231,6 +299,7 @@ export class Ring {
     const { fileBytes, diskFreeBytesMin } = this.#options;
     if (freeBytes < fileBytes + diskFreeBytesMin) return this.#postponeGrowth(short);
     this.#free.splice(this.#free.indexOf(short), 1);
+    this.#extending = short;
     try {
       await zeroFill(this.#ports.clock, short.file, sizeBytes, blank, "throttled");
       short.sizeBytes = sizeBytes;
@@ -239,6 +308,7 @@ export class Ring {
       if (!isTransient(error)) throw error;
       this.#postponeGrowth(short);
     }
+    this.#extending = undefined;
     this.#free.push(short);
     onGrown();
   }
@@ -273,7 +343,16 @@ function ringName(number: number): string {
 }
 
 function ringFile(name: string, file: DiskFile, sizeBytes: number): RingFile {
-  return { name, file, sizeBytes, usedBytes: 0, firstLsn: 0, newest: new Map() };
+  return {
+    name,
+    file,
+    sizeBytes,
+    usedBytes: 0,
+    firstLsn: 0,
+    newest: new Map(),
+    writtenInSweep: undefined,
+    isRetired: false,
+  };
 }
 
 function use(file: RingFile, bytes: number): RingSlot {

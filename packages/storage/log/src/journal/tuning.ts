@@ -32,6 +32,10 @@ export interface JournalTuning {
   readonly burstSyncs: number;
   /** The least burst of paced commits. It lets a busy partition reach direct commits, which need no journal space. */
   readonly burstBytesMin: number;
+  /** The journal's files are erased this long after a commit at the latest, plus the time that erasing takes. */
+  readonly eraseIntervalMs: number;
+  /** The files of an earlier process are erased this long after startup. */
+  readonly firstEraseDelayMs: number;
 }
 
 export const defaultTuning: JournalTuning = {
@@ -49,4 +53,7 @@ export const defaultTuning: JournalTuning = {
   unpacedLogsMax: 1_000,
   burstSyncs: 100,
   burstBytesMin: 262_144,
+  // The manual promises an hour, which leaves a slow disk with many logs time to finish.
+  eraseIntervalMs: 1_800_000,
+  firstEraseDelayMs: 30_000,
 };

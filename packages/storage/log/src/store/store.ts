@@ -202,7 +202,7 @@ export class JournaledLogStore implements LogStore {
     await this.#manyLogs.start(this.#logs.values());
     if (this.#failure !== undefined) throw this.#failure;
     await this.#space.check();
-    this.#journal.grow();
+    this.#journal.startBackgroundTasks();
     this.#maintenance.start();
   }
 

@@ -318,6 +318,7 @@ export function drawCrashing(seed: number): Crashing {
       usedFilesTarget: random.pick([1, 2, 4]),
       markDelayMsMax: random.pick([2, 10, 100]),
       ...new Random(seed, "pacing").pick([{}, {}, { unpacedLogsMax: 0, burstSyncs: 0, burstBytesMin: 2_000 }]),
+      ...new Random(seed, "erasure").pick([{}, {}, {}, { eraseIntervalMs: 15, firstEraseDelayMs: 5 }]),
     },
     deaths,
   };

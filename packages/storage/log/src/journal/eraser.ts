@@ -1,0 +1,138 @@
+// Overwrites the journal's files with zeros, so that a record that compaction or retention has deleted
+// does not stay in a file that a quiet broker never reuses. Rules: docs/formats/journal.md, "Erasing files".
+
+import { type Clock, type Logger, sleep, syncWriteBytesMax, type Timer } from "@varve/runtime";
+import { isTransient } from "../io/disk-errors.ts";
+import { unlessUnreadable } from "../io/partial-read.ts";
+import { alignCommit } from "./frame.ts";
+import type { Ring, RingFile } from "./ring.ts";
+import type { JournalTuning } from "./tuning.ts";
+
+export interface EraserOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly ring: Ring;
+  readonly tuning: JournalTuning;
+  /** Whether commits are waiting for a free journal file. */
+  readonly isStarved: () => boolean;
+  /** Files in use must be freed. Call `resume` once one is. */
+  readonly onRetired: () => void;
+  /** Commits may use a file again. */
+  readonly onReturned: () => void;
+  /** Reports a fatal disk error. */
+  readonly onFailure: (error: unknown) => void;
+}
+
+/** The backoff after a transient disk error, such as a full copy-on-write file system. */
+const retryMs = 60_000;
+
+export class Eraser {
+  readonly #options: EraserOptions;
+  /** Starts the next sweep. Unset while the journal is clean. */
+  #timer: Timer | undefined;
+  /** "waiting": the sweep's remaining files are in use or growing. */
+  #state: "idle" | "erasing" | "waiting" | "stopped" = "idle";
+  /** The current or most recent erasure. */
+  #running: Promise<void> = Promise.resolve();
+
+  constructor(options: EraserOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Call once a durable checkpoint has made the frames of earlier processes obsolete. Their age is unknown,
+   * and a broker that restarts often would never see the end of a whole interval, so the first sweep is early.
+   */
+  start(): void {
+    const { ring, tuning } = this.#options;
+    if (ring.isInherited) this.#sweepAfter(tuning.firstEraseDelayMs);
+  }
+
+  /** Call after each commit. */
+  noteCommit(): void {
+    if (this.#timer === undefined) this.#sweepAfter(this.#options.tuning.eraseIntervalMs);
+  }
+
+  /** Call when a file has become free, before a waiting commit can take it. */
+  resume(): void {
+    if (this.#state === "waiting") this.#eraseNext();
+  }
+
+  /** Resolves when in-flight I/O has finished. */
+  stop(): Promise<void> {
+    this.#state = "stopped";
+    this.#timer?.cancel();
+    return this.#running;
+  }
+
+  #sweepAfter(delayMs: number): void {
+    if (this.#state === "stopped") return;
+    this.#timer?.cancel();
+    this.#timer = this.#options.clock.setTimer(delayMs, () => {
+      this.#timer = undefined;
+      this.#options.ring.expireWritten();
+      if (this.#state !== "erasing") this.#eraseNext();
+    });
+  }
+
+  /** Free files come first, so that commits have a clean one when the active file is retired. */
+  #eraseNext(): void {
+    const { ring, onRetired, onFailure } = this.#options;
+    const file = ring.takeExpired();
+    if (file !== undefined) {
+      this.#state = "erasing";
+      this.#running = this.#erase(file).catch(onFailure);
+    } else {
+      this.#state = ring.hasExpired ? "waiting" : "idle";
+      if (ring.retireExpired()) onRetired();
+    }
+  }
+
+  async #erase(file: RingFile): Promise<void> {
+    const { ring, logger, onReturned } = this.#options;
+    let isErased = false;
+    try {
+      isErased = await this.#overwrite(file);
+    } catch (error) {
+      if (!isTransient(error)) throw error;
+      logger.warn("could not erase a journal file; will retry", { file: file.name, error });
+    }
+    ring.giveBack(file, isErased);
+    if (this.#state === "stopped") return;
+    this.#state = "idle";
+    onReturned();
+    if (isErased) this.#eraseNext();
+    else this.#sweepAfter(retryMs);
+  }
+
+  /**
+   * Durably zeroes the parts of a file that are not zero yet. Recovery ignores the file's frames, so
+   * a crash may leave any mix of them and zeros.
+   * @returns false if it was stopped first.
+   */
+  async #overwrite({ file, sizeBytes }: RingFile): Promise<boolean> {
+    const { clock, isStarved } = this.#options;
+    const buffer = new Uint8Array(Math.min(sizeBytes, syncWriteBytesMax));
+    for (let at = 0; at < sizeBytes; at += buffer.length) {
+      if (this.#state === "stopped") return false;
+      const startedMs = clock.monotonicMs();
+      const chunk = buffer.subarray(0, Math.min(buffer.length, sizeBytes - at));
+      const read = await unlessUnreadable(file.read(chunk, at));
+      const writtenBytes = read === chunk.length ? alignCommit(nonZeroBytes(chunk)) : chunk.length;
+      if (writtenBytes > 0) await file.write(chunk.subarray(0, writtenBytes).fill(0), at);
+      // Zeros that a killed process has written may exist only in the page cache.
+      if (writtenBytes > 0 || at === 0) await file.sync();
+      // Leave the disk to commits at least half of the time, unless they are waiting for this file.
+      if (!isStarved()) await sleep(clock, clock.monotonicMs() - startedMs);
+    }
+    return true;
+  }
+}
+
+/** The length of `chunk` without its trailing zeros, rounded up to 4 bytes. */
+function nonZeroBytes(chunk: Uint8Array): number {
+  const words = new Int32Array(chunk.buffer, chunk.byteOffset, chunk.length / 4);
+  let count = words.length;
+  while (count > 0 && words[count - 1] === 0) count--;
+  return 4 * count;
+}
