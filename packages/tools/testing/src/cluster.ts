@@ -205,8 +205,10 @@ class ClusterInProcess implements TestCluster {
         enable: options.enable ?? [],
         isReachedFromOutside: options.ports === true,
       };
+      const machine = this.#machine(hostOf(node));
+      this.#fastForward?.watchDisk(machine.disk);
       return new TestNode({
-        machine: this.#machine(hostOf(node)),
+        machine,
         config: configOf(topology, config),
         directory: real.directory,
         gateway: this.#gateway,

@@ -5,7 +5,7 @@
 // not, so no session or lock expires. Due times, retention and other expiries use wall time.
 
 import type { Clock, Timer } from "@varve/runtime";
-import type { ScheduledEvent, World } from "@varve/sim";
+import type { ScheduledEvent, SimDisk, World } from "@varve/sim";
 
 /** Timers up to this long are heartbeats, polls and request timeouts, which a jump leaves alone. */
 export const shortTimerMsMax = 60_000;
@@ -19,6 +19,8 @@ const denseTicksMs = 1_800_000;
 const tickAwakeMs = 1_000;
 /** Covers the rounding of wall clocks. */
 const dueSlackMs = 2;
+/** An idle node writes these files when it erases its journal. That leads to no further work, so it delays no jump. */
+const journalErasurePaths = /^(journal\/|(recovery-point|log-start)-offset-checkpoint)/;
 
 /** A timer that jumps bring closer. */
 interface LongTimer {
@@ -41,7 +43,8 @@ export class FastForward {
   #skippedMs = 0;
   #activeMs = 0;
   #testActiveMs = 0;
-  #diskWrites = 0;
+  /** Whether a node has written to its disk since the last check. */
+  #hasWritten = false;
   /** The next due time as of the last check, in `elapsedMs`. */
   #dueMs = Number.POSITIVE_INFINITY;
   #check: ScheduledEvent | undefined;
@@ -81,6 +84,13 @@ export class FastForward {
   holdFor(durationMs: number): void {
     const setTimer = (delayMs: number, callback: () => void) => this.#world.scheduler.afterInOrder(delayMs, callback);
     this.#hold(setTimer, durationMs, () => this.noteActivity());
+  }
+
+  /** A write to this disk shows that its node is not idle. */
+  watchDisk(disk: SimDisk): void {
+    disk.onEffect = (_, kind, path) => {
+      this.#hasWritten ||= kind === "disk.write" && !journalErasurePaths.test(path);
+    };
   }
 
   serverClock(clock: Clock): Clock {
@@ -140,13 +150,12 @@ export class FastForward {
 
   #jumpIfIdle(): void {
     const nowMs = this.#elapsedMs;
-    const diskWrites = this.#world.trace.counts.get("disk.write") ?? 0;
     let freeMs = this.#nextQueueDeadlineInMs();
     const tickInMs = this.#nextTickInMs();
     // A tick or job that has just come due no longer shows as a deadline, and may not have caused a write yet.
-    if (diskWrites !== this.#diskWrites || nowMs >= this.#dueMs - dueSlackMs) this.#activeMs = nowMs;
+    if (this.#hasWritten || nowMs >= this.#dueMs - dueSlackMs) this.#activeMs = nowMs;
     this.#dueMs = nowMs + Math.min(freeMs, tickInMs);
-    this.#diskWrites = diskWrites;
+    this.#hasWritten = false;
     const idleMs = nowMs - this.#activeMs;
     if (this.#holds > 0 || idleMs === 0 || nowMs - this.#testActiveMs <= shortTimerMsMax) return;
     for (const { dueMs } of this.#passes) freeMs = Math.min(freeMs, dueMs - nowMs);
