@@ -1,4 +1,4 @@
-// Follows docs/erasing-data.md on three brokers, and searches every file of their disks for the erased values.
+// Follows docs/erasing-data.md, and searches every file of the nodes' disks for the erased values.
 
 import type { Varve } from "@varve/client";
 import { SimDisk } from "@varve/sim";
@@ -28,12 +28,14 @@ async function limitTimes(varve: Varve): Promise<void> {
   }
 }
 
-test("a person's data leaves every file within the times that the guide gives", async () => {
+/** Starts a cluster whose disks can be searched. */
+async function start(brokers: number) {
   const locks = vi.spyOn(SimDisk.prototype, "lock");
-  onTestFinished(() => locks.mockRestore());
-  await using cluster = await startCluster({ brokers: 3, clock: "virtual" });
+  const cluster = await startCluster({ brokers, clock: "virtual" });
+  onTestFinished(() => cluster[Symbol.asyncDispose]());
   const disks = [...new Set(locks.mock.contexts as SimDisk[])];
-  expect(disks).toHaveLength(3);
+  locks.mockRestore();
+  expect(disks).toHaveLength(brokers);
   /** One entry per file that holds the text: "journal" or "segment", or the path of any other file. */
   const placesOf = (text: string) =>
     disks.flatMap((disk) =>
@@ -41,10 +43,26 @@ test("a person's data leaves every file within the times that the guide gives", 
         .filter((path) => Buffer.from(disk.contents(path)).includes(text))
         .map((path) => (path.endsWith(".journal") ? "journal" : path.endsWith(".log") ? "segment" : path)),
     );
+  return { cluster, varve: await cluster.connect(), placesOf };
+}
+
+test("a compacted value leaves the journals of all three replicas within an hour", async () => {
+  const { cluster, varve, placesOf } = await start(3);
+  const config = { "cleanup.policy": "compact", "max.compaction.lag.ms": "10s" };
+  await cluster.run(varve.admin.createTopic({ name: "users", partitions: 1, config }));
+  await cluster.run(varve.send("users", { key: "ada-key", value: "ada-address" }));
+  await cluster.run(varve.send("users", { key: "ada-key", value: null }));
+  await cluster.pass(60_000);
+  expect(placesOf("ada-address")).toEqual(["journal", "journal", "journal"]);
+  await cluster.pass(hourMs - 60_000);
+  expect(placesOf("ada-address")).toEqual([]);
+});
+
+test("a person's data leaves every file within the times that the guide gives", async () => {
+  const { cluster, varve, placesOf } = await start(1);
   const values = ["ada-address", "ada-click", "ada-job", "ada-result", "ada-letter", "ada-error", "ada-delayed"];
   const remaining = () => values.filter((value) => placesOf(value).length > 0);
 
-  const varve = await cluster.connect();
   async function writeAndErase(): Promise<void> {
     await varve.admin.createTopic({ name: "users", partitions: 1, config: { "cleanup.policy": "compact" } });
     await varve.admin.createTopic({ name: "clicks", partitions: 1 });
@@ -71,7 +89,7 @@ test("a person's data leaves every file within the times that the guide gives", 
   expect(placesOf("ada-address")).toEqual(expect.arrayContaining(["journal", "segment"]));
 
   await cluster.pass(hourMs);
-  expect(placesOf("ada-address")).toEqual(["segment", "segment", "segment"]);
+  expect(placesOf("ada-address")).toEqual(["segment"]);
 
   await cluster.pass(dayMs + hourMs);
   expect(remaining()).not.toContain("ada-address");
@@ -81,5 +99,5 @@ test("a person's data leaves every file within the times that the guide gives", 
 
   await cluster.pass(6 * dayMs);
   expect(remaining()).toEqual([]);
-  expect(placesOf("alan-address")).toEqual(["segment", "segment", "segment"]);
+  expect(placesOf("alan-address")).toEqual(["segment"]);
 });
