@@ -69,6 +69,7 @@ catalog:
   openid-client: 6.9.1
   opentelemetry-api-1.0: npm:@opentelemetry/api@1.0.0
   pg: 8.23.1
+  pg-boss: 12.40.0
   pino: 10.4.0
   playwright-core: 1.66.1
   preact: 11.3.0

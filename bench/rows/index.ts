@@ -19,6 +19,7 @@ import { createPartitions, manyPartitions } from "./many-partitions.ts";
 import { manyQueues } from "./many-queues.ts";
 import { mirror } from "./mirror.ts";
 import { partitions100 } from "./partitions.ts";
+import { postgresRows } from "./postgres.ts";
 import { idle, restart, start } from "./process.ts";
 import { produce16k, produce128k } from "./produce.ts";
 import { protocolRows } from "./protocols.ts";
@@ -99,6 +100,7 @@ export const rows: readonly Row[] = [
   queueBatchVersusKafka,
   queueJavaVersusKafka,
   ...jobRows,
+  ...postgresRows,
   queueCounts,
   queueDrainCounts,
   queueBacklog,
