@@ -57,6 +57,10 @@ export class ClientResources {
     return this.#jobs;
   }
 
+  get isClosed(): boolean {
+    return this.#closing !== undefined;
+  }
+
   /**
    * Checks that the client is still usable.
    * @throws {ClusterError} once the client has started to close.

@@ -481,6 +481,11 @@ export class Varve implements AsyncDisposable {
     return this.#resources.close(options);
   }
 
+  /** Whether `close` has been called. */
+  get isClosed(): boolean {
+    return this.#resources.isClosed;
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -44,8 +44,8 @@ function clientOf(options: VarveModuleOptions): Varve {
   // Nest would print a second argument as a line of its own.
   const logger: ClientLogger = {
     info: (message) => log.log(message),
-    warn: (message) => log.warn(message),
-    error: (message) => log.error(message),
+    warn: (message, fields) => log.warn(`${message} ${JSON.stringify(fields)}`),
+    error: (message, fields) => log.error(`${message} ${JSON.stringify(fields)}`),
   };
   return createClient(options.bootstrap, { logger, ...options.client });
 }

@@ -91,7 +91,7 @@ describe("an outbox", { timeout }, () => {
 
   test.for([
     { record: { value: { n: "one" } }, error: /InvalidValueError/ },
-    { record: { value: { n: 1 }, key: "k".repeat(1_000_001) }, error: /over 1000000 bytes/ },
+    { record: { value: { n: 1 }, key: "k".repeat(1_048_001) }, error: /over 1048000 bytes/ },
     { record: { value: { n: 1 }, key: 7 }, error: /key must be a string/ },
     { record: { value: { n: 1 }, headers: { a: {} } }, error: /header must be a string/ },
     { record: { value: { n: 1 }, partition: -1 }, error: /partition must be a whole number/ },
@@ -146,6 +146,24 @@ describe("an outbox", { timeout }, () => {
     await expect.poll(() => shop.outbox.status(pool), patiently).toMatchObject({ backlog: 1, failed: 1 });
     expect(await shop.outbox.discard(pool, "all")).toBe(1);
     await expect.poll(() => shop.stored(), patiently).toEqual([1]);
+  });
+
+  test("sends other topics between the attempts at many rejected rows", async () => {
+    const shop = await openShop(varve, pool);
+    const keyed = `${shop.name}.keyed`;
+    await varve.admin.createTopic({ name: keyed, config: { "cleanup.policy": "compact" } });
+    await shop.transaction((db) =>
+      shop.outbox.in(db).send(
+        keyed,
+        range(0, 2_000).map(() => ({ value: "no key" })),
+      ),
+    );
+    await shop.order([0]);
+    const relay = shop.relay();
+    await expect.poll(() => shop.stored(), patiently).toEqual([0]);
+    await stop(relay);
+    expect((await shop.outbox.status(pool)).failed).toBeLessThan(1_000);
+    expect(await shop.outbox.discard(pool, { topic: keyed })).toBe(2_000);
   });
 
   test("waits for a missing topic, and sends the other topics meanwhile", async () => {
@@ -274,6 +292,16 @@ describe("a sink", { timeout }, () => {
     expect(error).toBeInstanceOf(HandlerError);
     expect(error).toMatchObject({ offset: 2, message: expect.stringMatching(/its error was caught/) });
     expect(await shop.copied()).toEqual([0, 1]);
+  });
+
+  test("blames the record for a syntax error in its value", async () => {
+    const shop = await openShop(varve, pool);
+    await shop.produce([0, 1, 2]);
+    shop.sink({ deadLetter() {} }, async (records, db) => {
+      for (const { value } of records) await db.query("SELECT to_tsquery($1)", [value.n === 1 ? "a b &" : "a"]);
+      await shop.copy(records, db);
+    });
+    await shop.untilCopied([0, 2]);
   });
 
   test("waits for a missing table without blaming a record", async () => {

@@ -37,6 +37,7 @@ export interface Background {
 
 const backoffMsMin = 100;
 const backoffMsMax = 5_000;
+const closedPollMs = 1_000;
 const repeatAfterMs = 30_000;
 const rememberedMessagesMax = 100;
 
@@ -48,7 +49,12 @@ export function runInBackground(background: Background, options: BackgroundOptio
   const scope = new Scope(options.signal);
   const started = Promise.withResolvers<void>();
   const attempt: Attempt = { closing: scope.signal, markReady: started.resolve, report };
-  const run = repeat(background, attempt).finally(() => scope[Symbol.dispose]());
+  // A relay that waits makes no call that a closed client would reject.
+  const watch = setInterval(() => varve.isClosed && scope.abort(), closedPollMs).unref();
+  const run = repeat(background, attempt).finally(() => {
+    clearInterval(watch);
+    scope[Symbol.dispose]();
+  });
   // Without a handler of its own, a failed run that the application ignores stays an unhandled rejection.
   const ready = ({ signal }: CallOptions = {}) => {
     const ended = run.then(() => Promise.reject(new Error(`${name} was closed before it was ready`)));
@@ -59,7 +65,7 @@ export function runInBackground(background: Background, options: BackgroundOptio
 
 async function repeat(background: Background, attempt: Attempt): Promise<void> {
   const { closing, report } = attempt;
-  const isOver = () => closing.aborted || background.isPoolEnded() || isClosed(background.varve);
+  const isOver = () => closing.aborted || background.isPoolEnded() || background.varve.isClosed;
   let backoffMs = backoffMsMin;
   while (!isOver()) {
     const startMs = performance.now();
@@ -72,16 +78,6 @@ async function repeat(background: Background, attempt: Attempt): Promise<void> {
     }
     backoffMs = performance.now() - startMs > backoffMsMax ? backoffMsMin : Math.min(backoffMsMax, 2 * backoffMs);
     if (!isOver()) await sleep(backoffMs * (0.5 + Math.random() / 2), closing).catch(() => {});
-  }
-}
-
-/** A closed client rejects a new consumer at once. This one is closed before it has sent anything. */
-function isClosed(varve: Varve): boolean {
-  try {
-    varve.consume("varve.probe").close();
-    return false;
-  } catch {
-    return true;
   }
 }
 

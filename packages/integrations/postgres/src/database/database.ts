@@ -2,16 +2,22 @@
 // connection, so transaction pooling is safe.
 
 import { OutageError } from "@varve/client";
+import type { Attempt } from "../base/background.ts";
 import { invalid } from "../base/options.ts";
 import { abandonable, Scope } from "../base/signals.ts";
-import { type Connection, isPglite, isPgPool, type PgPool, type Pool } from "./pool.ts";
+import { type Connection, isPglite, isPgPool, type PgPool, type Pool, type PooledConnection } from "./pool.ts";
 
 /**
  * The database could not be reached, or the connection ended. A commit that fails this way may have succeeded.
  * A handler that lets this error pass uses no attempt.
  */
-const outage = (cause: unknown): OutageError => new OutageError("waiting for the database", { cause });
+export const outage = (cause: unknown): OutageError => new OutageError("waiting for the database", { cause });
 
+/** A request has exceeded its time limit, and its connection was closed. */
+export class RequestTimeout extends OutageError {}
+
+/** A relay or a sink reports that it has waited this long for a connection. */
+const slowConnectMs = 5_000;
 /** After a failed statement, PostgreSQL turns COMMIT into a rollback without an error. */
 const swallowedError = "a statement failed and its error was caught, so the transaction was rolled back";
 const ignore = (): void => {};
@@ -19,26 +25,27 @@ const ignore = (): void => {};
 export class Database {
   readonly #pool: Pool;
   readonly #timeoutMs: number | undefined;
+  readonly #attempt: Attempt | undefined;
 
   /**
    * @param timeoutMs limits each statement or transaction, with the wait for its connection.
+   * @param attempt of a relay or a sink. It hears of long waits for a connection, which end when it closes.
    * @throws {ClusterError} INVALID_CONFIG
    */
-  constructor(call: string, pool: Pool, timeoutMs?: number) {
+  constructor(call: string, pool: Pool, timeoutMs?: number, attempt?: Attempt) {
     if (!isPgPool(pool) && !isPglite(pool)) throw invalid(call, "expected a Pool of pg, or a PGlite");
     this.#pool = pool;
     this.#timeoutMs = timeoutMs;
+    this.#attempt = attempt;
+    // A pool emits an error when an idle connection ends, and Node exits unless a listener exists.
+    if (attempt !== undefined && isPgPool(pool)) {
+      pool.off("error", ignore);
+      pool.on("error", ignore);
+    }
   }
 
   get isEnded(): boolean {
     return isPgPool(this.#pool) ? this.#pool.ending === true : this.#pool.closed;
-  }
-
-  /** A pool emits an error when an idle connection ends, and Node exits unless a listener exists. */
-  ignoreIdleErrors(): void {
-    if (!isPgPool(this.#pool)) return;
-    this.#pool.off("error", ignore);
-    this.#pool.on("error", ignore);
   }
 
   /** Runs one statement in a transaction of its own. */
@@ -86,14 +93,11 @@ export class Database {
     signal: AbortSignal | undefined,
   ): Promise<T> {
     using scope = new Scope(signal);
-    const expire = () => scope.abort(outage(`it has not finished a request in ${this.#timeoutMs} ms`));
+    const expire = () =>
+      scope.abort(new RequestTimeout(`a database request has not finished in ${this.#timeoutMs} ms`));
     const timer = this.#timeoutMs === undefined ? undefined : setTimeout(expire, this.#timeoutMs);
-    const connecting = pool.connect().catch((error: unknown) => Promise.reject(outage(error)));
     try {
-      const connection = await abandonable(connecting, scope.signal).catch((error: unknown) => {
-        connecting.then((late) => late.release(), ignore);
-        throw error;
-      });
+      const connection = await this.#connect(pool, scope.signal);
       connection.on("error", ignore);
       let isSuspect = true;
       try {
@@ -109,15 +113,19 @@ export class Database {
       clearTimeout(timer);
     }
   }
-}
 
-/** The SQLSTATE of a database error, also of one that a library has wrapped. */
-export function sqlStateOf(error: unknown): string | undefined {
-  let next = error;
-  for (let depth = 0; depth < 4 && next instanceof Object; depth++) {
-    const { code, severity, cause } = next as { code?: unknown; severity?: unknown; cause?: unknown };
-    if (typeof code === "string" && severity !== undefined) return code;
-    next = cause;
+  async #connect(pool: PgPool, signal: AbortSignal): Promise<PooledConnection> {
+    using scope = new Scope(signal, this.#attempt?.closing);
+    const slow = "waiting for a connection: all of the pool's are in use, or the database does not respond";
+    const timer = setTimeout(() => this.#attempt?.report(slow), slowConnectMs);
+    const connecting = pool.connect().catch((error: unknown) => Promise.reject(outage(error)));
+    try {
+      return await abandonable(connecting, scope.signal);
+    } catch (error) {
+      connecting.then((late) => late.release(), ignore);
+      throw error;
+    } finally {
+      clearTimeout(timer);
+    }
   }
-  return undefined;
 }

@@ -1,7 +1,7 @@
 // Names and creates the package's tables, and checks their version. See docs/formats/postgres.md.
 
 import { invalid } from "../base/options.ts";
-import { sqlStateOf } from "./database.ts";
+import { isMissingTable } from "./sql-errors.ts";
 
 /** The version of the tables that this release creates and understands. */
 export const tablesVersion = 1;
@@ -43,7 +43,7 @@ export async function readVersionRow<Row extends { readonly version: number }>(
   sqlName: string,
 ): Promise<Row> {
   const rows = await reading.catch((cause: unknown) => {
-    if (sqlStateOf(cause) !== "42P01") throw cause;
+    if (!isMissingTable(cause)) throw cause;
     throw new Error(`the table ${table} does not exist; run ${sqlName} in a migration`, { cause });
   });
   const [row] = rows;

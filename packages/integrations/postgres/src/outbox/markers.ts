@@ -36,7 +36,7 @@ const transactionTimeoutMs = 10_000;
 /** The markers of one set of tables. Databases whose outboxes have the same name share a topic, but no markers. */
 export class Markers {
   readonly topic: string;
-  /** The name of the election's group, and the transactional id. */
+  /** The transactional id. */
   readonly relayId: string;
   readonly #varve: Varve;
   readonly #tablesId: string;

@@ -6,7 +6,15 @@ import { checkNames, checkWhole, invalid } from "../base/options.ts";
 import { Database } from "../database/database.ts";
 import type { Pool } from "../database/pool.ts";
 import { startRelay } from "./relay.ts";
-import { type FailedRow, type OutboxStatus, readFailed, readStatus, releaseFailed, resume } from "./status.ts";
+import {
+  discardTopic,
+  type FailedRow,
+  type OutboxStatus,
+  readFailed,
+  readStatus,
+  releaseFailed,
+  resume,
+} from "./status.ts";
 import { outboxSql, outboxTables } from "./tables.ts";
 import { type OutboxWriter, writerOf } from "./writer.ts";
 
@@ -15,7 +23,7 @@ export interface OutboxOptions {
   readonly name: string;
   /** The schema of the tables. By default the connection's `search_path` decides. */
   readonly schema?: string | undefined;
-  /** The size of key, value and headers above which a record is rejected in its transaction. Default 1,000,000. */
+  /** The size of key, value and headers above which a record is rejected in its transaction. Default 1,048,000. */
   readonly recordBytesMax?: number | undefined;
   /** How long sent rows are kept, to be sent again if a promotion or a restore loses them. Default 600,000. */
   readonly keepSentMs?: number | undefined;
@@ -41,8 +49,11 @@ export interface Outbox {
   failed(pool: Pool): Promise<FailedRow[]>;
   /** Sends rows that are set aside again, ahead of the later rows of their keys. Resolves with their number. */
   retry(pool: Pool, ids: readonly string[] | "all"): Promise<number>;
-  /** Deletes rows that are set aside, which releases their keys. Resolves with their number. */
-  discard(pool: Pool, ids: readonly string[] | "all"): Promise<number>;
+  /**
+   * Deletes rows that are set aside, which releases their keys. With `{ topic }` it deletes all unsent rows of
+   * that topic, such as one that will never exist. Resolves with their number.
+   */
+  discard(pool: Pool, rows: readonly string[] | "all" | { readonly topic: string }): Promise<number>;
   /** Lets a relay go on that has stopped because the database or the cluster has lost data. */
   resume(pool: Pool): Promise<void>;
 }
@@ -58,7 +69,7 @@ export interface Outbox {
  */
 export function defineOutbox(options: OutboxOptions): Outbox {
   checkNames("defineOutbox", options, ["name", "schema", "recordBytesMax", "keepSentMs"]);
-  const { name, schema, recordBytesMax = 1_000_000, keepSentMs = 600_000 } = options;
+  const { name, schema, recordBytesMax = 1_048_000, keepSentMs = 600_000 } = options;
   if (typeof name !== "string" || !/^[a-z\d_]{1,40}$/.test(name))
     throw invalid("defineOutbox", "name must be 1 to 40 lower-case letters, digits or underscores");
   const label = `outbox ${name}`;
@@ -77,7 +88,10 @@ export function defineOutbox(options: OutboxOptions): Outbox {
     status: async (pool) => readStatus(new Database(label, pool), tables),
     failed: async (pool) => readFailed(new Database(label, pool), tables),
     retry: release("retry"),
-    discard: release("discard"),
+    discard: async (pool, rows) =>
+      typeof rows === "object" && "topic" in rows
+        ? discardTopic(new Database(label, pool), tables, rows.topic)
+        : release("discard")(pool, rows),
     resume: async (pool) => resume(new Database(label, pool), tables),
   };
 }

@@ -71,25 +71,25 @@ export class RelayStore {
   }
 
   /**
-   * The oldest pending rows, except those of these topics and those whose key has a failed row. Positions
+   * The oldest pending rows, of some topics, except those whose key has a failed row. Positions
    * commit out of order, so there is no cursor.
    */
-  async oldestRows(countMax: number, skippedTopics: readonly string[]): Promise<readonly PendingRow[]> {
+  async oldestRows(
+    countMax: number,
+    topics: { readonly only: string } | { readonly except: readonly string[] },
+  ): Promise<readonly PendingRow[]> {
     const { pending, failed, state } = this.tables;
+    const [test, names] = "only" in topics ? ["= ANY", [topics.only]] : ["<> ALL", topics.except];
     const sql = `SELECT s.revision::text, r.position::text, r.id::text, r.topic, r.key, r.value, r.record_time::text AS time, r.attributes
       FROM ${state} s LEFT JOIN (
         SELECT *, sum(bytes) OVER (ORDER BY position) - bytes AS bytes_before FROM (
           SELECT *, coalesce(octet_length(key), 0) + coalesce(octet_length(value), 0) + octet_length(attributes) AS bytes
           FROM ${pending}
-          WHERE topic <> ALL ($2::text[]) AND (key IS NULL OR (topic, key) NOT IN (SELECT topic, key FROM ${failed} WHERE key IS NOT NULL))
+          WHERE topic ${test} ($2::text[]) AND (key IS NULL OR (topic, key) NOT IN (SELECT topic, key FROM ${failed} WHERE key IS NOT NULL))
           ORDER BY position LIMIT $1
         ) oldest
       ) r ON r.bytes_before < ${batchBytes} ORDER BY r.position`;
-    const rows = await this.database.query<PendingRow & { revision: string }>(
-      sql,
-      [countMax, skippedTopics],
-      this.signal,
-    );
+    const rows = await this.database.query<PendingRow & { revision: string }>(sql, [countMax, names], this.signal);
     if (rows[0]?.revision !== this.#revision) throw new Error(superseded);
     return rows[0].id === null ? [] : rows;
   }

@@ -1,18 +1,18 @@
-// One instance's relay. All instances join a consumer group on the marker topic, and the member that is
-// assigned its partition is active. The election only saves work: fencing keeps the result exact.
+// One instance's relay: waits for the lease, takes over, and sends until it fails, closes or loses the lease.
 
 import type { GroupRun, Varve } from "@varve/client";
 import { type Attempt, type BackgroundOptions, runInBackground } from "../base/background.ts";
 import { checkNames, messageOf } from "../base/options.ts";
-import { abandonable, Scope, sleep } from "../base/signals.ts";
+import { Scope, sleep } from "../base/signals.ts";
 import { Database } from "../database/database.ts";
 import type { Pool } from "../database/pool.ts";
+import { Lease, renewalMs } from "./lease.ts";
 import { Markers } from "./markers.ts";
 import { readState } from "./relay-store.ts";
 import { Sender } from "./sender.ts";
+import { dropSentRowsForever } from "./sent-rows.ts";
 import type { OutboxTables } from "./tables.ts";
 import { stopMessage, type Term, takeOver } from "./takeover.ts";
-import { keepUp, publishProblem } from "./upkeep.ts";
 
 export interface RelaySettings {
   readonly name: string;
@@ -22,16 +22,16 @@ export interface RelaySettings {
 }
 
 const statementTimeoutMs = 60_000;
-/** A relay that freezes or loses its network is replaced after this long. */
-const sessionTimeoutMs = 10_000;
-const stoppedPollMs = 1_000;
+/** A closing relay waits this long to hand over its lease, which otherwise lapses. */
+const releaseTimeoutMs = 1_000;
+/** How often a relay checks for a free lease, and a stopped one for `resume`. */
+const waitingPollMs = 500;
 
 export function startRelay(settings: RelaySettings, varve: Varve, pool: Pool, options: BackgroundOptions): GroupRun {
   const { label } = settings;
   checkNames(label, options, ["signal", "onError"]);
-  const database = new Database(label, pool, statementTimeoutMs);
-  database.ignoreIdleErrors();
-  const attempt = (given: Attempt) => standForElection(settings, varve, database, given);
+  const database = new Database(label, pool);
+  const attempt = (given: Attempt) => runTerm(settings, varve, pool, given);
   // The rows are safe in the database, so no failure is worth the application's process.
   return runInBackground(
     { name: label, varve, attempt, isPoolEnded: () => database.isEnded, isFatal: () => false },
@@ -39,59 +39,51 @@ export function startRelay(settings: RelaySettings, varve: Varve, pool: Pool, op
   );
 }
 
-/** After a failure the relay leaves the group, so that an instance with a working connection takes over. */
-async function standForElection(
-  settings: RelaySettings,
-  varve: Varve,
-  database: Database,
-  attempt: Attempt,
-): Promise<void> {
-  const { name, tables } = settings;
-  const { closing, report } = attempt;
-  const { id: tablesId } = await readState(database, tables, closing);
+/** After a failure the relay releases its lease, so that an instance with working connections takes over. */
+async function runTerm(settings: RelaySettings, varve: Varve, pool: Pool, attempt: Attempt): Promise<void> {
+  const { name, label, tables, keepSentMs } = settings;
+  const database = new Database(label, pool, statementTimeoutMs, attempt);
+  using scope = new Scope(attempt.closing);
+  const { signal } = scope;
+  const { id: tablesId } = await readState(database, tables, signal);
   const markers = new Markers(varve, name, tablesId);
-  await markers.createTopic(closing);
-  const elected = Promise.withResolvers<void>();
-  // The member reads nothing and, with an explicit offset, commits nothing. So it has no lag, and closes at once.
-  const member = varve.consume(markers.topic, {
-    group: markers.relayId,
-    from: { offset: 0 },
-    commit: "manual",
-    sessionTimeoutMs,
-    onAssigned: (partitions) => partitions.some(({ partition }) => partition === 0) && elected.resolve(),
-  });
-  member.pause();
-  using membership = new Scope(closing);
-  member.closed.then(
-    () => membership.abort(),
-    (error: unknown) => membership.abort(error),
-  );
-  try {
-    await member.ready({ signal: membership.signal });
+  await markers.createTopic(signal);
+  const lease = new Lease(tables);
+  while (!(await lease.claim(database, signal))) {
     attempt.markReady();
-    await abandonable(elected.promise, membership.signal);
-    const assigned = member.signalOf({ topic: markers.topic, partition: 0 });
-    using scope = new Scope(membership.signal, assigned);
-    const term: Term = { varve, database, tables, tablesId, markers, report, signal: scope.signal };
-    await serve(term, settings.keepSentMs).catch(async (error: unknown) => {
-      if (assigned.aborted) return;
-      await publishProblem(term, messageOf(error)).catch(() => {});
-      throw error;
-    });
+    await sleep(waitingPollMs, signal);
+  }
+  attempt.markReady();
+
+  const term: Term = { varve, database, tables, tablesId, markers, signal, report: attempt.report };
+  let sender: Sender | undefined;
+  const serve = async () => {
+    const store = await takeOver(term);
+    await waitWhileStopped(term);
+    sender = new Sender(term, store);
+    await Promise.race([sender.run(), dropSentRowsForever(term, keepSentMs)]);
+  };
+  const keepLease = async () => {
+    do await sleep(renewalMs, signal);
+    while (await lease.renew(database, sender?.problem, signal));
+  };
+  let problem: string | undefined;
+  try {
+    await Promise.race([serve(), keepLease()]);
+  } catch (error) {
+    if (!signal.aborted) problem = messageOf(error);
+    throw error;
   } finally {
-    member.close();
+    scope.abort();
+    await lease.release(new Database(label, pool, releaseTimeoutMs), problem).catch(() => {});
   }
 }
 
-async function serve(term: Term, keepSentMs: number): Promise<void> {
-  const store = await takeOver(term);
+async function waitWhileStopped({ database, tables, signal, report }: Term): Promise<void> {
   for (;;) {
-    const message = stopMessage(await readState(term.database, term.tables, term.signal));
-    if (message === undefined) break;
-    term.report(message);
-    await publishProblem(term, message);
-    await sleep(stoppedPollMs, term.signal);
+    const message = stopMessage(await readState(database, tables, signal));
+    if (message === undefined) return;
+    report(message);
+    await sleep(waitingPollMs, signal);
   }
-  const sender = new Sender(term, store);
-  await Promise.race([sender.run(), keepUp(term, keepSentMs, () => sender.problem)]);
 }

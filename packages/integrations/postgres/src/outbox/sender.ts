@@ -2,7 +2,6 @@
 // A row that the cluster rejects is set aside, and a topic that fails is skipped for a while.
 
 import { ClusterError, DeliveryError, type ErrorCode, type ProducerRecord, type TypedTransaction } from "@varve/client";
-import { findTopic } from "../base/log-entry.ts";
 import { messageOf } from "../base/options.ts";
 import { sleep } from "../base/signals.ts";
 import { type RowReceipt, rowIdHeader, storedAt } from "./markers.ts";
@@ -13,6 +12,7 @@ import type { Term } from "./takeover.ts";
 const batchRowsMax = 1_000;
 /** An idle relay polls after a tenth of the time since its last row, within these bounds. */
 const pollMs = { min: 2, max: 100 };
+const problemsMax = 5;
 const skipMs = { min: 1_000, max: 30_000 };
 
 /** The codes that blame a record. Other errors are the topic's or the cluster's, and pass without a change to the row. */
@@ -35,7 +35,7 @@ interface Outgoing {
 /** A failure of one topic's share of a batch. The transaction has certainly not committed. */
 class TopicFailure extends Error {
   readonly topic: string;
-  readonly code: ErrorCode | undefined;
+  readonly code: ErrorCode;
 
   constructor(topic: string, cause: ClusterError) {
     super(cause.message, { cause });
@@ -47,8 +47,11 @@ class TopicFailure extends Error {
 export class Sender {
   readonly #term: Term;
   readonly #store: RelayStore;
-  /** Halved while a batch has a rejected row, until that row is alone. */
-  #rowsMax = batchRowsMax;
+  /**
+   * The topics that have rejected a row, with the size of their next batch. It is halved until that row is alone.
+   * These topics take turns with all others, so that many rejected rows delay only their own topic.
+   */
+  readonly #suspects = new Map<string, number>();
   /** The topics whose last send has failed. */
   readonly #failing = new Map<string, { readonly skipUntilMs: number; readonly problem: string }>();
   /** The queues that are known to exist. */
@@ -59,9 +62,10 @@ export class Sender {
     this.#store = store;
   }
 
-  /** What holds back the rows of a topic, if anything does. */
-  get problem(): string | undefined {
-    return this.#failing.values().next().value?.problem;
+  /** What holds back the rows of some topics, or null. */
+  get problem(): string | null {
+    const problems = [...this.#failing.values()].slice(0, problemsMax).map(({ problem }) => problem);
+    return problems.join("; ") || null;
   }
 
   /** Rejects when the term ends, or after a failure that needs another takeover. */
@@ -70,9 +74,7 @@ export class Sender {
     for (;;) {
       const startMs = performance.now();
       const skipped = [...this.#failing].filter(([, { skipUntilMs }]) => skipUntilMs > startMs).map(([topic]) => topic);
-      const rows = await this.#store.oldestRows(this.#rowsMax, skipped);
-      if (rows.length > 0) {
-        await this.#sendBatch(rows.map(outgoingOf));
+      if (await this.#sendRound(skipped)) {
         lastRowMs = performance.now();
         continue;
       }
@@ -82,6 +84,19 @@ export class Sender {
       const idleMs = Math.min(pollMs.max, Math.max(pollMs.min, (nowMs - lastRowMs) / 10));
       await sleep(Math.max(idleMs, nowMs - startMs), this.#term.signal);
     }
+  }
+
+  /** @returns whether there were rows. */
+  async #sendRound(skipped: readonly string[]): Promise<boolean> {
+    const suspects = [...this.#suspects].filter(([topic]) => !skipped.includes(topic));
+    const rows = await this.#store.oldestRows(batchRowsMax, { except: [...skipped, ...this.#suspects.keys()] });
+    if (rows.length > 0) await this.#sendBatch(rows.map(outgoingOf));
+    for (const [topic, countMax] of suspects) {
+      const own = await this.#store.oldestRows(countMax, { only: topic });
+      if (own.length > 0) await this.#sendBatch(own.map(outgoingOf));
+      else this.#suspects.delete(topic);
+    }
+    return rows.length + suspects.length > 0;
   }
 
   async #sendBatch(batch: readonly Outgoing[]): Promise<void> {
@@ -107,8 +122,12 @@ export class Sender {
       if (failure === undefined || isFenced || signal.aborted) throw error;
       return this.#workAround(failure, batch, performance.now() - startMs);
     }
-    for (const topic of byTopic.keys()) this.#failing.delete(topic);
-    this.#rowsMax = Math.min(batchRowsMax, 2 * this.#rowsMax);
+    for (const topic of byTopic.keys()) {
+      this.#failing.delete(topic);
+      const countMax = 2 * (this.#suspects.get(topic) ?? batchRowsMax);
+      if (countMax < batchRowsMax) this.#suspects.set(topic, countMax);
+      else this.#suspects.delete(topic);
+    }
   }
 
   async #prepare(topic: string, part: readonly Outgoing[]): Promise<void> {
@@ -117,13 +136,17 @@ export class Sender {
       await varve.queue(topic).ready({ signal });
       this.#queues.add(topic);
     }
-    // A send would wait seconds for a topic that is still missing, and the other topics with it.
-    if (this.#failing.has(topic)) await varve.admin.describeTopic(topic, { signal });
+    // A send would wait seconds for a missing topic or partition, and the other topics with it.
+    const highest = Math.max(...part.map(({ record }) => record.partition ?? 0));
+    if (highest === 0 && !this.#failing.has(topic)) return;
+    const { partitions } = await varve.admin.describeTopic(topic, { signal });
+    if (highest >= partitions.length)
+      throw new ClusterError("INVALID_REQUEST", `topic ${topic} has no partition ${highest}`);
   }
 
   async #workAround(failure: TopicFailure, batch: readonly Outgoing[], elapsedMs: number): Promise<void> {
     const { topic } = failure;
-    if (!(await this.#blamesRow(failure, batch))) {
+    if (!recordCodes.has(failure.code)) {
       const problem = `the rows for ${topic} are waiting: ${failure.message}`;
       // A topic that fails slowly would otherwise take most of the relay's time.
       const forMs = this.#failing.has(topic) ? Math.min(skipMs.max, Math.max(skipMs.min, 3 * elapsedMs)) : skipMs.min;
@@ -131,20 +154,14 @@ export class Sender {
       this.#queues.delete(topic);
       this.#term.report(new Error(problem, { cause: failure.cause }));
     } else if (batch.length > 1) {
-      this.#rowsMax = Math.ceil(batch.length / 2);
+      this.#suspects.set(topic, Math.ceil(batch.filter(({ row }) => row.topic === topic).length / 2));
     } else {
       const { position, id } = batch[0]!.row;
       await this.#store.setAside(position, messageOf(failure));
+      this.#suspects.set(topic, 1);
       const problem = `row ${id} is set aside, and holds back its key until outbox.retry or outbox.discard`;
       this.#term.report(new Error(`${problem}: ${failure.message}`, { cause: failure.cause }));
     }
-  }
-
-  async #blamesRow({ topic, code }: TopicFailure, batch: readonly Outgoing[]): Promise<boolean> {
-    if (code !== "UNKNOWN_TOPIC_OR_PARTITION") return code !== undefined && recordCodes.has(code);
-    const found = await findTopic(this.#term.varve, topic, this.#term.signal);
-    const count = found?.partitionCount ?? Number.POSITIVE_INFINITY;
-    return batch.some(({ row, record }) => row.topic === topic && (record.partition ?? 0) >= count);
   }
 }
 

@@ -26,7 +26,7 @@ export interface FailedRow {
   readonly failedAt: Date;
 }
 
-/** The active relay writes its row every 5 s. */
+/** The active relay writes its row every 2 s. */
 const silentAfterSeconds = 30;
 const failedRowsMax = 1_000;
 
@@ -38,9 +38,12 @@ export async function readStatus(database: Database, tables: OutboxTables): Prom
     FROM ${tables.state}, (SELECT count(*), extract(epoch FROM clock_timestamp() - min(created_at)) AS age FROM ${tables.pending}) p`;
   const [row] = await database.queryJson<OutboxStatus & { isSilent: boolean }>(sql, []);
   const { backlog, oldestAgeMs, failed, problem, isSilent } = row!;
-  const silence = isSilent ? "no relay is active: none is running, or none can reach the cluster" : undefined;
+  const silence = isSilent
+    ? "no relay is active: none is running, or none can use both the cluster and these tables"
+    : undefined;
   const setAside = failed > 0 ? `${failed} rows are set aside; see outbox.failed(pool)` : undefined;
-  return { backlog, oldestAgeMs, failed, problem: stopped ?? silence ?? problem ?? setAside };
+  const problems = [stopped ?? silence ?? problem, setAside].filter((one) => typeof one === "string");
+  return { backlog, oldestAgeMs, failed, problem: problems.join("; ") || undefined };
 }
 
 export async function readFailed(database: Database, { failed }: OutboxTables): Promise<FailedRow[]> {
@@ -68,6 +71,17 @@ export async function releaseFailed(
   const sql = `WITH released AS (DELETE FROM ${failed} WHERE $1::text[] IS NULL OR id::text = ANY ($1::text[]) RETURNING *)
     ${action === "retry" ? requeue : ""} SELECT count(*)::text AS json FROM released`;
   return (await database.queryJson<number>(sql, [ids === "all" ? null : ids]))[0]!;
+}
+
+/** Deletes a topic's pending and failed rows. @returns their number. */
+export async function discardTopic(
+  database: Database,
+  { failed, pending }: OutboxTables,
+  topic: string,
+): Promise<number> {
+  const sql = `WITH a AS (DELETE FROM ${pending} WHERE topic = $1 RETURNING 1), b AS (DELETE FROM ${failed} WHERE topic = $1 RETURNING 1)
+    SELECT ((SELECT count(*) FROM a) + (SELECT count(*) FROM b))::text AS json`;
+  return (await database.queryJson<number>(sql, [topic]))[0]!;
 }
 
 /** Without the anchor's epoch, the next takeover accepts any cluster, and compares the tables with its log. */

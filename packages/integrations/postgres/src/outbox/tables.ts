@@ -10,7 +10,7 @@ export interface OutboxTables {
   readonly failed: string;
   /** Recently sent rows with their receipts. An older row stays as a bare receipt if it is its partition's last. */
   readonly sent: string;
-  /** One row: the version, and the last marker that the tables reflect. */
+  /** One row: the version, the lease, and the last marker that the tables reflect. */
   readonly state: string;
 }
 
@@ -61,7 +61,7 @@ CREATE TABLE ${state} (
   id uuid PRIMARY KEY DEFAULT gen_random_uuid(), version integer NOT NULL,
   revision uuid NOT NULL DEFAULT gen_random_uuid(), batch bigint NOT NULL DEFAULT 0,
   cluster_id text, marker_topic_id text, marker_offset bigint, marker_epoch integer,
-  orphans bigint NOT NULL DEFAULT 0, stop_reason text, problem text, seen_at timestamptz
+  orphans bigint NOT NULL DEFAULT 0, stop_reason text, problem text, holder uuid, seen_at timestamptz
 );`,
   );
 }

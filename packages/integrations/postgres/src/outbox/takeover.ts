@@ -29,7 +29,7 @@ export async function takeOver(term: Term): Promise<RelayStore> {
   const fence = await markers.fence(signal);
   // The predecessor may change the tables until it is fenced, so they are read afterwards.
   const state = await readState(database, tables, signal);
-  if (state.id !== term.tablesId) throw new Error("the tables have been created again; joining their election");
+  if (state.id !== term.tablesId) throw new Error("the tables have been created again; starting over");
   const topicId = await markers.createTopic(signal);
   const { clusterId } = await varve.admin.describeCluster({ signal });
   const isSameTopic = state.markerTopicId === topicId;
@@ -73,8 +73,8 @@ export function stopMessage({
   orphans: number;
   stopReason: string | null;
 }): string | undefined {
-  const orphaned = `${orphans} rows were sent whose transactions the database has lost, as after a restore`;
+  const orphaned = `${orphans} rows were sent that this database does not know: it was restored, or a copy of it has a relay too`;
   const reasons = [...(orphans > 0 ? [orphaned] : []), ...(stopReason === null ? [] : [stopReason])];
   if (reasons.length === 0) return undefined;
-  return `stopped: ${reasons.join("; ")}. Correct what depends on them, and then call outbox.resume(pool)`;
+  return `stopped: ${reasons.join("; ")}. Stop any relay of a copy, correct what depends on those rows, and then call outbox.resume(pool)`;
 }

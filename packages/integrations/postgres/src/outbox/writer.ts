@@ -110,8 +110,11 @@ function rowOf(
   trace: Record<string, string>,
   isJob: true | undefined,
 ): NewRow {
-  if (typeof topic !== "string" || !/^[\w.-]{1,249}$/.test(topic))
-    throw invalid(label, "a topic's name must be 1 to 249 letters, digits, dots, dashes or underscores");
+  if (typeof topic !== "string" || !/^(?!__)[\w.-]{1,249}$/.test(topic))
+    throw new ClusterError(
+      "INVALID_TOPIC_EXCEPTION",
+      `${label}: a topic's name must be 1 to 249 letters, digits, dots, dashes or underscores, and not begin with two underscores`,
+    );
   if (timestamp !== undefined) checkWhole(label, "timestamp", timestamp, 0, Number.MAX_SAFE_INTEGER);
   if (partition !== undefined) checkWhole(label, "partition", partition, 0, 2 ** 31 - 1);
   let bytes = 0;

@@ -4,8 +4,9 @@
 import { type ConsumedBatch, type ConsumerRecord, HandlerError, InvalidRecordError, OutageError } from "@varve/client";
 import { messageOf } from "../base/options.ts";
 import { sleep } from "../base/signals.ts";
-import { type Database, sqlStateOf } from "../database/database.ts";
+import { type Database, RequestTimeout } from "../database/database.ts";
 import type { Connection } from "../database/pool.ts";
+import { type Blame, blameOf } from "../database/sql-errors.ts";
 import type { SinkHandler, SinkSettings } from "./options.ts";
 import { nameOf, type Position, type Positions } from "./positions.ts";
 
@@ -22,6 +23,8 @@ export interface WriterContext {
   readonly handler: SinkHandler;
   readonly database: Database;
   readonly positions: Positions;
+  /** The most records for one transaction. It falls below the option while transactions time out. */
+  readonly batchSize: { current: number };
   /** Ends the waits between attempts. A transaction in progress finishes. */
   readonly signal: AbortSignal;
   report(error: unknown): void;
@@ -30,14 +33,11 @@ export interface WriterContext {
 /** The waits before a record's second and third attempt. */
 const backoffsMs = [200, 400];
 const conflictsMax = 10;
-/**
- * The SQLSTATEs that blame the database or the deployment: the connection, a read-only standby, the login, a
- * missing table, column or permission, resources, a lock's timeout, a shutdown and I/O.
- */
-const outageStates = /^(08|25006|25P03|28|3D|3F|42|53|55P03|57P|58|XX)/;
 
 /** An error of the application's function, or of the commit, at which deferred constraints are checked. */
 class Rejected extends Error {}
+/** The transaction has exceeded `timeoutMs`, or a statement the server's `statement_timeout`. */
+class TooSlow extends Error {}
 
 export class BatchWriter {
   readonly #context: WriterContext;
@@ -78,21 +78,35 @@ export class BatchWriter {
 
   /** @param end the index in the fetched batch after the last of `records`. */
   async #apply(records: readonly object[], end: number): Promise<void> {
-    const { handler, signal } = this.#context;
-    for (let attempt = 0; ; attempt++) {
-      try {
-        return await this.#commit(end, (db) => handler([...records] as never, db));
-      } catch (error) {
-        if (!(error instanceof Rejected)) throw error;
-        signal.throwIfAborted();
-        if (records.length > 1) break;
-        if (attempt === backoffsMs.length) return this.#giveUp(end - 1, error.cause);
-        await sleep(backoffsMs[attempt]!, signal);
-      }
-    }
+    if (records.length <= this.#context.batchSize.current && (await this.#applyWhole(records, end))) return;
     const half = Math.ceil(records.length / 2);
     await this.#apply(records.slice(0, half), end - records.length + half);
     await this.#apply(records.slice(half), end);
+  }
+
+  /** @returns false if the records must be applied in smaller parts. */
+  async #applyWhole(records: readonly object[], end: number): Promise<boolean> {
+    const { handler, settings, batchSize, signal, report } = this.#context;
+    for (let attempt = 0; ; attempt++) {
+      signal.throwIfAborted();
+      const startMs = performance.now();
+      try {
+        await this.#commit(end, (db) => handler([...records] as never, db));
+        if (2 * records.length > batchSize.current && performance.now() - startMs < settings.timeoutMs / 4)
+          batchSize.current = Math.min(settings.batchSize, 2 * batchSize.current);
+        return true;
+      } catch (error) {
+        if (error instanceof TooSlow && records.length > 1) {
+          batchSize.current = Math.ceil(records.length / 2);
+          report(`${error.message}; trying smaller batches. If this recurs, lower batchSize or raise the time limit`);
+          return false;
+        }
+        if (!(error instanceof Rejected)) throw error;
+        if (records.length > 1) return false;
+        if (attempt === backoffsMs.length) return this.#giveUp(end - 1, error.cause).then(() => true);
+        await sleep(backoffsMs[attempt]!, signal);
+      }
+    }
   }
 
   async #giveUp(at: number, cause: unknown): Promise<void> {
@@ -125,17 +139,19 @@ export class BatchWriter {
         cursor.stored = to;
         return;
       } catch (error) {
-        const state = sqlStateOf(error) ?? "";
-        // Class 40 is a deadlock or a serialization failure.
-        if (state.startsWith("40")) {
-          if (conflicts === conflictsMax) throw error;
-        } else if (!hasMoved || error instanceof OutageError || outageStates.test(state)) throw error;
-        else throw new Rejected("", { cause: error });
+        const blame = blameOf(error);
+        if (blame !== "conflict" || conflicts === conflictsMax) throw hasMoved ? this.#classify(error, blame) : error;
       } finally {
         cursor.isWriting = false;
       }
       await sleep(Math.random() * 2 ** conflicts, signal);
     }
+  }
+
+  #classify(cause: unknown, blame: Blame): Error {
+    if (blame === "record" && !(cause instanceof OutageError)) return new Rejected("", { cause });
+    const message = `in ${nameOf(this.#batch)} from offset ${this.#cursor.stored?.next ?? this.#batch.from}: ${messageOf(cause)}`;
+    return new (blame === "timeout" || cause instanceof RequestTimeout ? TooSlow : Error)(message, { cause });
   }
 
   #positionAfter(end: number): Position {

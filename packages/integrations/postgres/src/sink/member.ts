@@ -4,12 +4,14 @@
 import { ClusterError, type ConsumedBatch, type GroupConsumer, type TopicPartition, type Varve } from "@varve/client";
 import { Scope, sleep } from "../base/signals.ts";
 import { BatchWriter, type Cursor, type WriterContext } from "./batch-writer.ts";
+import { checkMembers, register } from "./membership.ts";
 import { findMismatch, SinkError } from "./position-checks.ts";
 import { nameOf, type Position, PositionMoved } from "./positions.ts";
-import { readTablesId } from "./tables.ts";
+import { checkVersion } from "./tables.ts";
 
 /** How soon an idle member notices a rewind or a restored database. */
 const watchMs = 2_000;
+const turnsPerMemberCheck = 5;
 const sessionTimeoutMs = 10_000;
 
 export interface MemberContext extends WriterContext {
@@ -19,10 +21,12 @@ export interface MemberContext extends WriterContext {
 
 /** Resolves when `context.signal` aborts or a stored position has moved. */
 export async function runMember(context: MemberContext): Promise<void> {
-  const tablesId = await readTablesId(context.database, context.settings.tables, context.signal);
-  using scope = new Scope(context.signal);
+  const { database, settings, signal } = context;
+  await checkVersion(database, settings.tables, signal);
+  const clientId = await register(database, settings, signal);
+  using scope = new Scope(signal);
   try {
-    await new Member({ ...context, signal: scope.signal }, `sink.${tablesId}`).run(scope);
+    await new Member({ ...context, signal: scope.signal }, clientId, scope).run();
   } catch (error) {
     // The next stay checks the stored position, and either explains the error or finds that only unread records are gone.
     const isOutOfRange = error instanceof ClusterError && error.code === "OFFSET_OUT_OF_RANGE";
@@ -32,15 +36,15 @@ export async function runMember(context: MemberContext): Promise<void> {
 
 class Member {
   readonly #context: MemberContext;
-  /** The same for all members that write to one set of tables. */
-  readonly #clientId: string;
+  /** Aborting it ends the stay with that reason. */
+  readonly #scope: Scope;
   readonly #consumer: GroupConsumer;
   readonly #cursors = new Map<string, Cursor>();
 
-  constructor(context: MemberContext, clientId: string) {
+  constructor(context: MemberContext, clientId: string, scope: Scope) {
     const { varve, settings } = context;
     this.#context = context;
-    this.#clientId = clientId;
+    this.#scope = scope;
     const forget = (partitions: readonly TopicPartition[]) => {
       for (const partition of partitions) this.#cursors.delete(nameOf(partition));
     };
@@ -52,20 +56,22 @@ class Member {
       sessionTimeoutMs,
       commitIntervalMs: 100,
       closeTimeoutMs: settings.timeoutMs,
-      onAssigned: (partitions) => this.#start(partitions),
+      onAssigned: (partitions) => this.#start(partitions).catch((error: unknown) => scope.abort(error)),
       onRevoked: forget,
       onLost: forget,
     });
   }
 
-  async run(scope: Scope): Promise<void> {
+  async run(): Promise<void> {
+    const { varve, database, settings } = this.#context;
+    const scope = this.#scope;
     const consumer = this.#consumer;
     const { signal } = scope;
     signal.addEventListener("abort", () => consumer.close());
     const batches = consumer.batches();
     try {
       await consumer.ready({ signal });
-      await this.#checkMembers();
+      await checkMembers(varve, database, settings, signal);
       this.#context.markReady();
       this.#watch().catch((error: unknown) => scope.abort(error));
       for await (const batch of batches) await this.#write(batch);
@@ -92,14 +98,6 @@ class Member {
     if (mismatch !== undefined) throw new SinkError(settings.id, position, mismatch);
   }
 
-  /** A member that wrote to another database would take partitions away from this one without a trace. */
-  async #checkMembers(): Promise<void> {
-    const { varve, settings, signal } = this.#context;
-    const { members } = await varve.admin.groups.describe(settings.id, { signal });
-    if (members.some((member) => member.settings.clientId !== this.#clientId))
-      throw new Error(`group ${settings.id} has a member that is no sink of this database; give each its own id`);
-  }
-
   async #write(batch: ConsumedBatch): Promise<void> {
     const cursor = this.#cursors.get(nameOf(batch));
     if (cursor === undefined) return;
@@ -110,11 +108,12 @@ class Member {
     await new BatchWriter(this.#context, cursor, batch).write();
   }
 
-  /** Rejects when a stored position is not what this member has left there. */
+  /** Rejects when a stored position is not what this member has left there, or the group has a stranger. */
   async #watch(): Promise<never> {
-    const { positions, signal } = this.#context;
-    for (;;) {
+    const { varve, database, settings, positions, signal } = this.#context;
+    for (let turn = 1; ; turn++) {
       await sleep(watchMs, signal);
+      if (turn % turnsPerMemberCheck === 0) await checkMembers(varve, database, settings, signal);
       const idle = [...this.#cursors].filter(([, { isWriting }]) => !isWriting);
       const expected = idle.map(([name, cursor]) => ({ name, cursor, stored: cursor.stored }));
       const actual = await positions.read(signal);

@@ -1,10 +1,12 @@
 // `once`: makes a job's or a record's database writes take effect once, by storing its idempotency key with them.
 
 import { createHash } from "node:crypto";
-import { checkFunction, checkNames, checkWhole, invalid } from "../base/options.ts";
+import { OutageError } from "@varve/client";
+import { checkFunction, checkNames, checkWhole, invalid, messageOf } from "../base/options.ts";
 import { executorOf, type Statement } from "../database/adapters.ts";
-import { Database } from "../database/database.ts";
+import { Database, outage } from "../database/database.ts";
 import { type ConnectionOf, isPglite, isPgPool, type Pool } from "../database/pool.ts";
+import { blameOf, isMissingTable } from "../database/sql-errors.ts";
 import { sinkTables } from "./tables.ts";
 
 /** A job or a consumed record. */
@@ -37,7 +39,7 @@ let calls = 0;
  * @param db a pool, on which `once` opens a transaction; or a transaction, as `outbox.in` takes it, which the
  * caller must roll back if `once` rejects.
  * @returns whether `write` ran.
- * @throws {ClusterError} INVALID_CONFIG; {OutageError} if the pool has no working connection; the errors of the database and of `write`.
+ * @throws {ClusterError} INVALID_CONFIG; {OutageError} with a pool, for a failure that the job is not to blame for; the errors of the database and of `write`.
  */
 export async function once<Db extends object>(
   db: Db,
@@ -64,7 +66,12 @@ export async function once<Db extends object>(
     await write(tx as never);
     return true;
   };
-  return isPgPool(db) || isPglite(db) ? new Database("once", db).transaction(run) : run(db);
+  if (!isPgPool(db) && !isPglite(db)) return run(db);
+  return new Database("once", db).transaction(run).catch((error: unknown) => {
+    if (error instanceof OutageError || blameOf(error) === "record") throw error;
+    if (!isMissingTable(error) || !messageOf(error).includes("varve_once")) throw outage(error);
+    throw new OutageError("waiting for the tables of once; run sinkSql() in a migration", { cause: error });
+  });
 }
 
 function queueOf(job: Keyed): string | undefined {

@@ -8,7 +8,7 @@ import type { ConnectionOf, Pool } from "../database/pool.ts";
 import { type SinkOptions, sinkOptionNames, sinkSettings } from "./options.ts";
 import { findMismatch } from "./position-checks.ts";
 import { nameOf, type Position, Positions } from "./positions.ts";
-import { readTablesId } from "./tables.ts";
+import { checkVersion } from "./tables.ts";
 
 /** The options that identify a sink. Its whole options object may be passed. */
 export type SinkName = Pick<SinkOptions, "id" | "topics" | "schema">;
@@ -36,7 +36,7 @@ export async function rewindSink<P extends Pool>(
   const { id, label, topics, tables } = sinkSettings("rewindSink", options, [...sinkOptionNames, "allowPartial"]);
   checkFunction(label, "reset", reset);
   const database = new Database(label, pool);
-  await readTablesId(database, tables);
+  await checkVersion(database, tables);
   for (const topic of topics.keys()) {
     const trimmed = (await varve.admin.listOffsets(topic, "earliest")).find(({ offset }) => offset! > 0);
     if (trimmed !== undefined && options.allowPartial !== true)
@@ -63,7 +63,7 @@ export async function resumeSink(
 ): Promise<{ readonly topic: string; readonly partition: number; readonly from: number; readonly to: number }[]> {
   const { id, label, topics, tables } = sinkSettings("resumeSink", options, sinkOptionNames);
   const database = new Database(label, pool);
-  await readTablesId(database, tables);
+  await checkVersion(database, tables);
   const positions = new Positions(database, tables, id);
   const moves: (readonly [Position, Position])[] = [];
   for (const from of (await positions.read()).values()) {

@@ -32,11 +32,15 @@ export function sink<const T extends Topics, P extends Pool>(
   const settings = sinkSettings("sink", options as unknown as SinkOptions, sinkOptionNames);
   const { label } = settings;
   checkFunction(label, "the handler", handler);
-  const database = new Database(label, pool, settings.timeoutMs);
-  database.ignoreIdleErrors();
-  const shared = { varve, settings, database, positions: new Positions(database, settings.tables, settings.id) };
-  const attempt = ({ closing, markReady, report }: Attempt) =>
-    runMember({ ...shared, handler: handler as SinkHandler, signal: closing, markReady, report });
+  const database = new Database(label, pool);
+  const batchSize = { current: settings.batchSize };
+  const attempt = (given: Attempt) => {
+    const limited = new Database(label, pool, settings.timeoutMs, given);
+    const positions = new Positions(limited, settings.tables, settings.id);
+    const { closing: signal, markReady, report } = given;
+    const member = { varve, settings, database: limited, positions, batchSize, signal, markReady, report };
+    return runMember({ ...member, handler: handler as SinkHandler });
+  };
   return runInBackground({ name: label, varve, attempt, isFatal, isPoolEnded: () => database.isEnded }, options);
 }
 

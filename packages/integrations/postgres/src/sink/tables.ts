@@ -6,8 +6,10 @@ import { creationSql, readVersionRow, tableNamer } from "../database/schema.ts";
 
 /** Quoted names. */
 export interface SinkTables {
-  /** One row: the version, and an id for this set of tables. */
+  /** One row: the version. */
   readonly state: string;
+  /** The client ids of the sinks' members. */
+  readonly members: string;
   /** Each sink's position in each partition. */
   readonly offsets: string;
   /** The idempotency keys that `once` has seen. */
@@ -16,7 +18,12 @@ export interface SinkTables {
 
 export function sinkTables(call: string, schema: string | undefined): SinkTables {
   const named = tableNamer(call, schema);
-  return { state: named("varve_sinks"), offsets: named("varve_offsets"), keys: named("varve_once") };
+  return {
+    state: named("varve_sinks"),
+    members: named("varve_members"),
+    offsets: named("varve_offsets"),
+    keys: named("varve_once"),
+  };
 }
 
 /**
@@ -25,7 +32,7 @@ export function sinkTables(call: string, schema: string | undefined): SinkTables
  */
 export function sinkSql(options: { readonly schema?: string | undefined } = {}): string {
   checkNames("sinkSql", options, ["schema"]);
-  const { state, offsets, keys } = sinkTables("sinkSql", options.schema);
+  const { state, members, offsets, keys } = sinkTables("sinkSql", options.schema);
   return creationSql(
     state,
     `
@@ -36,13 +43,12 @@ CREATE TABLE ${offsets} (
 );
 CREATE TABLE ${keys} (scope text, key text, expires_at timestamptz NOT NULL, PRIMARY KEY (scope, key));
 CREATE INDEX ON ${keys} (expires_at);
-CREATE TABLE ${state} (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), version integer NOT NULL);`,
+CREATE TABLE ${members} (sink text, client_id text, created_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (sink, client_id));
+CREATE TABLE ${state} (version integer PRIMARY KEY);`,
   );
 }
 
-/** Checks the tables' version. @returns their id. */
-export async function readTablesId(database: Database, { state }: SinkTables, signal?: AbortSignal): Promise<string> {
-  const sql = `SELECT json_build_object('id', id, 'version', version)::text AS json FROM ${state}`;
-  const reading = database.queryJson<{ id: string; version: number }>(sql, [], signal);
-  return (await readVersionRow(reading, state, "sinkSql()")).id;
+export async function checkVersion(database: Database, { state }: SinkTables, signal?: AbortSignal): Promise<void> {
+  const sql = `SELECT json_build_object('version', version)::text AS json FROM ${state}`;
+  await readVersionRow(database.queryJson<{ version: number }>(sql, [], signal), state, "sinkSql()");
 }

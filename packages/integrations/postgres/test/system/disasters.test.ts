@@ -116,7 +116,7 @@ describe.skipIf(server === undefined)("after a disaster", { timeout }, () => {
 
     await restore();
     await shop.order([3]);
-    await untilStopped(shop, /1 rows were sent whose transactions the database has lost.*outbox\.resume/);
+    await untilStopped(shop, /1 rows were sent that this database does not know.*outbox\.resume/);
     await shop.untilCopied([0, 1, 2]);
     await shop.outbox.resume(pool);
     await shop.untilCopied([0, 1, 2, 3]);

@@ -14,7 +14,7 @@ import { range } from "../shop.ts";
 const rowCount = 100_000;
 const customers = 20;
 const rowsPerTransaction = 50;
-/** Longer than the session of a relay or a sink, so that another takes over and the frozen one wakes as a zombie. */
+/** Longer than a relay's lease and a sink's session, so that another takes over and the frozen one wakes as a zombie. */
 const zombieMs = 13_000;
 const patiently = { timeout: 300_000, interval: 250 };
 const outbox = defineOutbox({ name: "shop" });

@@ -6,6 +6,7 @@ import { startCluster } from "@varve/testing";
 import pg from "pg";
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { freeAddresses } from "../../../../../test/support/processes/versioned-node.ts";
+import { Database } from "../../src/database/database.ts";
 import { openShop, patiently, range, stop, timeout } from "../shop.ts";
 import { startSharedServer } from "./server.ts";
 
@@ -111,6 +112,66 @@ describe.skipIf(server === undefined)("on a real server", { timeout }, () => {
     woken.resolve();
     await expect(late).rejects.toThrow();
     expect(await shop.copied()).toEqual([0]);
+  });
+
+  test("a batch that is too slow is halved, and a locked table blames no record", async () => {
+    const shop = await openShop(varve, pool);
+    const impatient = new pg.Pool({ connectionString: server.url, statement_timeout: 300 });
+    const migration = await pool.connect();
+    await migration.query(`BEGIN; LOCK TABLE ${shop.copies}`);
+    await shop.produce(range(0, 8));
+    const handler = (records, db) => (records.length > 4 ? new Promise<void>(() => {}) : shop.copy(records, db));
+    const run = shop.sink({ timeoutMs: 2_000, deadLetter: () => expect.unreachable() }, handler, varve, impatient);
+    await shop.untilError(/has not finished in 2000 ms; trying smaller batches/);
+    await shop.untilError(/from offset 0: canceling statement due to statement timeout$/m);
+    await migration.query("COMMIT").finally(() => migration.release());
+    await shop.untilCopied(range(0, 8));
+    await stop(run).finally(() => impatient.end());
+  });
+
+  test("a relay and a sink report an exhausted pool, and close without a connection", async () => {
+    const shop = await openShop(varve, pool);
+    const small = new pg.Pool({ connectionString: server.url, max: 1 });
+    const held = await small.connect();
+    const runs = [shop.relay(varve, small), shop.sink({}, shop.copy, varve, small)];
+    for (const who of ["outbox", "sink"]) await shop.untilError(new RegExp(`${who} .*all of the pool's are in use`));
+    await Promise.all(runs.map(stop));
+    held.release();
+    await small.end();
+  });
+
+  test("a copy of the database stops its own relay and sink, and not the original's rows", async () => {
+    const poolOf = (name: string) => new pg.Pool({ connectionString: server.url.replace(/postgres$/, name) });
+    await pool.query("CREATE DATABASE original");
+    const seed = poolOf("original");
+    const shop = await openShop(varve, seed);
+    await seed.end();
+    await pool.query("CREATE DATABASE staging TEMPLATE original");
+    const [original, staging] = [poolOf("original"), poolOf("staging")];
+    const order = (n: number) =>
+      new Database("the test", original).transaction((db) => shop.outbox.in(db).send(shop.orders, { value: { n } }));
+    const first = shop.relay(varve, original);
+    await order(0);
+    await expect.poll(() => shop.outbox.status(original), patiently).toMatchObject({ backlog: 0 });
+    await stop(first);
+    const runs = [shop.relay(await cluster.connect(), staging)];
+    await shop.untilError(/a copy of it has a relay too/);
+    runs.push(shop.relay(varve, original), shop.sink({}, shop.copy, varve, original));
+    await order(1);
+    await expect.poll(() => shop.stored(), patiently).toEqual([0, 1]);
+    runs.push(shop.sink({}, shop.copy, varve, staging));
+    await shop.untilError(/has a member that is no sink of this database/);
+    await Promise.all(runs.map(stop));
+    await Promise.all([original.end(), staging.end()]);
+  });
+
+  test("once waits for a read-only server and for its tables", async () => {
+    const { schema } = await openShop(varve, pool);
+    const standby = new pg.Pool({ connectionString: server.url, options: "-c default_transaction_read_only=on" });
+    onTestFinished(() => standby.end());
+    const job = { idempotencyKey: "job" };
+    await expect(once(standby, job, () => {}, { schema, scope: "pay" })).rejects.toThrow(OutageError);
+    await expect(once(pool, job, () => {}, { schema: "pg_catalog", scope: "pay" })).rejects.toThrow("run sinkSql()");
   });
 
   test("a deadlock or a serialization failure uses no attempt", async () => {

@@ -1,4 +1,4 @@
-// The active relay's periodic work: it shows that it is alive, and drops sent rows that are no longer needed.
+// Drops the sent rows that are no longer needed.
 
 import { sleep } from "../base/signals.ts";
 import type { Term } from "./takeover.ts";
@@ -6,19 +6,14 @@ import type { Term } from "./takeover.ts";
 const intervalMs = 5_000;
 const rowsPerStatement = 20_000;
 
-/** Rejects when the term ends or a statement fails. */
-export async function keepUp(term: Term, keepSentMs: number, problem: () => string | undefined): Promise<never> {
+/** Rejects when the term ends or a call fails. */
+export async function dropSentRowsForever(term: Term, keepSentMs: number): Promise<never> {
   for (;;) {
-    await publishProblem(term, problem());
+    // While the cluster is down, the kept rows may be all that is left of its last records.
+    await term.varve.admin.describeCluster({ signal: term.signal });
     while ((await dropSentRows(term, keepSentMs)) === rowsPerStatement);
     await sleep(intervalMs, term.signal);
   }
-}
-
-/** Stores what `outbox.status` shows of the relay. */
-export async function publishProblem({ database, tables, signal }: Term, problem: string | undefined): Promise<void> {
-  const sql = `UPDATE ${tables.state} SET problem = $1, seen_at = now()`;
-  await database.query(sql, [problem?.replaceAll("\0", "") ?? null], signal);
 }
 
 /**

@@ -1,0 +1,45 @@
+// Elects one active relay for each database, by a lease in the state row. The lease only saves work: fencing
+// keeps the result exact if two relays believe that they hold it.
+
+import { randomUUID } from "node:crypto";
+import type { Database } from "../database/database.ts";
+import type { OutboxTables } from "./tables.ts";
+
+/** A relay that dies or freezes is replaced after this long. */
+const leaseMs = 6_000;
+export const renewalMs = 2_000;
+
+export class Lease {
+  readonly #holder = randomUUID();
+  readonly #table: string;
+
+  constructor({ state }: OutboxTables) {
+    this.#table = state;
+  }
+
+  /** @returns whether this relay now holds the lease. */
+  async claim(database: Database, signal: AbortSignal): Promise<boolean> {
+    const sql = `UPDATE ${this.#table} SET holder = $1, seen_at = now()
+      WHERE holder IS NULL OR seen_at NOT BETWEEN now() - interval '${leaseMs} ms' AND now() + interval '${leaseMs} ms' RETURNING 1`;
+    return (await database.query(sql, [this.#holder], signal)).length > 0;
+  }
+
+  /**
+   * @param problem what `outbox.status` shows. Null clears it, and undefined leaves it.
+   * @returns false if another relay has claimed the lease.
+   */
+  async renew(database: Database, problem: string | null | undefined, signal: AbortSignal): Promise<boolean> {
+    return (await this.#update(database, "seen_at = now()", problem, signal)).length > 0;
+  }
+
+  /** Lets another relay claim the lease at once. */
+  async release(database: Database, problem: string | undefined): Promise<void> {
+    await this.#update(database, "holder = NULL", problem, undefined);
+  }
+
+  #update(database: Database, assignment: string, problem: string | null | undefined, signal: AbortSignal | undefined) {
+    const sql = `UPDATE ${this.#table} SET ${assignment}, problem = CASE WHEN $2 THEN problem ELSE $3 END
+      WHERE holder = $1 RETURNING 1`;
+    return database.query(sql, [this.#holder, problem === undefined, problem?.replaceAll("\0", "") ?? null], signal);
+  }
+}

@@ -1,0 +1,30 @@
+// Checks that all members of a sink's group write to one database. A member of another, such as a staging copy,
+// would take partitions away without a trace. So each member stores its client id in its database before it joins.
+
+import { randomUUID } from "node:crypto";
+import type { Varve } from "@varve/client";
+import type { Database } from "../database/database.ts";
+import type { SinkSettings } from "./options.ts";
+
+/** Registers a new member. @returns its client id. */
+export async function register(database: Database, { id, tables }: SinkSettings, signal: AbortSignal): Promise<string> {
+  const clientId = `sink.${randomUUID()}`;
+  await database.query(`INSERT INTO ${tables.members} (sink, client_id) VALUES ($1, $2)`, [id, clientId], signal);
+  return clientId;
+}
+
+/** Also forgets the members that have left. @throws if the group has a member that is not registered. */
+export async function checkMembers(
+  varve: Varve,
+  database: Database,
+  { id, tables }: SinkSettings,
+  signal: AbortSignal,
+): Promise<void> {
+  const { members } = await varve.admin.groups.describe(id, { signal });
+  const clientIds = [...new Set(members.map(({ settings }) => settings.clientId))];
+  const sql = `WITH forgotten AS (
+      DELETE FROM ${tables.members} WHERE sink = $1 AND client_id <> ALL ($2::text[]) AND created_at < now() - interval '1 hour')
+    SELECT FROM ${tables.members} WHERE sink = $1 AND client_id = ANY ($2::text[])`;
+  if ((await database.query(sql, [id, clientIds], signal)).length < clientIds.length)
+    throw new Error(`group ${id} has a member that is no sink of this database; give each database its own id`);
+}
