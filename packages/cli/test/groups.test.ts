@@ -230,8 +230,8 @@ describe("group", () => {
   });
 
   test("rm deletes one topic's offsets or the group, only with --yes", async () => {
-    await createTopic("refunds", 1);
-    await cli("group seek old -t orders -t refunds --to end --yes");
+    await createTopic("returns", 1);
+    await cli("group seek old -t orders -t returns --to end --yes");
     expect(await cli("group rm old")).toMatchObject({
       code: 7,
       out: "old would be deleted with 3 committed offsets\n",
