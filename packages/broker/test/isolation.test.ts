@@ -68,3 +68,30 @@ test("read-committed lookups end at the last stable offset, and the end names tr
     expect(await list(time, "read-committed")).toMatchObject({ value: { offset: 2 } });
     expect(await list({ kind: "latest" }, "read-committed")).toMatchObject({ value: { offset: 5, recordsEnd: 3 } });
   }));
+
+test.each(["read-committed", "read-uncommitted"] as const)("a %s lookup by time passes over markers", (isolation) =>
+  withOpenTransaction(async ({ broker, logs, sleep }, end) => {
+    const list = async (position) => (await broker.api(0).listOffsets([{ ...target, position, isolation }], signal))[0];
+    await end("COMMIT");
+    for (const timeMs of [3_100, 3_500]) logs.get(ordersPartition)!.appendAsLeader(batchOf(["late"], timeMs), 0, 0);
+    await sleep(50);
+    await end("COMMIT");
+    const last = { value: { offset: 5, timestampMs: 3_500 } };
+    expect(await list({ kind: "timestamp", timestampMs: 3_200 })).toMatchObject(last);
+    expect(await list({ kind: "timestamp", timestampMs: 3_600 })).toMatchObject({ value: { offset: undefined } });
+    expect(await list({ kind: "max-timestamp" })).toMatchObject(last);
+  }),
+);
+
+test.each([
+  ["read-committed", "COMMIT", 1],
+  ["read-committed", "ABORT", 2],
+  ["read-uncommitted", "ABORT", 1],
+] as const)("a %s lookup by time after a %s finds offset %i", (isolation, outcome, offset) =>
+  withOpenTransaction(async ({ broker }, end) => {
+    await end(outcome);
+    const position = { kind: "timestamp", timestampMs: 1_500 } as const;
+    const listed = await broker.api(0).listOffsets([{ ...target, position, isolation }], signal);
+    expect(listed).toMatchObject([{ value: { offset } }]);
+  }),
+);

@@ -66,7 +66,7 @@ export async function resolveRange(
   const highWatermarks = await logBounds(context, topic, "latest", partitions);
   const ends = await logBounds(context, topic, "latest", partitions, isolation);
   const hasOpenTransaction = ends.some((end, at) => end < highWatermarks[at]!);
-  const log = { topic, partitions, starts, ends };
+  const log = { topic, partitions, starts, ends, isolation };
   const [froms, untils] = [await locate(context, log, from), await locate(context, log, until)];
   if (froms.every((offset, at) => offset > ends[at]!)) {
     throw new ReplayError(
@@ -91,7 +91,10 @@ export async function resolveRange(
     partitions: ranges,
     isolation,
     withheld: hasOpenTransaction
-      ? await findWithheld(context, { ...log, ends: highWatermarks }, ends, [from, until])
+      ? await findWithheld(context, { ...log, ends: highWatermarks, isolation: "read-uncommitted" }, ends, [
+          from,
+          until,
+        ])
       : undefined,
     resolvedAtMs: nowMs,
   };
@@ -176,17 +179,18 @@ interface LogExtent {
   readonly partitions: readonly number[];
   readonly starts: readonly number[];
   readonly ends: readonly number[];
+  readonly isolation: Isolation;
 }
 
 async function locate(
   { varve, signal }: Context,
-  { topic, partitions, starts, ends }: LogExtent,
+  { topic, partitions, starts, ends, isolation }: LogExtent,
   bound: AbsoluteBound,
 ): Promise<readonly number[]> {
   if (typeof bound === "string") return bound === "earliest" ? starts : ends;
   if ("offset" in bound) return partitions.map(() => bound.offset);
   if ("timestamp" in bound) {
-    const found = await varve.admin.listOffsets(topic, bound, { partitions, signal });
+    const found = await varve.admin.listOffsets(topic, bound, { partitions, isolation, signal });
     return ends.map((end, at) => Math.min(found[at]!.offset ?? end, end));
   }
   const commits = await varve.admin.groups.offsets(bound.group, { topics: [topic], signal });

@@ -4,7 +4,16 @@
 import type { ListedOffset, OffsetLookup, Outcome } from "@varve/api";
 import { type Compression, type Failure, failureOf, type Offset, type Steps } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
-import { baseOffsetOf, RecordReader } from "@varve/record";
+import {
+  attributesOf,
+  baseOffsetOf,
+  batchSize,
+  CommittedFilter,
+  isControl,
+  isTransactional,
+  maxTimestampOf,
+  RecordReader,
+} from "@varve/record";
 import { runInSteps, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
@@ -17,7 +26,12 @@ interface SearchScope {
   readonly partition: Partition;
   readonly end: Offset;
   readonly endUnknown: Failure | undefined;
+  /** Whether the lookup is read-committed. */
+  readonly skipsAborted: boolean;
 }
+
+/** Bytes per read while a lookup passes over transaction markers and aborted records. */
+const skipBytes = 262_144;
 
 export async function listOffsets(
   context: BrokerContext,
@@ -49,7 +63,7 @@ async function listOne(
   const { leaderEpoch } = leadership;
   const end = readableEnd(leadership, entry.isolation);
   const { endUnknown } = leadership;
-  const scope = { leadership, partition, end, endUnknown };
+  const scope = { leadership, partition, end, endUnknown, skipsAborted: entry.isolation === "read-committed" };
   switch (entry.position.kind) {
     case "earliest":
       return { kind: "ok", value: { offset: partition.history.logStart, timestampMs: undefined, leaderEpoch } };
@@ -66,34 +80,38 @@ async function listOne(
     case "timestamp":
       return byTime(context, scope, entry.position.timestampMs, signal);
     case "max-timestamp":
-      return byMaxTimestamp((timestampMs) => byTime(context, scope, timestampMs, signal));
+      return byMaxTimestamp((timestampMs, from) => byTime(context, scope, timestampMs, signal, from));
   }
 }
 
 /** Binary search for the highest timestamp that a lookup finds. */
 async function byMaxTimestamp(
-  lookUp: (timestampMs: number) => Promise<Outcome<ListedOffset>>,
+  lookUp: (timestampMs: number, from?: Offset) => Promise<Outcome<ListedOffset>>,
 ): Promise<Outcome<ListedOffset>> {
   let best = await lookUp(0);
   let highMs = Number.MAX_SAFE_INTEGER;
   while (best.kind === "ok" && best.value.timestampMs !== undefined && best.value.timestampMs < highMs) {
     const middleMs = highMs - Math.floor((highMs - best.value.timestampMs) / 2);
-    const found = await lookUp(middleMs);
+    // All records before the best one so far are older than it.
+    const found = await lookUp(middleMs, best.value.offset);
     if (found.kind === "ok" && found.value.offset === undefined) highMs = middleMs - 1;
     else best = found;
   }
   return best;
 }
 
+/** Finds the first record at or after a time that a consumer with the lookup's isolation gets. */
 async function byTime(
   context: BrokerContext,
-  { leadership, partition, end, endUnknown }: SearchScope,
+  scope: SearchScope,
   timestampMs: number,
   signal: AbortSignal,
+  start?: Offset,
 ): Promise<Outcome<ListedOffset>> {
+  const { leadership, partition, end, endUnknown } = scope;
   const { leaderEpoch } = leadership;
   const slicer = new TimeSlicer(context.clock);
-  let from: Offset | undefined;
+  let from = start;
   for (;;) {
     signal.throwIfAborted();
     const found = await partition.history.findByTime(timestampMs, end, from).catch(unreadable);
@@ -110,8 +128,14 @@ async function byTime(
       return { kind: "ok", value: { offset: found.from, timestampMs: undefined, leaderEpoch } };
     }
     if (found.kind === "out-of-range") return { kind: "failed", failure: boundsChanged(partition) };
-    const { logStart } = partition.history;
     const batch = found.chunks[0]!;
+    const visibleFrom = await skipHiddenBatches(scope, batch, timestampMs);
+    if (visibleFrom !== undefined) {
+      from = Math.max(visibleFrom, found.nextOffset) as Offset;
+      if (slicer.shouldYield) await slicer.yieldNow();
+      continue;
+    }
+    const { logStart } = partition.history;
     try {
       const record = await runInSteps(context.clock, firstAtTime(batch, timestampMs, logStart, context.compression));
       if (record !== undefined) return { kind: "ok", value: { ...record, leaderEpoch } };
@@ -125,6 +149,34 @@ async function byTime(
     from = found.nextOffset;
     if (slicer.shouldYield) await slicer.yieldNow();
   }
+}
+
+/**
+ * A marker has the time of its transaction's end, which can be far later than the records around it. A lookup that
+ * stopped there, or at an aborted record, would lie before older records. The time index includes both, so one read
+ * passes over all that follow closely.
+ * @returns the offset at which the search continues, or undefined if the consumer gets the records of `batch`.
+ */
+async function skipHiddenBatches(
+  { partition: { history }, end, skipsAborted }: SearchScope,
+  batch: Uint8Array,
+  timestampMs: number,
+): Promise<number | undefined> {
+  const attributes = attributesOf(batch, 0);
+  if (!isControl(attributes) && !(skipsAborted && isTransactional(attributes))) return undefined;
+  const base = baseOffsetOf(batch, 0);
+  const from = Math.max(base, history.logStart) as Offset;
+  const read = await Promise.resolve(history.readCommitted(from, skipBytes, end)).catch(unreadable);
+  // The next search, or the consumer's fetch, reports why the log cannot be read.
+  if ("code" in read || read.kind !== "batches") return isControl(attributes) ? base : undefined;
+  const filter = new CommittedFilter(skipsAborted ? read.aborted : []);
+  for (const chunk of read.chunks) {
+    for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
+      if (filter.drops(chunk, at) || maxTimestampOf(chunk, at) < timestampMs) continue;
+      return baseOffsetOf(chunk, at) === base ? undefined : baseOffsetOf(chunk, at);
+    }
+  }
+  return read.nextOffset;
 }
 
 function* firstAtTime(
