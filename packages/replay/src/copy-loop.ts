@@ -185,6 +185,7 @@ export class CopyLoop {
       if (flows?.startOf(partition) !== undefined && (!isSelected || flows.interrupts(record)))
         await this.#copyFlow(partition);
       if (!isSelected) {
+        sink.noteFiltered?.(record);
         counts.filtered += 1;
         this.#next[partition] = record.offset + 1;
         continue;
@@ -217,7 +218,7 @@ export class CopyLoop {
     for (const record of records) {
       if (!isTogether) {
         await this.#sealIfDue();
-        await sink.add(record);
+        await sink.add(record, records[0]);
       }
       this.#noteTaken(record);
     }
@@ -256,6 +257,7 @@ export class CopyLoop {
   async #seal(isFinished = false): Promise<void> {
     await this.#saving;
     const { range, counts, sink, failure } = this.#options;
+    for (const warning of sink.warnings ?? []) this.#warnings.add(warning);
     const checkpoint = {
       specId: this.#replay.specId,
       range,

@@ -106,6 +106,10 @@ test.each([
     await cluster.pass(5_000);
     expect(parents).toEqual(ran);
     expect((await varve.queue("copy").deadLetters()).jobs).toMatchObject([{ name: "parent" }]);
+    const [letter] = await recordsOf(varve, "dlq.copy");
+    expect(letter.headers.map(({ value }) => Buffer.from(value).toString())).toContainEqual(
+      expect.stringContaining("a replay left out children"),
+    );
     const report = await verifyReplay(varve, { ...defaultSpec, ...selection }, { ports });
     expect(report).toMatchObject({ equal: true, notes: warnings });
   }),
@@ -120,6 +124,44 @@ test("a flow that cannot fit one batch is still copied, with a warning", () =>
     expect((await replay()).warnings).toEqual([expect.stringContaining("did not fit one batch")]);
     expect(await read("copy")).toEqual(await read("orders"));
   }));
+
+test.each([
+  { what: "one batch", config: {}, padding: 0 },
+  { what: "several batches", config: { "max.message.bytes": 1_600 }, padding: 600 },
+])("with another partition count, a flow of several keys stays in $what of one partition", ({ config, padding }) =>
+  onStage(async ({ varve, replay }) => {
+    const noise = () => Buffer.from(crypto.getRandomValues(new Uint8Array(padding))).toString("hex");
+    for (let flow = 0; flow < 8; flow += 1) {
+      const children = [0, 1, 2].map((at) => ({ name: "child", key: `${flow} ${at}`, data: noise() }));
+      await varve.queue("orders").addFlow({ name: "parent", key: `${flow}`, children });
+    }
+    await varve.admin.createTopic({ name: "copy", partitions: 2, config });
+    expect((await replay()).warnings).toContainEqual(expect.stringContaining("not in the partitions of their keys"));
+    const flows = Map.groupBy(await recordsOf(varve, "copy"), (record) => record.keyText()[0]);
+    expect(flows.size).toBe(8);
+    for (const jobs of flows.values()) {
+      const { partition, offset } = jobs[0];
+      expect(jobs).toMatchObject([0, 1, 2, 3].map((at) => ({ partition, offset: offset + at })));
+    }
+  }),
+);
+
+test.each([
+  { what: "a whole copy", warnings: [] },
+  { what: "a filter", where: "offset == 0", warnings: ["left out records that cancel jobs"] },
+  { what: "more partitions", partitions: 3, warnings: ["in other partitions than their jobs"] },
+  { what: "a target in use", own: [{ value: "own" }], warnings: ["the target's own unfinished job"] },
+])("a replay warns if a cancel may miss its job or end another: $what", ({ where, partitions = 1, own, warnings }) =>
+  onStage(async ({ varve, replay }) => {
+    const queue = varve.queue("orders");
+    await queue.add("job", 1, { id: "x", key: "k" });
+    await varve.transaction((tx) => queue.job("x").cancel({ tx }));
+    await queue.job("x").status();
+    await varve.admin.createTopic({ name: "copy", partitions });
+    if (own !== undefined) await varve.send("copy", own);
+    expect((await replay({ where })).warnings).toEqual(warnings.map((text) => expect.stringContaining(text)));
+  }),
+);
 
 test("a replay at a rate merges the partitions by time", () =>
   onStage(async ({ cluster, create, replay }) => {

@@ -29,31 +29,33 @@ export interface TopicCopy {
  * What a copy does with each header that a queue acts on. The type makes a new header declare it.
  * - carried: it means the same in every topic, at any offset.
  * - translated: it names the topic id or counts offsets, so the copy changes the record or keeps it in its batch.
+ * - positional: it acts on earlier records of its partition, so a copy that selects, divides or adds to those warns.
  * - with-mark: it counts only beside a redrive's mark that is in force, and is handled with that mark.
  */
-const headerRules: Readonly<Record<keyof typeof queueHeaders, "carried" | "translated" | "with-mark">> = {
-  deliverAt: "carried",
-  expiresAt: "carried",
-  priority: "carried",
-  jobId: "carried",
-  cancel: "carried",
-  keepResult: "carried",
-  attempts: "carried",
-  backoffMs: "carried",
-  backoffMsMax: "carried",
-  deduplicationId: "carried",
-  deduplicationMode: "carried",
-  deduplicationWaitMsMax: "carried",
-  formerDeduplicationId: "carried",
-  onlyGroupScope: "translated",
-  flow: "translated",
-  onlyGroup: "with-mark",
-  origin: "with-mark",
-};
+const headerRules: Readonly<Record<keyof typeof queueHeaders, "carried" | "translated" | "positional" | "with-mark">> =
+  {
+    deliverAt: "carried",
+    expiresAt: "carried",
+    priority: "carried",
+    jobId: "carried",
+    cancel: "positional",
+    keepResult: "carried",
+    attempts: "carried",
+    backoffMs: "carried",
+    backoffMsMax: "carried",
+    deduplicationId: "carried",
+    deduplicationMode: "carried",
+    deduplicationWaitMsMax: "carried",
+    formerDeduplicationId: "carried",
+    onlyGroupScope: "translated",
+    flow: "translated",
+    onlyGroup: "with-mark",
+    origin: "with-mark",
+  };
 
 /** A record without any of these headers means the same in every topic, at any offset. */
 export const placeBoundHeaders: readonly string[] = Object.entries(queueHeaders)
-  .filter(([name]) => headerRules[name as keyof typeof queueHeaders] === "translated")
+  .filter(([name]) => ["translated", "positional"].includes(headerRules[name as keyof typeof queueHeaders]))
   .map(([, header]) => header);
 
 /** Makes a flow header malformed, so that a queue dead-letters its job. */
@@ -87,13 +89,18 @@ export function orphanedHeaders(headers: readonly RecordHeader[]): readonly Reco
   return headers.map((header) => (header === flow ? { key: flow.key, value } : header));
 }
 
+/** Whether `orphanedHeaders` has written this value of a flow header. */
+export function isOrphanedFlow(text: string): boolean {
+  return text.startsWith(partialPrefix);
+}
+
 /** Headers that are equal in a record and its translated copy, and differ if the copy's redrive mark has lapsed. */
 export function comparableHeaders(record: Content, topicId: TopicId): readonly RecordHeader[] {
   const scope = ownScopeOf(record, topicId);
   return record.headers.map((header) => {
     const { key, value } = header;
     if (header === scope) return { key, value: value!.subarray(topicId.length) };
-    const isOrphaned = key === queueHeaders.flow && value && decoder.decode(value).startsWith(partialPrefix);
+    const isOrphaned = key === queueHeaders.flow && value && isOrphanedFlow(decoder.decode(value));
     return isOrphaned ? { key, value: value.subarray(partialPrefix.length) } : header;
   });
 }

@@ -27,6 +27,7 @@ export {
 export {
   comparableHeaders,
   flowNodeOf,
+  isOrphanedFlow,
   movedHeaders,
   orphanedHeaders,
   placeBoundHeaders,
@@ -60,6 +61,7 @@ export {
   checkRecords,
   type ProduceBounds,
 } from "./produced-batch.ts";
+export { idempotencyKeyOf, originHeaders } from "./record-identity.ts";
 export {
   type LogRecord,
   type OpenOptions,
@@ -69,7 +71,6 @@ export {
   readRecords,
 } from "./record-reader.ts";
 export { RecordRules } from "./record-rules.ts";
-export { idempotencyKeyOf, originHeaders } from "./record-identity.ts";
 export { consumerGroupHeader, type RedriveMark, redriveHeaders, redriveMarkOf } from "./redrive-mark.ts";
 export { RepeatedHeaders } from "./repeated-headers.ts";
 export { schemaIdBytes, schemaIdOf } from "./schema-id.ts";

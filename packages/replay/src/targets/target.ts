@@ -44,8 +44,15 @@ export interface Target<State = unknown> {
 }
 
 export interface Sink<State = unknown> {
-  /** Buffers or delivers a record, possibly during a `write`. If it throws, it took nothing. */
-  add(record: ConsumerRecord): Promise<void> | void;
+  /**
+   * Buffers or delivers a record, possibly during a `write`. If it throws, it took nothing.
+   * @param root for a job of a flow, the flow's first record, whose partition in the target it shares.
+   */
+  add(record: ConsumerRecord, root?: ConsumerRecord): Promise<void> | void;
+  /** Called for each record that the filter leaves out. */
+  noteFiltered?(record: ConsumerRecord): void;
+  /** How the records so far may act differently in the target than in the source. */
+  readonly warnings?: ReadonlySet<string>;
   /**
    * As `add`, for a reader's current record. A sink with this method keeps no view of any record that it is given.
    * @returns false if the record needs `add`.

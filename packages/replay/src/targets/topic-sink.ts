@@ -3,7 +3,7 @@
 // See docs/decisions/0017-replay.md.
 
 import { type Codec, type ConsumerRecord, partitionOfKey, type RawBatch, type TopicId } from "@varve/client";
-import { invariant } from "@varve/model";
+import { invariant, queueHeaders } from "@varve/model";
 import {
   BatchBuilder,
   checksummedAt,
@@ -23,6 +23,7 @@ import { BatchSender } from "./batch-sender.ts";
 import { completeStep } from "./pending-batches.ts";
 import { rejected, type Sink, type Step } from "./target.ts";
 import type { TopicState } from "./topic-state.ts";
+import { jobWarnings } from "./topic-warnings.ts";
 
 interface TopicSinkOptions {
   readonly topic: string;
@@ -57,6 +58,7 @@ export class TopicSink implements Sink<TopicState> {
   #bytes = 0;
   #wasFull = false;
   isFull = false;
+  readonly warnings: Set<string> = new Set();
 
   constructor(context: Context, state: TopicState, options: TopicSinkOptions) {
     this.#context = context;
@@ -72,12 +74,13 @@ export class TopicSink implements Sink<TopicState> {
     return !this.#options.keepsPartitions;
   }
 
-  add(record: ConsumerRecord): void {
+  add(record: ConsumerRecord, root: ConsumerRecord = record): void {
     const { timestamp, key, value } = record;
     const { topic, batchBytesMax, limitKey, compression } = this.#options;
     this.#checkKey(record);
     const headers = movedHeaders(record, this.#copy);
-    const partition = this.#partitionOf(record.partition, record);
+    const partition = this.#partitionOf(root.partition, root);
+    if (isCancel(record)) this.#checkCancel(partition);
     const { builder, batches } = this.#open.get(partition) ?? this.#begin(partition);
     this.#bytes -= builder.sizeBytes;
     if (!builder.append(timestamp, key, value, headers)) {
@@ -92,14 +95,20 @@ export class TopicSink implements Sink<TopicState> {
     this.#noteAdded(builder, batches);
   }
 
+  noteFiltered(record: ConsumerRecord): void {
+    if (isCancel(record)) this.warnings.add(jobWarnings.filteredCancel);
+  }
+
   addTogether(records: readonly ConsumerRecord[]): boolean {
     const { batchBytesMax, compression } = this.#options;
     for (const record of records) this.#checkKey(record);
     const partition = this.#partitionOf(records[0]!.partition, records[0]!);
+    if (records.some((record) => record.key !== null && this.#partitionOf(record.partition, record) !== partition))
+      this.warnings.add(jobWarnings.misplacedKeys);
     const { builder, batches } = this.#open.get(partition) ?? this.#begin(partition);
     const bytes = records.reduce((sum, { key, value, headers }) => sum + recordBytesBound(key, value, headers), 0);
     if (builder.sizeBytes + bytes + framingBytesMax <= Math.min(batchBytes, batchBytesMax)) {
-      for (const record of records) this.add(record);
+      for (const record of records) this.add(record, records[0]);
       return true;
     }
     this.#bytes -= builder.sizeBytes;
@@ -166,6 +175,13 @@ export class TopicSink implements Sink<TopicState> {
   #checkKey(record: ConsumerRecord): void {
     const { topic, needsKeys } = this.#options;
     if (record.key === null && needsKeys) throw rejected(record, `the record has no key, and ${topic} is compacted`);
+  }
+
+  /** A cancel acts on whichever job with its id comes before it in its partition. */
+  #checkCancel(partition: number): void {
+    const { partitions } = this.#state;
+    if (this.repartitions && partitions.length > 1) this.warnings.add(jobWarnings.separatedCancel);
+    if (partitions[partition]!.start > 0) this.warnings.add(jobWarnings.foreignCancel);
   }
 
   #newBuilder(bytesTarget: number): BatchBuilder {
@@ -238,4 +254,8 @@ export class TopicSink implements Sink<TopicState> {
     const head = this.#context.varve.raw.ports.compression.crc32c(batch.subarray(0, checksummedAt));
     return joinedCrc32c(head, crcOf(batch, 0), batch.length - checksummedAt);
   }
+}
+
+function isCancel({ headers }: ConsumerRecord): boolean {
+  return headers.some(({ key }) => key === queueHeaders.cancel);
 }

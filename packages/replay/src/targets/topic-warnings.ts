@@ -1,9 +1,25 @@
-// Warns of what a target topic's retention and compaction will do to the records of a new replay.
+// Warns of what a target topic's retention, compaction and queues will do to the records of a replay.
 
 import { roundedDuration } from "@varve/model";
 import type { Context } from "../context.ts";
 import type { TopicRange } from "../range.ts";
 import { timeSpanOf } from "../time-span.ts";
+
+/** For records that a queue treats differently in the target than in the source. */
+export const jobWarnings = {
+  misplacedKeys:
+    "Each flow went to the partition of its first job, so some of its jobs are not in the partitions of their keys. " +
+    "To keep a queue's order and limits per key, replay into a topic with the source's partition count.",
+  filteredCancel:
+    "The filter has left out records that cancel jobs, so a queue may run the copies of cancelled jobs. " +
+    "To keep them cancelled, also select the records with the header varve.job.cancel, which have no key or value.",
+  separatedCancel:
+    "Records that cancel jobs may be in other partitions than their jobs, so a queue may run the copies of cancelled jobs. " +
+    "To keep them cancelled, replay into a topic with the source's partition count.",
+  foreignCancel:
+    "The replay has copied records that cancel jobs into a topic that already had records. " +
+    "Each also cancels the target's own unfinished job with that id, if there is one.",
+} as const;
 
 /** Warns if part of the range is already older than the target's retention, which counts from the copied timestamps. */
 export async function retentionWarnings(

@@ -11,7 +11,7 @@ import {
   queueConfigTable,
   queueHeaders,
 } from "@varve/model";
-import type { RecordHeader } from "@varve/record";
+import { isOrphanedFlow, type RecordHeader } from "@varve/record";
 import type { RetryRules } from "./job-rules.ts";
 
 export interface RecordRules extends RetryRules {
@@ -82,6 +82,8 @@ export function recordRulesOf(
   rules.origin = found.origin && context.originOf(textOf(found.origin));
   // Any other copy of a dead letter has left its flow.
   if (found.flow !== undefined && (found.origin === undefined || rules.origin !== undefined)) {
+    if (isOrphanedFlow(textOf(found.flow)))
+      return "a replay left out children of this parent job; to run its flow, replay all of the flow's records";
     rules.flow = parseFlowNode(textOf(found.flow));
     if (rules.flow === undefined) return malformed(queueHeaders.flow, textOf(found.flow), "a place in a flow");
   }
