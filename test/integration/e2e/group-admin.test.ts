@@ -118,3 +118,54 @@ test("a group that a seek has created reads the partitions that are added before
     const read = varve.consume("orders", { group: "new", until: "end" });
     expect(await Array.fromAsync(read, (record) => record.text())).toEqual(["added"]);
   }));
+
+test("a shift past the end stops before an open transaction, as a seek to the end does", () =>
+  withGroup(async (varve) => {
+    const shift = async () => (await varve.admin.groups.seek("billing", { shift: 100 })).partitions;
+    await varve.transaction(async (tx) => {
+      await tx.send("orders", { value: "debit" });
+      expect(await shift()).toMatchObject([{ offset: 10, requested: 104, end: 11 }]);
+      await varve.admin.groups.seek("billing", { offset: 11 });
+      expect(await shift()).toMatchObject([{ offset: 11 }]);
+    });
+  }));
+
+test("a list of offsets warns of the partitions that it leaves to the members' start option", () =>
+  withGroup(async ({ admin }) => {
+    await admin.createPartitions("orders", 3);
+    const offsets = await admin.groups.offsets("billing");
+    const { warnings } = await admin.groups.seek("imported", { offsets });
+    expect(warnings).toEqual([expect.stringContaining("imported has no offset for orders-1, orders-2")]);
+    expect(await admin.groups.seek("billing", { offsets })).not.toHaveProperty("warnings");
+  }));
+
+test.each([
+  { what: "a recreated topic", subscription: ["orders", "refunds"], fresh: "refunds" },
+  { what: "a newer topic that matches the pattern", subscription: /^(orders|returns)$/, fresh: "returns" },
+])("lag and a seek cover $what", ({ subscription, fresh }) =>
+  withGroup(async (varve) => {
+    const { admin } = varve;
+    const read = () => Array.fromAsync(varve.consume(subscription, { group: "both", until: "end" }));
+    await admin.createTopic({ name: "refunds", partitions: 1 });
+    await read();
+    await admin.deleteTopic("refunds");
+    expect(await admin.groups.lag("both")).toMatchObject({ lag: 0, partitions: [{ topic: "orders" }] });
+    await admin.createTopic({ name: fresh, partitions: 1 });
+    await varve.send(fresh, new Array(7).fill({ value: "x" }));
+    expect(await admin.groups.lag("both")).toMatchObject({ lag: 7 });
+    await admin.groups.seek("both", "latest");
+    expect(await read()).toEqual([]);
+  }),
+);
+
+test("a read by time passes over the markers between records with old timestamps", () =>
+  withGroup(async (varve, cluster) => {
+    await varve.admin.createTopic({ name: "old", partitions: 1 });
+    const startMs = cluster.now() - 3_600_000;
+    for (let at = 0; at < 6; at += 1)
+      await varve.transaction((tx) => tx.send("old", { value: `${at}`, timestamp: startMs + at }));
+    const read = varve.consume("old", { from: { timestamp: startMs + 2 }, until: { timestamp: startMs + 4 } });
+    expect(await Array.fromAsync(read, (record) => record.text())).toEqual(["2", "3"]);
+    const plan = await varve.admin.groups.seek("billing", { timestamp: startMs + 3 }, { topics: ["old"] });
+    expect(plan.partitions).toMatchObject([{ offset: 6 }]);
+  }));

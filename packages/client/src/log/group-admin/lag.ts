@@ -14,8 +14,9 @@ import {
 } from "../../connection/routing/partition-ranges.ts";
 import { type HeldPartition, heldPartitionNotes } from "../transaction-admin/held-partitions.ts";
 import { TransactionAdmin } from "../transaction-admin/transaction-admin.ts";
+import { readProgress } from "./group-progress.ts";
 import { deletedRecordNotes, healthNotes } from "./lag-notes.ts";
-import { describeGroup, fetchOffsets } from "./queries.ts";
+import { describeGroup } from "./queries.ts";
 import { writeProblemNotes } from "./rebalance-notes.ts";
 
 export interface PartitionLag extends PartitionRange {
@@ -36,7 +37,7 @@ export interface GroupLag {
   readonly state: GroupState;
   /** The group's total lag in offsets, over all `partitions`. */
   readonly lag: number;
-  /** Every partition of the topics that the group is assigned or has offsets for. */
+  /** Every partition of the topics that the group is assigned, has offsets for, or will read from their start. */
   readonly partitions: readonly PartitionLag[];
   /** The partitions with lag in which an open transaction holds back read-committed members. */
   readonly held: readonly HeldPartition[];
@@ -60,16 +61,18 @@ export async function groupLag(
   groupId: string,
   { signal, findHeld = true }: LagOptions,
 ): Promise<GroupLag> {
-  const [{ state, members, writeProblem }, offsets] = await Promise.all([
+  const [{ state, members, writeProblem }, { offsets, unreadTopics }] = await Promise.all([
     describeGroup(context, groupId, signal),
-    fetchOffsets(context, groupId, signal),
+    readProgress(context, groupId, signal),
   ]);
   const owned = members.flatMap(({ memberId, assigned, revoking }) =>
     [...assigned, ...revoking].flatMap(({ topicName, partitions }) =>
       partitions.map((partition) => ({ topic: topicName, partition, memberId })),
     ),
   );
-  const names = [...offsets, ...owned].map(({ topic }) => topic).filter((topic) => topic !== "");
+  // Members are assigned all that they subscribe to, so any other topic is one that the group has left.
+  const awaited = members.length === 0 ? partitionsOf(unreadTopics) : [];
+  const names = [...offsets, ...owned, ...awaited].map(({ topic }) => topic).filter((topic) => topic !== "");
   const ranges = await rangesOf(context, partitionsOf(await describeTopics(context, names, "skip", signal)), signal);
   const commits = byPartition(offsets);
   const owners = byPartition(owned);

@@ -1,6 +1,14 @@
 // Reads group state from coordinators: the list of groups, one group, and its committed offsets.
 
-import type { CommittedOffset, GroupDescription, GroupSummary, TopicPartitions } from "@varve/api";
+import {
+  type CommittedOffset,
+  exportGroupOfAnyRelease,
+  type GroupDescription,
+  type GroupHistory,
+  type GroupSummary,
+  inferHistory,
+  type TopicPartitions,
+} from "@varve/api";
 import { ClusterError, type Offset, offsetsTopicName } from "@varve/model";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
@@ -52,7 +60,27 @@ export async function fetchOffsets(
   return toGroupOffsets(offsets);
 }
 
-export function toGroupOffsets(offsets: readonly CommittedOffset[]): readonly GroupOffset[] {
+/** A group's offsets, and the subscriptions that decide where it starts without one. */
+export interface ExportedOffsets {
+  readonly offsets: readonly GroupOffset[];
+  readonly history: GroupHistory;
+}
+
+export async function exportGroup(
+  { coordinators }: ClientContext,
+  groupId: string,
+  signal: AbortSignal | undefined,
+): Promise<ExportedOffsets> {
+  const { offsets, history = inferHistory(offsets) } = await coordinators.call(
+    groupId,
+    `fetching the offsets of group ${groupId}`,
+    (groups, within) => exportGroupOfAnyRelease(groups, groupId, within),
+    { signal },
+  );
+  return { offsets: toGroupOffsets(offsets), history };
+}
+
+function toGroupOffsets(offsets: readonly CommittedOffset[]): readonly GroupOffset[] {
   return offsets
     .map(({ id, topicName, ...committed }) => ({ topic: topicName, partition: id.partition, ...committed }))
     .sort((a, b) => compareText(a.topic, b.topic) || a.partition - b.partition);

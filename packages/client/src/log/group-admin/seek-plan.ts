@@ -15,14 +15,15 @@ import {
   rangesOf,
 } from "../../connection/routing/partition-ranges.ts";
 import { addedPartitions, readCopiedGroup } from "./copied-group.ts";
-import { describeGroup, fetchOffsets, ignoreMissingGroup } from "./queries.ts";
+import { type GroupProgress, readProgress } from "./group-progress.ts";
+import { describeGroup, ignoreMissingGroup } from "./queries.ts";
 import { repeatedCopyWarnings, skippedCopyWarnings } from "./redrive-warnings.ts";
 import { type SeekOffset, type SeekTarget, validateSeekTarget } from "./seek-target.ts";
 
 export interface SeekOptions {
   /**
-   * The topics whose offsets are moved. Default: those that the group has offsets for, or those of
-   * a `{ group }` or `{ offsets }` target.
+   * The topics whose offsets are moved. Default: those that the group has offsets for or will read from
+   * their start, or those of a `{ group }` or `{ offsets }` target.
    */
   readonly topics?: readonly string[] | undefined;
   /** Limits the seek to these partitions of each topic. */
@@ -35,7 +36,7 @@ export interface PartitionSeek extends PartitionRange {
   readonly committed: Offset | undefined;
   /** The offset that the seek's target resolves to, which may be outside the log. */
   readonly requested: number;
-  /** What the seek commits: `requested`, clamped to `start` and `end`. */
+  /** What the seek commits: `requested`, or outside the log what "earliest" or "latest" resolves to. */
   readonly offset: Offset;
   readonly metadata: string;
 }
@@ -49,9 +50,14 @@ export interface SeekPlan {
   readonly partitions: readonly PartitionSeek[];
   /** The subscriptions that the group takes on, so that it skips no partition or topic that is added later. */
   readonly history?: GroupHistory | undefined;
-  /** The redriven records that the seek repeats or skips. Absent if there are none. They also go to `onWarning`. */
+  /**
+   * The redriven records that the seek repeats or skips, and the partitions that it leaves without an offset. Absent
+   * if there are none. They also go to `onWarning`.
+   */
   readonly warnings?: readonly string[] | undefined;
 }
+
+const namedPartitionsMax = 5;
 
 export async function planSeek(
   context: ClientContext,
@@ -61,16 +67,17 @@ export async function planSeek(
 ): Promise<SeekPlan> {
   const { signal } = options;
   validateSeekTarget(to);
-  const [group, committed] = await Promise.all([
+  const [group, progress] = await Promise.all([
     describeGroup(context, groupId, signal).catch(ignoreMissingGroup),
-    fetchOffsets(context, groupId, signal),
+    readProgress(context, groupId, signal),
   ]);
+  const committed = progress.offsets;
   const copied =
     typeof to === "object" && "group" in to
       ? await readCopiedGroup(context, to.group, options.topics, signal)
       : undefined;
   const listed = copied?.offsets ?? listedOffsets(to, committed);
-  const topics = options.topics ?? (listed ?? committed).map(({ topic }) => topic);
+  const topics = options.topics ?? listed?.map(({ topic }) => topic) ?? topicsOf(progress, options.partitions);
   if (topics.length === 0 && listed === undefined) {
     if (group === undefined)
       throw new ClusterError("GROUP_ID_NOT_FOUND", `group ${groupId} does not exist; name a topic to create it`);
@@ -82,9 +89,17 @@ export async function planSeek(
   const ranges = await rangesOf(context, select(all, listed && [...listed, ...added], options.partitions), signal);
   const targets = byPartition(listed ?? (await positionOffsets(context, to, ranges, signal)));
   const commits = byPartition(committed);
+  const overshot = ranges.filter((range) => (targets.get(keyOf(range))?.offset ?? 0) > range.end);
+  const ends = byPartition(overshot.length === 0 ? [] : await positionOffsets(context, "latest", overshot, signal));
+  const isShift = typeof to === "object" && "shift" in to;
   const partitions = ranges.map((range) => {
     const { offset: requested, metadata = "" } = targets.get(keyOf(range)) ?? { offset: range.start };
-    const offset = Math.min(range.end, Math.max(range.start, requested)) as Offset;
+    // A group that reads uncommitted records may be past an open transaction, and a shift forward must not move it back.
+    const lowest = isShift && ends.has(keyOf(range)) ? commits.get(keyOf(range))!.offset : 0;
+    const offset = Math.min(
+      range.end,
+      Math.max(range.start, lowest, ends.get(keyOf(range))?.offset ?? requested),
+    ) as Offset;
     // Metadata describes one position, so it does not follow a clamped offset.
     return {
       ...range,
@@ -97,7 +112,11 @@ export async function planSeek(
   rejectPastEnd(to, partitions);
   // A pipeline with state knows which redriven records it has counted.
   const rewound = group?.pipeline ? [] : partitions.filter(({ offset, committed }) => offset < (committed ?? offset));
+  const isImport = typeof to === "object" && "offsets" in to && options.partitions === undefined;
   const warnings = [
+    ...(isImport
+      ? unplacedWarnings(groupId, all, [...partitions, ...committed, ...addedPartitions(all, progress)])
+      : []),
     ...(await repeatedCopyWarnings(context, groupId, rewound, signal)),
     ...(copied ? await skippedCopyWarnings(context, { groupId, sourceId: copied.groupId }, partitions, signal) : []),
   ];
@@ -111,6 +130,31 @@ export async function planSeek(
     ...(history && { history }),
     ...(warnings.length > 0 && { warnings }),
   };
+}
+
+/** The topics that a seek to a position covers by default. An unread one counts only if it has the selected partitions. */
+function topicsOf({ offsets, unreadTopics }: GroupProgress, selected: readonly number[] = []): string[] {
+  const unread = unreadTopics.filter(({ partitions }) => selected.every((partition) => partition < partitions.length));
+  return [...offsets.map(({ topic }) => topic), ...unread.map(({ name }) => name)];
+}
+
+/**
+ * A list of offsets does not say whether the partitions that it lacks were added after its group had subscribed.
+ * @param placed the partitions in which the group has a start after the seek.
+ */
+function unplacedWarnings(
+  groupId: string,
+  all: readonly TopicPartition[],
+  placed: readonly TopicPartition[],
+): string[] {
+  const isPlaced = byPartition(placed);
+  const names = all.map(keyOf).filter((name) => !isPlaced.has(name));
+  if (names.length === 0) return [];
+  const more = names.length > namedPartitionsMax ? ` and ${names.length - namedPartitionsMax} more` : "";
+  return [
+    `group ${groupId} has no offset for ${names.slice(0, namedPartitionsMax).join(", ")}${more}, so its members start there ` +
+      "at their `from` option, by default the end; to read those partitions whole, list them with offset 0",
+  ];
 }
 
 /**
@@ -159,7 +203,7 @@ async function positionOffsets(
     typeof to === "object" && "timestamp" in to
       ? await listPositions(
           context,
-          ranges.map((range) => ({ ...range, position: to })),
+          ranges.map((range) => ({ ...range, position: to, isolation: "read-committed" })),
           signal,
         )
       : [];
