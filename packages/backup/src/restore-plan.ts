@@ -164,7 +164,9 @@ function readerWarnings(topics: readonly PlannedTopic[]): string[] {
     .map(
       ({ spec: { name } }) =>
         `the groups, queues and pipelines that read ${name} have no progress in the restored topic, so they may handle its records again, ` +
-        "and any dead letters in it are outstanding again; seek, purge or discard before you start them",
+        "and any dead letters in it are outstanding again; to skip its records, run " +
+        `\`varve group seek GROUP --topic ${name} --to end --yes\`, \`varve queue create QUEUE ${name} --from end\` or, ` +
+        "for dead letters, `varve queue discard QUEUE --yes` before you start them",
     );
 }
 

@@ -312,3 +312,26 @@ test("purge and empty do not count the job of an open transaction as dropped", a
     expect(await cli("queue empty held --yes")).toMatchObject({ code: 0, out, err });
   });
 });
+
+test("purge and empty report the jobs of a queue object's recreated topic as uncounted", async () => {
+  await client.queue("renewed").ready();
+  const recreate = async () => {
+    await client.admin.deleteTopic("renewed");
+    await client.admin.createTopic({ name: "renewed", partitions: 1 });
+  };
+  await recreate();
+  expect((await cli("queue purge renewed")).err).toEqual(has("has read no topic"));
+  expect((await cli("queue purge renewed --yes")).out).toEqual(has("the uncounted jobs of 1 partition"));
+  await recreate();
+  const out = "renewed: dropped the uncounted jobs, 0 dead letters and all records of renewed\n";
+  expect(await cli("queue empty renewed --force --yes")).toMatchObject({ code: 0, out });
+});
+
+test("a redrive to a recreated topic says how to start the queue there", async () => {
+  await queueWithDeadLetters("again", "a");
+  await client.admin.deleteTopic("again");
+  await client.admin.createTopic({ name: "again", partitions: 1 });
+  const { code, err } = await cli("queue redrive again --yes");
+  expect(code).toBe(3);
+  expect(err).toEqual(has("UNKNOWN_TOPIC_OR_PARTITION: `varve group seek GROUP"));
+});

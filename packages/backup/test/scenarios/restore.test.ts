@@ -402,5 +402,6 @@ test("a topic that is restored under its own name warns that its readers start o
   await run(admin.deleteTopic("orders"));
   const warningsOf = async (name?: string) => (await run(source.prepare({ topic: "orders", name }))).plan.warnings;
   expect(await warningsOf()).toEqual([expect.stringContaining("groups, queues and pipelines that read orders")]);
+  expect(await warningsOf()).toEqual([expect.stringContaining("varve queue create QUEUE orders --from end")]);
   expect(await warningsOf("copy")).toEqual([]);
 });

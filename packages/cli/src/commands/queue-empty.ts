@@ -13,17 +13,21 @@ export async function run(
 ): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const emptied = isApproved(flags);
-  const { counts, partitions, done } = await withQueue(invocation, async (queues, groupId) => {
+  const { counts, partitions, done, isUnread } = await withQueue(invocation, async (queues, groupId) => {
     const before = await queues.describe(groupId, { signal });
     if (emptied) await queues.empty(groupId, { force: flags.force, signal });
     const describe = () => queues.describe(groupId, { signal });
-    return { ...before, done: emptied ? await countDropped(before, describe) : undefined };
+    // Emptying a queue object also covers a restored topic, in which the queue had no state.
+    const { partitions } = emptied && before.partitions.length === 0 ? await describe() : before;
+    const isUnread = partitions.length > before.partitions.length;
+    return { ...before, partitions, isUnread, done: emptied ? await countDropped(before, describe) : undefined };
   });
   const { depth, deadLetters = 0 } = counts;
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
   if (done?.hasUncommitted) invocation.say(uncommittedWarning(args[0]!));
   const records = done?.hasUncommitted ? "all committed records" : "all records";
-  const what = `${counted(done?.dropped ?? depth, "unfinished job")}, ${counted(deadLetters, "dead letter")} and ${records} of ${topics.join(", ") || "no topic"}`;
+  const jobs = isUnread ? "the uncounted jobs" : counted(done?.dropped ?? depth, "unfinished job");
+  const what = `${jobs}, ${counted(deadLetters, "dead letter")} and ${records} of ${topics.join(", ") || "no topic"}`;
   if (flags.format === "json") output.json({ groupId: args[0], emptied, depth, deadLetters, topics });
   else output.print(printable(`${args[0]}: ${emptied ? "dropped" : "would drop"} ${what}`));
   return exitOfPlan(invocation, "nothing was deleted; add --yes to empty the queue");

@@ -21,14 +21,24 @@ async function purgeAll(invocation: Invocation<Flags>): Promise<void> {
   const { args, flags, output, signal } = invocation;
   const scope = { ...scopeOf(flags), signal };
   const purged = isApproved(flags);
-  const { partitions, counts, done } = await withQueue(invocation, async (queues, groupId) => {
+  const { partitions, counts, done, unread } = await withQueue(invocation, async (queues, groupId) => {
     const before = await queues.describe(groupId, scope);
-    if (purged) await queues.purge(groupId, scope);
-    return { ...before, done: purged ? await countDropped(before, () => queues.describe(groupId, scope)) : undefined };
+    const after = purged ? await queues.purge(groupId, scope) : [];
+    // The purge of a queue object also covers a restored topic, in which the queue had no state.
+    const unread = before.partitions.length === 0 ? after.length : 0;
+    return {
+      ...before,
+      unread,
+      done: purged ? await countDropped(before, () => queues.describe(groupId, scope)) : undefined,
+    };
   });
   const { depth } = counts;
   if (done?.hasUncommitted) invocation.say(uncommittedWarning(args[0]!));
-  const uncounted = partitions.filter(({ status }) => status === undefined).length;
+  if (!purged && partitions.length === 0)
+    invocation.say(
+      printable(`varve: queue ${args[0]} has read no topic, so the jobs of a restored one are not counted`),
+    );
+  const uncounted = unread + partitions.filter(({ status }) => status === undefined).length;
   const jobs = `${counted(done?.dropped ?? depth, "job")}${uncounted === 0 ? "" : ` and the uncounted jobs of ${counted(uncounted, "partition")}`}`;
   if (flags.format === "json") output.json({ groupId: args[0], purged, depth, partitions });
   else output.print(printable(`${args[0]}: ${purged ? "dropped" : "would drop"} ${jobs}`));

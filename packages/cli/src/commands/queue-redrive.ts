@@ -1,7 +1,10 @@
 // `varve queue redrive`: puts dead letters back as new jobs.
 
+import { ClusterError } from "@varve/client";
 import type { Invocation } from "../definition/command.ts";
 import type { changeFlags } from "../group/flags.ts";
+import { exitOf } from "../process/exit-codes.ts";
+import { CommandError } from "../process/failure.ts";
 import {
   type deadLetterFlags,
   type letterFlags,
@@ -25,7 +28,7 @@ export async function run(
   const chosen = { letters, deadLetterTopic: flags["dead-letter-topic"] };
   const options = { ...chosen, limit: flags.count, skipOrphans: flags["skip-orphans"], dryRun, signal };
   const { result, groups } = await withQueue(invocation, async (queues, groupId) => ({
-    result: await queues.redrive(groupId, options),
+    result: await queues.redrive(groupId, options).catch(adviseOnOrphan),
     // The plan is still of use while a group coordinator is down.
     groups: dryRun ? await queues.groupsBeside(groupId, { signal }).catch(() => undefined) : undefined,
   }));
@@ -43,4 +46,12 @@ export async function run(
   }
   if (letters !== undefined && !more) await requireOutstanding(letters, redriven + orphans, output);
   return redriven + orphans === 0 ? 0 : exitOfPlan(invocation, "nothing was redriven; add --yes to redrive");
+}
+
+/** The error table would advise creating the dead letter's topic, which usually exists. */
+function adviseOnOrphan(error: unknown): never {
+  if (!(error instanceof ClusterError && error.message.includes("--skip-orphans"))) throw error;
+  const help =
+    "`varve group seek GROUP --topic TOPIC --to start --yes` or `varve queue create QUEUE TOPIC` starts a reader on a topic.";
+  throw new CommandError(exitOf(error.code), error.message, { cause: error, help });
 }

@@ -157,3 +157,41 @@ test("after the queue topic is deleted, a queue runs every stored job again, unl
   await cluster.run(varve.send("mail", { value: "new" }));
   expect(await work()).toEqual(["new"]);
 });
+
+test("after its topic was recreated, a queue's redrive and purge say how to start it there", async () => {
+  await using cluster = await startCluster({ brokers: 1, clock: "virtual", config });
+  await startQueue(cluster);
+  const warnings: string[] = [];
+  const varve = await cluster.connect({ onWarning: (warning) => warnings.push(String(warning)) });
+  const { admin } = varve;
+  await cluster.run(varve.send("dead", deadLetter("a")));
+  await cluster.run(admin.deleteTopic("mail"));
+  await cluster.run(admin.createTopic({ name: "mail", partitions: 1 }));
+  await cluster.run(varve.send("mail", { value: "old" }));
+  await expect(cluster.run(admin.queues.redrive("mailer"))).rejects.toThrow(
+    "recreated or restored, first start a worker",
+  );
+  expect(await cluster.run(admin.queues.purge("mailer"))).toEqual([]);
+  expect(warnings).toEqual([expect.stringContaining("varve queue create mailer TOPIC --from end")]);
+  await cluster.run(admin.queues.create("mailer", { topics: "mail", from: "end" }));
+  expect(await cluster.run(admin.queues.redrive("mailer"))).toMatchObject({ redriven: 1 });
+  expect((await cluster.run(admin.queues.describe("mailer"))).counts).toMatchObject({ depth: 1 });
+});
+
+test.each([
+  ["a purge", (queues) => queues.purge("q")],
+  ["a purge by state", (queues) => queues.purge("q", { states: ["ready"] })],
+  ["emptying", (queues) => queues.empty("q", { force: true })],
+])("%s drops the jobs in a queue object's recreated topic", async (_, drop) => {
+  await using cluster = await startCluster({ brokers: 1, clock: "virtual", config });
+  const varve = await cluster.connect();
+  const { admin } = varve;
+  await cluster.run(varve.queue("q").ready());
+  await cluster.run(admin.deleteTopic("q"));
+  await cluster.run(admin.createTopic({ name: "q", partitions: 1 }));
+  await cluster.run(varve.send("q", { value: "old" }));
+  await expect(cluster.run(admin.queues.empty("q"))).rejects.toThrow("pass force");
+  await cluster.run(drop(admin.queues));
+  const queue = await cluster.run(admin.queues.describe("q"));
+  expect(queue).toMatchObject({ partitions: [{ status: { startOffset: 1 } }], counts: { depth: 0 } });
+});

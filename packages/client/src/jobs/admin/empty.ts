@@ -6,8 +6,8 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import { deleteRecords } from "../../log/admin/delete-records.ts";
 import { queueOwner } from "../dead-letters/dead-letter-owner.ts";
 import { discard } from "../dead-letters/redrive.ts";
-import { deadLetterTopicKey, describeQueue, ownTopicKey } from "../queue-state/describe.ts";
-import { purge } from "./purge.ts";
+import { deadLetterTopicKey, ownTopicKey } from "../queue-state/describe.ts";
+import { describeForPurge, purge, warnOfNoTopic } from "./purge.ts";
 
 export interface EmptyOptions extends CallOptions {
   /** Empties the queue even if `varve.queue` did not create its topics. Their other readers lose the records too. */
@@ -15,7 +15,7 @@ export interface EmptyOptions extends CallOptions {
 }
 
 export async function empty(context: ClientContext, groupId: string, { force, signal }: EmptyOptions): Promise<void> {
-  const queue = await describeQueue(context, groupId, signal);
+  const queue = await describeForPurge(context, groupId, signal);
   if (force !== true && queue.partitions.some(({ topicId }) => topicId !== queue.config[ownTopicKey])) {
     const problem = `queue ${groupId} may share its topics, and emptying it deletes their records for every reader`;
     throw new ClusterError("INVALID_REQUEST", `${problem}; pass force (--force) if that is intended, or purge it`);
@@ -26,6 +26,12 @@ export async function empty(context: ClientContext, groupId: string, { force, si
     await discard(context, queueOwner(queue), { ...noLetters, signal });
   for (const topic of new Set(queue.partitions.map((each) => each.topic)))
     await deleteRecords(context, topic, [{ partition: 0, before: offsetZero }], { signal });
+  if (queue.partitions.length === 0) warnOfNoTopic(context, groupId);
+  else await deleteJobs(context, groupId, signal);
+  if (hasLetters) await discard(context, queueOwner(queue), { signal });
+}
+
+async function deleteJobs(context: ClientContext, groupId: string, signal: AbortSignal | undefined): Promise<void> {
   // Only a purge by states stops the running jobs at once. The waiting ones go first, or workers would start them.
   for (const states of [
     ["ready", "delayed"],
@@ -38,5 +44,4 @@ export async function empty(context: ClientContext, groupId: string, { force, si
     const records = partitions.map(({ partition, startOffset }) => ({ partition, before: startOffset }));
     await deleteRecords(context, topic, records, { signal });
   }
-  if (hasLetters) await discard(context, queueOwner(queue), { signal });
 }

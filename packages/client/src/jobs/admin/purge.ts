@@ -6,9 +6,18 @@ import { inParallel } from "../../base/async/in-parallel.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { listPositions } from "../../connection/routing/list-positions.ts";
+import { describeTopics, partitionsOf } from "../../connection/routing/partition-ranges.ts";
 import { ignoreMissingGroup } from "../../log/group-admin/queries.ts";
-import { describeQueue, partitionsIn, type QueuePartition, type QueueScope } from "../queue-state/describe.ts";
+import {
+  describeQueue,
+  partitionsIn,
+  type QueuePartition,
+  type QueueScope,
+  type QueueState,
+  startAdvice,
+} from "../queue-state/describe.ts";
 import { callQueueLeader } from "../queue-state/leader-call.ts";
+import { startQueue } from "./create.ts";
 
 export interface PurgeOptions extends QueueScope {
   /**
@@ -34,7 +43,16 @@ export async function purge(
 ): Promise<PurgedPartition[]> {
   const { states, signal } = options;
   const describe = async () => partitionsIn(await describeQueue(context, groupId, signal), options);
-  const partitions = await describe();
+  const queue = await describeForPurge(context, groupId, signal);
+  const partitions = partitionsIn(queue, options);
+  if (partitions.length === 0) warnOfNoTopic(context, groupId);
+  await startQueue(
+    context,
+    groupId,
+    partitions.filter(({ topic }) => topic === queue.unreadTopic),
+    "earliest",
+    signal,
+  );
   if (states === undefined) {
     // A reset ends at an open transaction, but a purge by states waits for the committed jobs behind it.
     await inParallel(partitions.filter(isHeldBack), (each) =>
@@ -54,6 +72,28 @@ export async function purge(
     startOffset: status?.startOffset ?? (0 as Offset),
     purged: counts.get(`${topic} ${partition}`) ?? 0,
   }));
+}
+
+/**
+ * Describes a queue with all partitions whose jobs it will run. A queue object whose topic was restored or recreated
+ * has no state there yet, and is then given `unreadTopic`.
+ */
+export async function describeForPurge(
+  context: ClientContext,
+  groupId: string,
+  signal: AbortSignal | undefined,
+): Promise<QueueState & { readonly unreadTopic?: string }> {
+  const queue = await describeQueue(context, groupId, signal);
+  const isQueueObject = (queue.config["share.policy"] ?? "workers") !== "workers";
+  if (!isQueueObject || queue.partitions.length > 0) return queue;
+  const own = partitionsOf(await describeTopics(context, [groupId], "skip", signal));
+  const partitions = own.map((partition) => ({ ...partition, status: undefined, error: undefined }));
+  return { ...queue, partitions, unreadTopic: groupId };
+}
+
+/** A queue of `work` knows its topics only by id, so it cannot tell which one its workers will ask for. */
+export function warnOfNoTopic(context: ClientContext, groupId: string): void {
+  context.warn(`queue ${groupId} reads no topic, so no job was dropped; ${startAdvice(groupId)}`, { group: groupId });
 }
 
 function isHeldBack({ status }: QueuePartition): boolean {

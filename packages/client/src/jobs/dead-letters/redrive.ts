@@ -290,8 +290,10 @@ function byPartition(letters: readonly LetterPosition[], deadLetterTopic: string
 function orphanError({ kind, groupId }: DeadLetterOwner, letter: ConsumerRecord): ClusterError {
   const origin = JSON.stringify((originOf(letter, "topic") ?? "").slice(0, 255));
   const problem = `offset ${letter.offset} of ${keyOf(letter)} came from topic ${origin}, which ${kind} ${groupId} does not read or you may not see`;
+  const remedy =
+    kind === "group" ? "start the group or seek it in that topic" : "start a worker or create the queue on that topic";
   return new ClusterError(
     "UNKNOWN_TOPIC_OR_PARTITION",
-    `${problem}; skipOrphans (--skip-orphans) passes over such dead letters`,
+    `${problem}; if the topic was recreated or restored, first ${remedy}; otherwise skipOrphans (--skip-orphans) passes over such dead letters`,
   );
 }

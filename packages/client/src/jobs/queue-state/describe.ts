@@ -57,6 +57,11 @@ export async function describeQueue(
   return { groupId, config: Object.fromEntries(queue.config), members: queue.members, partitions };
 }
 
+/** Says how a queue skips the jobs of a topic in which it has no state. */
+export function startAdvice(groupId: string, topic = "TOPIC"): string {
+  return `to skip the jobs of a restored or recreated topic, run \`varve queue create ${groupId} ${topic} --from end\``;
+}
+
 /**
  * Selects the queue's partitions that match a call's `topics` and `partitions` options.
  * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION if they name something that the queue does not read.
@@ -72,7 +77,8 @@ export function partitionsIn(
   const unknown = (what: string) =>
     new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `queue ${groupId} does not read ${what}`);
   for (const topic of topics ?? [])
-    if (!read.includes(topic)) throw unknown(`topic ${topic}; it reads ${read.join(", ") || "no topic"}`);
+    if (!read.includes(topic))
+      throw unknown(`topic ${topic}; it reads ${read.join(", ") || `no topic; ${startAdvice(groupId, topic)}`}`);
   for (const wanted of partitions ?? [])
     if (!selected.some(({ partition }) => partition === wanted)) throw unknown(`a partition ${wanted}`);
   return selected;
