@@ -85,6 +85,37 @@ test("a due job does not start if a record behind a long backlog cancels it", as
   expect(world.ran).toHaveLength(40);
 });
 
+test("behind an open transaction, only a committed cancel keeps a job from starting", async () => {
+  await using world = await cancelWorld({ brokers: 3 });
+  const { queue, run, ran } = world;
+  world.work();
+  for (const id of ["kept", "committed", "aborted", "open", "committed late", "aborted late"])
+    await run(queue.add("a", id, { id, delayMs: id.endsWith("late") ? 12_000 : 5_000 }));
+  const begin = async (act, ms: number, aborts = false) => {
+    const body = async (tx) => {
+      await act(tx);
+      await world.sleep(ms);
+      if (aborts) throw new Error("no");
+    };
+    (await world.connect()).transaction(body, { timeoutMs: 600_000 }).catch(() => {});
+    await world.cluster.pass(300);
+  };
+  const cancel = (id: string) => (tx) => tx.send("q", { value: null, headers: { "varve.job.cancel": id } });
+  await begin(cancel("open"), 30_000);
+  await begin(cancel("aborted"), 0, true);
+  await begin(cancel("committed late"), 7_000);
+  await begin(cancel("aborted late"), 7_000, true);
+  await world.transact(async (tx) => {
+    await queue.job("committed").cancel({ tx });
+    await queue.add("a", "added again", { tx, id: "committed" });
+  });
+  await world.cluster.pass(20_000);
+  expect(ran).toEqual(["kept", "aborted", "open", "aborted late"]);
+  await world.cluster.pass(20_000);
+  expect(ran.slice(4)).toEqual(["added again"]);
+  expect(await run(queue.counts())).toMatchObject({ depth: 0, cancelled: 2 });
+});
+
 test.each([
   ["a position", (queue, tx) => queue.job({ topic: "q", partition: 0, offset: 0 }).cancel({ tx }), "by its id"],
   ["force", (queue, tx) => queue.job("x").cancel({ tx, force: true }), "either tx or force"],

@@ -95,7 +95,7 @@ export function recordsBelow(end: number | undefined): WantedRecords {
 }
 
 /** Whether the producer's record at `offset` is in a transaction that has no marker yet. */
-function isOpen({ partition }: LedPartition, producerId: number, offset: number): boolean {
+export function isOpen({ partition }: Pick<LedPartition, "partition">, producerId: number, offset: number): boolean {
   const start = partition.log.producer(producerId)?.transactionStart ?? -1;
   return start >= 0 && start <= offset;
 }

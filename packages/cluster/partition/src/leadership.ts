@@ -44,6 +44,7 @@ export const lagChecks = 4;
 
 /** The headers that a queue must find before it reaches their records. */
 const lookAheadHeaders = [queueHeaders.priority, queueHeaders.expiresAt, queueHeaders.cancel];
+const cancelHeaders = [queueHeaders.cancel];
 const delayHeaders = [queueHeaders.deliverAt];
 const notedHeaders = [...lookAheadHeaders, ...delayHeaders];
 
@@ -56,6 +57,8 @@ export class Leadership {
    * while the batches are in memory anyway. Otherwise every backlog would be read twice.
    */
   lookAheadEnd: number;
+  /** No record at or above this offset cancels a job. */
+  cancelsEnd: number;
   /** No record at or above this offset has a job's delivery time. */
   delaysEnd: number;
   /** Followers to which clients were redirected. They learn of each new high watermark at once. */
@@ -98,6 +101,7 @@ export class Leadership {
     this.leaderEpoch = state.leaderEpoch;
     this.epochStart = log.logEnd;
     this.lookAheadEnd = log.logEnd;
+    this.cancelsEnd = log.logEnd;
     this.delaysEnd = log.logEnd;
     this.#fsyncRequiredEnd = log.logEnd;
     this.#announcedLogStart = log.logStart;
@@ -194,6 +198,7 @@ export class Leadership {
     if (result.kind !== "appended") return result;
     if (!surelyLacksHeaders(batch, notedHeaders)) {
       if (!surelyLacksHeaders(batch, lookAheadHeaders)) this.lookAheadEnd = result.lastOffset + 1;
+      if (!surelyLacksHeaders(batch, cancelHeaders)) this.cancelsEnd = result.lastOffset + 1;
       if (!surelyLacksHeaders(batch, delayHeaders)) this.delaysEnd = result.lastOffset + 1;
     }
     for (const listener of this.#listeners)
@@ -207,6 +212,7 @@ export class Leadership {
     invariant(this.#resigned === undefined, "an append of copies after the leadership ended");
     this.#log.appendAsFollower(batches);
     this.lookAheadEnd = this.#log.logEnd;
+    this.cancelsEnd = this.#log.logEnd;
     this.delaysEnd = this.#log.logEnd;
     const baseOffset = baseOffsetOf(batches, 0) as Offset;
     for (const listener of this.#listeners) listener.appended(batches, baseOffset, this.#log.logEnd);

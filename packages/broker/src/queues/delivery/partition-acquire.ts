@@ -154,11 +154,26 @@ export class PartitionAcquire {
     this.#isClosed = true;
   }
 
-  /** Reads the log while an unread job may have a higher priority than the next known job, and sets `priority`. */
+  /**
+   * Reads the log while an unread record may cancel a job, or have a higher priority than the next known job, and
+   * sets `priority`.
+   */
   *lookAhead(budget: AcquireBudget): Task<void> {
     const { queue } = this;
+    const { heldCancels } = queue.source;
     this.settings ??= queue.jobs.settings;
     try {
+      try {
+        heldCancels.prune();
+        // This search comes first, since it leaves the cancels that become stable meanwhile to the reads below.
+        for (let step = 0; budget.reads > 0 && heldCancels.hasUnread; step += 1, budget.reads -= 1) {
+          yield heldCancels.step();
+          if (step > 1) yield turn(this.#clock);
+        }
+      } catch (error) {
+        // An unreadable tail of the log holds no job back.
+        failureOf(error);
+      }
       try {
         for (let step = 0; budget.reads > 0 && queue.source.hasUnread; step += 1, budget.reads -= 1) {
           if (step > 1) yield turn(this.#clock);
@@ -173,7 +188,8 @@ export class PartitionAcquire {
       }
       // Only a queue object, whose topic has its name, can cancel in a transaction.
       const { groupId, partition } = queue.place;
-      this.#mayMissCancels = budget.reads === 0 && groupId === partition.topicName && queue.mayHaveUnreadCancels;
+      this.#mayMissCancels =
+        budget.reads === 0 && groupId === partition.topicName && (queue.mayHaveUnreadCancels || heldCancels.hasUnread);
       this.priority = this.#nextPriority(queue.advance());
     } catch (error) {
       this.fail(error);
@@ -204,6 +220,10 @@ export class PartitionAcquire {
         if (job.priority < priorityMin) return;
         const cached = source.cachedRun(job.offset);
         if (cached === undefined) break;
+        if (source.heldCancels.hasAny && source.heldCancels.cancels(job.offset, cached)) {
+          jobs.edits.change(job.offset, "cancel", now.wallMs);
+          continue;
+        }
         if (this.#mayMissCancels && cached.rules.some(({ key }) => key === queueHeaders.jobId)) return;
         if (budget.acquired > 0 && this.#fitting(cached, job.offset, 1, budget) === 0) {
           // A few more jobs from another partition would not pay for its state write.
@@ -215,7 +235,8 @@ export class PartitionAcquire {
         if (this.hasSuspects) queue.suspectMs = now.monotonicMs;
         if (!isAdmitted) return;
         const isSuspect = concurrencyMax < Number.POSITIVE_INFINITY;
-        const alike = isSuspect ? 1 : jobs.runLength(job, budget.records - recordsLeft, selection);
+        const alike =
+          isSuspect || source.heldCancels.hasAny ? 1 : jobs.runLength(job, budget.records - recordsLeft, selection);
         const jobsBefore = budget.acquired;
         const runs = this.#takeRecords(job.offset, alike, budget);
         const deliveryCount = lock(job, now, concurrencyMax === 1, budget.acquired - jobsBefore);

@@ -40,6 +40,6 @@ export function separateCancels(read: Omit<SeparatedRead, "cancels">): Separated
 }
 
 /** A copy of the header's value, which is empty if there is none. */
-function headerOf({ rules }: RecordRun, name: string): Uint8Array {
+export function headerOf({ rules }: RecordRun, name: string): Uint8Array {
   return new Uint8Array(rules.findLast(({ key }) => key === name)?.value ?? []);
 }

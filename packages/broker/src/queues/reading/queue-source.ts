@@ -22,6 +22,7 @@ import { BacklogScanner } from "./backlog-scanner.ts";
 import { isCancel, separateCancels } from "./cancel-records.ts";
 import { type RecordSelector, readBytes, readCommittedRecords } from "./committed-records.ts";
 import { hasRedriveMark, withoutForeignCopies } from "./foreign-copies.ts";
+import { HeldCancels } from "./held-cancels.ts";
 import { NewJobRules, wholeFlowsCount } from "./new-job-rules.ts";
 import type { RecordCache } from "./record-cache.ts";
 import type { RecordRun } from "./record-run.ts";
@@ -57,6 +58,7 @@ export type Reading = Promise<void> | undefined;
  */
 export class QueueSource {
   readonly backlogScanner: BacklogScanner;
+  readonly heldCancels: HeldCancels;
   readonly #context: QueueContext;
   readonly #place: QueuePlace;
   readonly #jobs: JobQueue;
@@ -95,6 +97,7 @@ export class QueueSource {
     this.#selection = new RecordSelection(jobs, cache);
     // A read returns at least one whole batch.
     this.#scattered = new ScatteredReads(jobs, cache, (offset) => this.#fetchSelected(offset, 1));
+    this.heldCancels = new HeldCancels(context, place, () => jobs.head.readOffset);
     this.backlogScanner = new BacklogScanner(
       context,
       place,

@@ -1,0 +1,136 @@
+// Finds the committed cancels that lie behind another, open transaction. A queue reads nothing there, so it would
+// start their jobs.
+
+import { ClusterError, featureLevels, queueHeaders } from "@varve/model";
+import { producerIdOf } from "@varve/record";
+import { isOpen } from "../../jobs/unstable-jobs.ts";
+import type { QueueContext, QueuePlace } from "../queue-context.ts";
+import { headerOf, isCancel } from "./cancel-records.ts";
+import { type CommittedRecords, readUnabortedRecords } from "./committed-records.ts";
+import type { RecordRun } from "./record-run.ts";
+
+/** The search pauses at this many cancels, until the queue has read some of them. */
+const cancelsMax = 10_000;
+const decoder = new TextDecoder("latin1");
+
+/**
+ * Searches the records above the last stable offset. It stores nothing, and runs one read at a time. No job waits
+ * for a transaction, since a cancel counts only once it has committed.
+ *
+ * A transaction can abort during a read, whose result then still has its records. So a cancel is a *candidate* until a
+ * read that began after its transaction's end has returned it.
+ */
+export class HeldCancels {
+  readonly #context: QueueContext;
+  readonly #place: QueuePlace;
+  readonly #readOffset: () => number;
+  /** The offset up to which all cancels have been found. */
+  #position = 0;
+  /** The offsets of the candidates, ascending, by producer id. No list is empty. */
+  readonly #candidates = new Map<number, number[]>();
+  /** The offset of the last committed cancel, by job id. */
+  readonly #committed = new Map<string, number>();
+  /** The queue's read position when the cancels below it were last forgotten. */
+  #prunedAt = 0;
+  #reading: Promise<void> | undefined;
+
+  constructor(context: QueueContext, place: QueuePlace, readOffset: () => number) {
+    this.#context = context;
+    this.#place = place;
+    this.#readOffset = readOffset;
+  }
+
+  /** Whether `step` may find another committed cancel. */
+  get hasUnread(): boolean {
+    return this.#hasUnsearched || (this.#candidates.size > 0 && this.#endedProducers().length > 0);
+  }
+
+  /** Whether `cancels` can be true for any job. */
+  get hasAny(): boolean {
+    return this.#committed.size > 0;
+  }
+
+  /** Whether a later, committed record cancels the job at `offset`, whose record is in `run`. */
+  cancels(offset: number, run: RecordRun): boolean {
+    const jobId = headerOf(run, queueHeaders.jobId);
+    return jobId.length > 0 && offset < (this.#committed.get(decoder.decode(jobId)) ?? 0);
+  }
+
+  /** Forgets the cancels that the queue has read, and so has applied itself. */
+  prune(): void {
+    if (this.#committed.size === 0 || this.#prunedAt === this.#readOffset()) return;
+    this.#prunedAt = this.#readOffset();
+    for (const [jobId, offset] of this.#committed) if (offset < this.#prunedAt) this.#committed.delete(jobId);
+  }
+
+  /**
+   * Makes one log read, or waits for the one in progress. Call only while `hasUnread`.
+   * @throws {ClusterError} if the log cannot be read.
+   */
+  step(): Promise<void> {
+    this.#reading ??= (this.#endedProducers().length > 0 ? this.#confirm() : this.#search()).finally(() => {
+      this.#reading = undefined;
+    });
+    return this.#reading;
+  }
+
+  get #searchStart(): number {
+    return Math.max(this.#position, this.#place.leadership.lastStableOffset);
+  }
+
+  get #hasUnsearched(): boolean {
+    const { cancelsEnd, highWatermark } = this.#place.leadership;
+    if (this.#searchStart >= Math.min(cancelsEnd, highWatermark)) return false;
+    let count = this.#committed.size;
+    for (const offsets of this.#candidates.values()) count += offsets.length;
+    return count < cancelsMax && this.#context.broker.metadata.image.featureLevel >= featureLevels.cancelRecords;
+  }
+
+  /** The producers whose first candidate is in no open transaction. */
+  #endedProducers(): [producerId: number, offsets: number[]][] {
+    return [...this.#candidates].filter(([producerId, offsets]) => !isOpen(this.#place, producerId, offsets[0]!));
+  }
+
+  async #search(): Promise<void> {
+    const { runs, nextOffset } = await this.#read(this.#searchStart);
+    for (const { batch, offset } of runs.filter(isCancel)) {
+      const producerId = producerIdOf(batch.bytes, 0);
+      if (!this.#candidates.has(producerId)) this.#candidates.set(producerId, []);
+      this.#candidates.get(producerId)!.push(offset);
+    }
+    this.#position = nextOffset;
+  }
+
+  /** Settles the first candidates whose transactions have ended. */
+  async #confirm(): Promise<void> {
+    const ended = new Set<number>();
+    let first = Number.POSITIVE_INFINITY;
+    for (const [producerId, offsets] of this.#endedProducers()) {
+      for (const offset of offsets) if (!isOpen(this.#place, producerId, offset)) ended.add(offset);
+      first = Math.min(first, offsets[0]!);
+    }
+    // The queue finds the cancels below the last stable offset by itself.
+    const { lastStableOffset } = this.#place.leadership;
+    const { runs, nextOffset } =
+      first < lastStableOffset ? { runs: [], nextOffset: lastStableOffset } : await this.#read(first);
+    for (const run of runs) {
+      if (!ended.has(run.offset)) continue;
+      const jobId = decoder.decode(headerOf(run, queueHeaders.cancel));
+      this.#committed.set(jobId, Math.max(run.offset, this.#committed.get(jobId) ?? 0));
+    }
+    for (const [producerId, offsets] of this.#candidates) {
+      const kept = offsets.filter((offset) => offset >= nextOffset || !ended.has(offset));
+      if (kept.length === 0) this.#candidates.delete(producerId);
+      else this.#candidates.set(producerId, kept);
+    }
+  }
+
+  async #read(from: number): Promise<CommittedRecords> {
+    const { partition, leadership } = this.#place;
+    const { clock, compression } = this.#context.broker;
+    const read = await readUnabortedRecords(partition, leadership, from, leadership.highWatermark, compression, clock);
+    if (read.nextOffset > from) return read;
+    const name = `${partition.topicName}-${partition.id.partition}`;
+    throw new ClusterError("KAFKA_STORAGE_ERROR", `${name} cannot be read at offset ${from}`);
+  }
+}
