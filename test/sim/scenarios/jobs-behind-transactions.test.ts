@@ -206,3 +206,10 @@ test("a job is unknown before its commit and known right after it, whichever bro
     expect(await run(queue.job(id).status())).toMatchObject({ state: "delayed" });
   }
 });
+
+test("an add whose outcome stays unknown names the open transaction as the cause", async () => {
+  await using world = await heldWorld();
+  await world.hold(100_000);
+  expect(await world.run(world.queue.add("a", "", { id: "y" }))).toMatchObject({ outcome: "unknown" });
+  expect(world.warnings).toContainEqual(expect.stringMatching(/outcome is unknown.*behind an open transaction/));
+});

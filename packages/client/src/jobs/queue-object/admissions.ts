@@ -3,8 +3,9 @@
 
 import type { AwaitedJob } from "@varve/api";
 import { awaitedJobsMax, ClusterError, type Offset } from "@varve/model";
-import { anySignal } from "@varve/runtime";
+import { anySignal, type Timer } from "@varve/runtime";
 import { withDeadline } from "../../base/retries/deadline.ts";
+import { listPositions } from "../../connection/routing/list-positions.ts";
 import type { JobLookups } from "../handles/job-lookups.ts";
 import { jobPartition } from "./job-records.ts";
 import type { AddedJob } from "./queue-options.ts";
@@ -21,6 +22,8 @@ interface OutcomeLookup {
  * longer outage the outcome is reported as "unknown".
  */
 const waitMsMax = 10_000;
+/** When a wait that is about to time out looks for its cause. */
+const diagnoseAfterMs = 8_000;
 
 /**
  * Finds out what deduplication did with jobs that `queue.add` has just stored, for example whether they
@@ -54,9 +57,16 @@ export class Admissions {
     const { brokers, metadata, ports } = this.#lookups.context;
     const watcher = this.#lookups.watcherOf(this.#queue);
     let open = pending;
+    let stableEnd = Number.POSITIVE_INFINITY;
+    let diagnosis: Timer | undefined;
     try {
       await withDeadline(ports.clock, waitMsMax, "reading new jobs", undefined, async (deadline) => {
         const signal = anySignal([deadline, brokers.signal]);
+        diagnosis = ports.clock.setTimer(diagnoseAfterMs, () => {
+          void this.#stableEnd(signal).then((end) => {
+            stableEnd = end;
+          });
+        });
         const { topicId } = await metadata.resolve(this.#queue, signal);
         const id = { topicId, partition: jobPartition };
         while (open.length > 0) {
@@ -75,11 +85,29 @@ export class Admissions {
       });
     } catch (error) {
       const reason = error instanceof ClusterError ? error.code : "an error";
+      const cause = open.some(({ offset }) => offset >= stableEnd)
+        ? "they are behind an open transaction, which the queue cannot read past; see varve txn ls"
+        : `asking the queue ended with ${reason}`;
       if (!brokers.signal.aborted)
         this.#lookups.context.unknownOptions.warnOnce(
-          `queue ${this.#queue}: jobs are stored, but their outcome is unknown, because asking the queue ended with ${reason}`,
+          `queue ${this.#queue}: jobs are stored, but their outcome is unknown, because ${cause}`,
         );
     }
+    diagnosis?.cancel();
     for (const { resolve } of open) resolve("unknown");
+  }
+
+  /** The last stable offset of the queue's partition; Infinity if the lookup fails. */
+  #stableEnd(signal: AbortSignal): Promise<number> {
+    const end = {
+      topic: this.#queue,
+      partition: jobPartition,
+      position: "latest",
+      isolation: "read-committed",
+    } as const;
+    return listPositions(this.#lookups.context, [end], signal).then(
+      ([found]) => found!.offset!,
+      () => Number.POSITIVE_INFINITY,
+    );
   }
 }
