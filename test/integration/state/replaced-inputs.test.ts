@@ -81,6 +81,29 @@ test("after a restore, a rebuild counts each record once", async () => {
   expect(await stage.count()).toBe(101);
 });
 
+test("after a second restore of one backup, the error names the end of what the state includes", async () => {
+  const stage = await counted("keyed");
+  const restore = async () => {
+    await stage.run(stage.admin.deleteTopic("clicks"));
+    await stage.restore({ topic: "clicks" });
+  };
+  await stage.create();
+  await stage.click(6);
+  await stage.count();
+  await stage.click(4);
+  await stage.backUp();
+  await restore();
+  await expect(stage.count()).rejects.toMatchObject(stopped("seek it to 6,"));
+  await stage.seek(6);
+  await stage.click(1);
+  expect(await stage.count()).toBe(111);
+  await restore();
+  await expect(stage.count()).rejects.toMatchObject(stopped("seek it to 10,"));
+  await stage.seek(10);
+  await stage.click(2);
+  expect(await stage.count()).toBe(113);
+});
+
 test("a pipeline also stops at a restored copy of a restored input", async () => {
   const stage = await counted("keyed", { expired: 10 });
   await stage.restore({ topic: "clicks" });

@@ -51,7 +51,7 @@ export class InputQueue {
   progress: Progress | undefined;
   /** The parsed metadata of the partition's committed offset. */
   note: OffsetNote;
-  /** For a partition that is being repartitioned: the topics that it was restored from, oldest first. */
+  /** The topics that the partition was restored from, oldest first. Empty where they are of no use to the state. */
   origins: readonly RestoreOrigin[] = [];
   readonly #member: Member;
   #batches: ConsumedBatch[] = [];

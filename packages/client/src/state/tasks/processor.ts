@@ -18,7 +18,7 @@ import type { Operator, OperatorHost } from "./operator.ts";
 import { checkKey, keyOf, lateCopyOf, type Original, originalOf, repartitionCopyOf } from "./origin.ts";
 import type { PartitionState, Result } from "./partition-state.ts";
 import { RecordTimes } from "./record-times.ts";
-import { checkCopiedRecord, sourceOf } from "./replaced-input.ts";
+import { checkCopiedRecord, includeInOrigin, sourceOf } from "./replaced-input.ts";
 import type { Task } from "./task.ts";
 import type { StateTopics } from "./topics.ts";
 
@@ -212,6 +212,7 @@ export class Processor {
     const source = this.#original?.source;
     const topicId = source === undefined ? this.#input.partition.id.topicId : source.slice(0, source.lastIndexOf("-"));
     checkCopiedRecord(this.#host, state.header, topicId, this.#raw);
+    includeInOrigin(state, this.#input, this.#queued.record);
   }
 
   #acceptsRedriven({ isOutdated }: Redriven): boolean {

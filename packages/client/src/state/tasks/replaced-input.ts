@@ -11,7 +11,7 @@ import { listPositions } from "../../connection/routing/list-positions.ts";
 import type { OwnedPartition } from "../../log/group/owned-partition.ts";
 import type { InputQueue } from "./input-queue.ts";
 import type { OperatorHost } from "./operator.ts";
-import type { InputSample, StateHeader } from "./partition-state.ts";
+import type { InputSample, PartitionState, StateHeader } from "./partition-state.ts";
 import { firstOffsetOfEpoch } from "./promoted-input.ts";
 import type { StateTopics } from "./topics.ts";
 
@@ -40,6 +40,22 @@ export async function checkRestoredInput(
   if (safeOffset === next) return;
   const problem = `${name} was restored from a backup and resumes at offset ${next}, but the state includes its records below ${safeOffset}, so they would count twice`;
   throw new StateError(topics.id, "rewound", `${problem}; seek it to ${safeOffset}, or ${rebuildAdvice(topics.id)}`);
+}
+
+/** Whether the state includes records of a topic that is not among these inputs, as it does after a restore. */
+export function knowsOtherTopics({ offsets }: StateHeader, inputs: readonly InputQueue[]): boolean {
+  return Object.keys(offsets).some((key) => inputs.every(({ partition }) => partitionKey(partition.id) !== key));
+}
+
+/**
+ * Notes a restored record under the topic that it was first written to. Another restore of the same backup names only
+ * that topic, and not the one in which the pipeline has read the record.
+ */
+export function includeInOrigin(state: PartitionState, input: InputQueue, record: ConsumerRecord): void {
+  if (input.origins.length === 0) return;
+  const source = sourceOf(input, record);
+  const isRestored = source !== partitionKey(input.partition.id);
+  if (isRestored && record.offset >= (state.header.offsets[source] ?? 0)) state.include(source, record.offset + 1);
 }
 
 /**

@@ -12,7 +12,7 @@ import { isSourceNote, parseNote } from "./offset-note.ts";
 import { findOvertakenRecord } from "./overtaken-record.ts";
 import { formatVersions, PartitionState } from "./partition-state.ts";
 import { alignPromotedInput, checkPromotedSources, checkSourceOffset, promotionError } from "./promoted-input.ts";
-import { checkRestoredInput } from "./replaced-input.ts";
+import { checkRestoredInput, knowsOtherTopics } from "./replaced-input.ts";
 import { restore } from "./restore.ts";
 import { alignMergedTable, alignTable } from "./table-input.ts";
 import { Task } from "./task.ts";
@@ -212,6 +212,8 @@ export class TaskSet {
       else this.#checkOffset(input.partition, included, state);
       if (!state.isNew && topic !== topics.table)
         await checkRestoredInput(member.context, topics, input.partition, state.header, signal);
+      if (topic !== topics.table && topic !== topics.repartition && knowsOtherTopics(state.header, task.inputs))
+        input.origins = await topics.originsOf(input.partition, signal);
       if (!isFirstSincePromotion || topic !== topics.repartition) continue;
       const lost = await findOvertakenRecord(member.context, input.partition, state.header.offsets, signal);
       if (lost !== undefined) throw promotionError(topics, `${input.partition.name} lacks the commit for ${lost}`);
