@@ -128,3 +128,22 @@ test("a cluster that would run the record as a job rejects the cancel", async ()
   await using world = await cancelWorld({ config: { "feature.level.max": featureLevels.cancelRecords - 1 } });
   await expect(world.transact((tx) => world.queue.job("x").cancel({ tx }))).rejects.toThrow("needs feature level 8");
 });
+
+test("a pipeline waits for a queue that is unreachable for many of its transactions", async () => {
+  await using world = await queueWorld({ brokers: 3 });
+  const { cluster, varve, run } = world;
+  await run(varve.admin.createTopic({ name: "orders", partitions: 1 }));
+  await run(varve.admin.createTopic({ name: "q", partitions: 1, replicationFactor: 1 }));
+  await run(varve.send("orders", { value: "placed" }));
+  const { leader } = (await run(varve.admin.describeTopic("q"))).partitions[0];
+  await run(cluster.stop(leader));
+  const queue = varve.queue("q");
+  const aborts = [];
+  const options = { id: "p", topics: "orders", until: "end", timeoutMs: 1_000, onAbort: (error) => aborts.push(error) };
+  const pipeline = varve.pipeline(options, (record, tx) => queue.add("a", record.text(), { tx }));
+  await run(Promise.race([pipeline, cluster.pass(9_000)]));
+  expect(aborts.length).toBeGreaterThan(3);
+  await run(cluster.restart(leader));
+  await run(pipeline);
+  expect(await run(queue.counts())).toMatchObject({ depth: 1 });
+});

@@ -12,7 +12,7 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import { retryIndefinitely } from "../../log/consumer/locator.ts";
 import { JobChecks } from "../../log/job-records/job-checks.ts";
 import { prepareJobs } from "../../log/job-records/prepare-jobs.ts";
-import { markRepeatable } from "../../log/transaction/errors.ts";
+import { markRepeatable, TransactionTimeoutError } from "../../log/transaction/errors.ts";
 import { wholeSend } from "../../log/transaction/open-transaction.ts";
 import { type JobTransaction, sendPrepared } from "../../log/typed/transactions.ts";
 import { isTopicGone } from "../handles/job-status.ts";
@@ -108,7 +108,8 @@ export class TransactionAdder {
       return records;
     // An outage is no fault of a pipeline's record, so it ends the transaction by its timeout, and costs no attempt.
     const backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
-    return retryIndefinitely(context, backoff, signal, async () => {
+    const wasOpen = !signal.aborted;
+    const checked = retryIndefinitely(context, backoff, signal, async () => {
       await abandonable(feature === undefined ? declaration.ensure() : declaration.require(feature), signal);
       await this.#checks.check(this.#name, jobs, signal).catch(async (error: unknown) => {
         if (!(error instanceof ClusterError && isTopicGone(error))) throw error;
@@ -117,6 +118,10 @@ export class TransactionAdder {
         await this.#checks.check(this.#name, jobs, signal);
       });
       return records;
+    });
+    return checked.catch((error: unknown) => {
+      if (wasOpen && signal.reason instanceof TransactionTimeoutError) signal.reason.isOutage = true;
+      throw error;
     });
   }
 }

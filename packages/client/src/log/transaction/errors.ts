@@ -38,6 +38,9 @@ export class TransactionTimeoutError extends ClusterError {
     brandClass(TransactionTimeoutError, "TransactionTimeoutError");
   }
 
+  /** Set if the function was waiting for the cluster at the timeout, so that it is not to blame. */
+  isOutage = false;
+
   constructor(transactionalId: string, timeoutMs: number) {
     super("TRANSACTION_ABORTABLE", `transaction ${transactionalId} took longer than timeoutMs (${timeoutMs} ms)`);
   }

@@ -14,7 +14,7 @@ import { Member } from "../group/member.ts";
 import { isFencing } from "../group/session.ts";
 import { FailurePolicy } from "../run/failure-policy.ts";
 import { toGroupRun } from "../run/group-run.ts";
-import { CommitUnknownError, isRepeatable } from "./errors.ts";
+import { CommitUnknownError, isRepeatable, TransactionTimeoutError } from "./errors.ts";
 import type { OpenTransaction } from "./open-transaction.ts";
 import { type Pipeline, type PipelineHandler, type PipelineOptions, pipelineBounds } from "./options.ts";
 import { PipelineAttempts } from "./pipeline-attempts.ts";
@@ -216,7 +216,8 @@ class PipelineRunner {
 
   async #recover(inputs: PipelineInputs, error: unknown): Promise<void> {
     const { member } = this;
-    const timedOut = this.#feed.timedOut ?? this.#selfWaiter;
+    const isOutage = error instanceof TransactionTimeoutError && error.isOutage;
+    const timedOut = isOutage ? undefined : (this.#feed.timedOut ?? this.#selfWaiter);
     if (timedOut !== undefined && ++this.#handlerTimeouts === handlerTimeoutsMax) {
       throw new HandlerError(timedOut, `the handler has outlasted ${handlerTimeoutsMax} transactions in a row`, error);
     }
