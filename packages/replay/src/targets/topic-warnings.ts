@@ -5,8 +5,10 @@ import type { Context } from "../context.ts";
 import type { TopicRange } from "../range.ts";
 import { timeSpanOf } from "../time-span.ts";
 
+type JobWarning = "misplacedKeys" | "filteredCancel" | "separatedCancel" | "foreignCancel";
+
 /** For records that a queue treats differently in the target than in the source. */
-export const jobWarnings = {
+export const jobWarnings: Readonly<Record<JobWarning, string>> = {
   misplacedKeys:
     "Each flow went to the partition of its first job, so some of its jobs are not in the partitions of their keys. " +
     "To keep a queue's order and limits per key, replay into a topic with the source's partition count.",
@@ -19,7 +21,7 @@ export const jobWarnings = {
   foreignCancel:
     "The replay has copied records that cancel jobs into a topic that already had records. " +
     "Each also cancels the target's own unfinished job with that id, if there is one.",
-} as const;
+};
 
 /** Warns if part of the range is already older than the target's retention, which counts from the copied timestamps. */
 export async function retentionWarnings(

@@ -246,7 +246,7 @@ test("an idle store runs no timer except the retention check", async () => {
         };
       },
     };
-    const store = await open({ ...ports, clock }, { tuning: { unsyncedMsMax: 50 } });
+    const store = await open({ ...ports, clock }, { tuning: { unsyncedMsMax: 50, eraseIntervalMs: 1_000 } });
     const log = await store.create(partition(0), "orders", topicConfig);
     await appendDurably(ports, log);
     await sleep(ports.clock, 5_000);

@@ -1,6 +1,6 @@
 // `admin.queues` against three brokers in virtual time.
 
-import type { Varve } from "@varve/client";
+import type { QueueAdmin, Varve } from "@varve/client";
 import { expect, test } from "vitest";
 import { startCluster, type TestCluster } from "../src/index.ts";
 
@@ -178,7 +178,7 @@ test("after its topic was recreated, a queue's redrive and purge say how to star
   expect((await cluster.run(admin.queues.describe("mailer"))).counts).toMatchObject({ depth: 1 });
 });
 
-test.each([
+test.each<[string, (queues: QueueAdmin) => Promise<unknown>]>([
   ["a purge", (queues) => queues.purge("q")],
   ["a purge by state", (queues) => queues.purge("q", { states: ["ready"] })],
   ["emptying", (queues) => queues.empty("q", { force: true })],
