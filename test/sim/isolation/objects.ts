@@ -77,7 +77,14 @@ export const objectKinds: Readonly<Record<Kind, ObjectKind>> = {
       await callGrpc(owner, "Records/Publish", { topic: name, records: Array(3).fill({ value: owner.payload }) });
       return (await callGrpc(owner, "Admin/DescribeTopics", { names: [name] })).topics[0];
     },
-    view: ({ owner, name }) => rest(owner, `GET topics/${name}/consumers`),
+    // The listing leaves out the queues that are late in real time, as on a busy machine.
+    async view({ owner, name }) {
+      for (let attempt = 0; attempt < 10; attempt++) {
+        const listing = await rest(owner, `GET topics/${name}/consumers`);
+        if (listing.unchecked === 0) return listing;
+      }
+      throw new Error(`the consumers of ${name} cannot be listed in full`);
+    },
     use: ({ owner, name }) => rest(owner, `POST topics/${name}/records`, { value: owner.payload }),
   },
   group: {
