@@ -15,7 +15,7 @@ import { runTest, writePage } from "./recipes.ts";
 
 const timeout = 900_000;
 const directory = mkdtempSync(join(tmpdir(), "varve-frameworks-"));
-/** These tools would otherwise report their use, check for updates, or download Prisma's migration engine. */
+/** Environment variables that turn off Next.js's telemetry, and Prisma's update check and engine download. */
 const offline = { NEXT_TELEMETRY_DISABLED: "1", CHECKPOINT_DISABLE: "1", PRISMA_SCHEMA_ENGINE_BINARY: "/bin/false" };
 const projectAt = (name: string) => new Project(join(directory, name), dirname(process.execPath), offline);
 const zod = "zod@4.6.7";
