@@ -18,10 +18,15 @@ export function viewOf(
       partitions: () => broker.partitions(),
       catalog: broker.catalog,
     },
-    controller: controller && { ...controller.committed, ...quorumStatusOf(controller) },
+    controller: controller && controllerViewOf(controller),
   };
 }
 
-function quorumStatusOf({ leadership }: Controller): { readonly term: number; readonly isActive: boolean } {
-  return { term: leadership.kind === "stopped" ? 0 : leadership.term, isActive: leadership.kind === "leader" };
+function controllerViewOf({ committed, leadership }: Controller): ServerView["controller"] {
+  return {
+    image: committed.image,
+    index: committed.index,
+    term: leadership.kind === "stopped" ? 0 : leadership.term,
+    isActive: leadership.kind === "leader",
+  };
 }

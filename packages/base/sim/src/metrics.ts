@@ -16,10 +16,16 @@ interface Observed {
   sum: number;
 }
 
+/** A tree of label names and values. It finds a series without building the series' name for every update. */
+interface LabelNode {
+  readonly children: Map<string, LabelNode>;
+  observed: Observed | undefined;
+}
+
 /** Ignores updates after a crash. */
 export class SimMetrics implements Metrics {
   readonly #incarnation: Incarnation;
-  readonly #counters = new Map<string, number>();
+  readonly #counters = new Map<string, Observed>();
   readonly #gauges = new Map<string, () => number | readonly GaugeSeries<string>[]>();
   readonly #histograms = new Map<string, Observed>();
 
@@ -28,13 +34,7 @@ export class SimMetrics implements Metrics {
   }
 
   counter<Label extends string = never>(options: MetricOptions<Label>): Counter<Label> {
-    return {
-      add: (value, labels) => {
-        if (!this.#incarnation.alive) return;
-        const series = seriesName(options.name, labels);
-        this.#counters.set(series, (this.#counters.get(series) ?? 0) + value);
-      },
-    };
+    return { add: this.#recorder(this.#counters, options.name) };
   }
 
   gauge<Label extends string = never>(
@@ -47,22 +47,15 @@ export class SimMetrics implements Metrics {
   histogram<Label extends string = never>(
     options: MetricOptions<Label> & { readonly buckets: readonly number[] },
   ): Histogram<Label> {
-    return {
-      observe: (value, labels) => {
-        if (!this.#incarnation.alive) return;
-        const series = seriesName(options.name, labels);
-        const observed = this.#histograms.get(series) ?? { count: 0, sum: 0 };
-        observed.count++;
-        observed.sum += value;
-        this.#histograms.set(series, observed);
-      },
-    };
+    return { observe: this.#recorder(this.#histograms, options.name) };
   }
 
   /** A counter's or gauge's value, or a histogram's count. 0 for an unknown series. */
   value(name: `varve_${string}`, labels?: Readonly<Record<string, string>>): number {
     const series = seriesName(name, labels);
-    return this.#counters.get(series) ?? this.#gaugeValue(name, series) ?? this.#histograms.get(series)?.count ?? 0;
+    return (
+      this.#counters.get(series)?.sum ?? this.#gaugeValue(name, series) ?? this.#histograms.get(series)?.count ?? 0
+    );
   }
 
   /** The names of all series, with their labels. */
@@ -80,11 +73,36 @@ export class SimMetrics implements Metrics {
     return this.#histograms.get(seriesName(name, labels))?.sum ?? 0;
   }
 
+  #recorder(all: Map<string, Observed>, name: string): (value: number, labels?: LabelValues<string>) => void {
+    const root = newLabelNode();
+    return (value, labels) => {
+      if (!this.#incarnation.alive) return;
+      let node = root;
+      for (const label in labels) node = childOf(childOf(node, label), labels[label]!);
+      if (node.observed === undefined) {
+        const series = seriesName(name, labels);
+        node.observed = all.get(series) ?? { count: 0, sum: 0 };
+        all.set(series, node.observed);
+      }
+      node.observed.count++;
+      node.observed.sum += value;
+    };
+  }
+
   #gaugeValue(name: string, series: string): number | undefined {
     const value = this.#gauges.get(name)?.();
     if (typeof value !== "object") return value;
     return value.slice(0, gaugeSeriesMax).find(({ labels }) => seriesName(name, labels) === series)?.value;
   }
+}
+
+function newLabelNode(): LabelNode {
+  return { children: new Map(), observed: undefined };
+}
+
+function childOf({ children }: LabelNode, key: string): LabelNode {
+  if (!children.has(key)) children.set(key, newLabelNode());
+  return children.get(key)!;
 }
 
 function seriesName<Label extends string>(name: string, labels?: LabelValues<Label>): string {

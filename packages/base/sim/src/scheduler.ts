@@ -30,24 +30,33 @@ class Event implements ScheduledEvent {
   readonly tie: number;
   readonly sequence: number;
   run: Run | undefined;
+  readonly #onCancelled: () => void;
 
-  constructor(timeMs: number, tie: number, sequence: number, run: Run) {
+  constructor(timeMs: number, tie: number, sequence: number, run: Run, onCancelled: () => void) {
     this.timeMs = timeMs;
     this.tie = tie;
     this.sequence = sequence;
     this.run = run;
+    this.#onCancelled = onCancelled;
   }
 
   cancel(): void {
+    if (this.run === undefined) return;
     this.run = undefined;
+    this.#onCancelled();
   }
 }
+
+/** Fewer cancelled events are not worth a pass over the heap. */
+const sweptEventsMin = 256;
 
 export class Scheduler {
   readonly trace: Trace = new Trace();
   readonly #turn: Turn;
   readonly #ties: Random;
-  readonly #heap: Event[] = [];
+  #heap: Event[] = [];
+  /** How many events in the heap are cancelled. */
+  #cancelled = 0;
   readonly #onScheduled: (() => void) | undefined;
   #sequence = 0;
   #nowMs = 0;
@@ -121,7 +130,7 @@ export class Scheduler {
   }
 
   #schedule(timeMs: number, tie: number, run: Run): Event {
-    const event = new Event(timeMs, tie, this.#sequence++, run);
+    const event = new Event(timeMs, tie, this.#sequence++, run, this.#onCancelled);
     const heap = this.#heap;
     let at = heap.length;
     while (at > 0) {
@@ -136,24 +145,36 @@ export class Scheduler {
     return event;
   }
 
+  /** Most timeouts are cancelled long before their time. Left in the heap, they would outnumber the live events. */
+  readonly #onCancelled = (): void => {
+    this.#cancelled += 1;
+    if (this.#cancelled < sweptEventsMin || 2 * this.#cancelled < this.#heap.length) return;
+    this.#heap = this.#heap.filter(({ run }) => run !== undefined);
+    this.#cancelled = 0;
+    for (let at = (this.#heap.length >> 1) - 1; at >= 0; at--) this.#siftDown(this.#heap[at] as Event, at);
+  };
+
   #dropCancelled(): void {
-    while (this.#heap.length > 0 && (this.#heap[0] as Event).run === undefined) this.#removeFirst();
+    for (; this.#cancelled > 0 && (this.#heap[0] as Event).run === undefined; this.#cancelled--) this.#removeFirst();
   }
 
   #removeFirst(): void {
+    const last = this.#heap.pop() as Event;
+    if (this.#heap.length > 0) this.#siftDown(last, 0);
+  }
+
+  #siftDown(event: Event, from: number): void {
     const heap = this.#heap;
-    const last = heap.pop() as Event;
-    if (heap.length === 0) return;
-    let at = 0;
+    let at = from;
     for (;;) {
       let child = 2 * at + 1;
       if (child >= heap.length) break;
       if (child + 1 < heap.length && before(heap[child + 1] as Event, heap[child] as Event)) child++;
-      if (!before(heap[child] as Event, last)) break;
+      if (!before(heap[child] as Event, event)) break;
       heap[at] = heap[child] as Event;
       at = child;
     }
-    heap[at] = last;
+    heap[at] = event;
   }
 }
 

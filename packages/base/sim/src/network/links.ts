@@ -31,7 +31,8 @@ export class Links {
   readonly scheduler: Scheduler;
   faults: NetworkFaults;
   readonly #random: Random;
-  readonly #links = new Map<string, Link>();
+  /** By sender, and then by receiver. */
+  readonly #links = new Map<string, Map<string, Link>>();
   readonly #filters = new Set<PacketFilter>();
 
   constructor(scheduler: Scheduler, random: Random, faults: NetworkFaults) {
@@ -53,7 +54,7 @@ export class Links {
 
   healAll(): void {
     this.#event("network.mend", "*", "*");
-    for (const link of this.#links.values()) {
+    for (const link of [...this.#links.values()].flatMap((links) => [...links.values()])) {
       link.isCut = false;
       link.clearFromMs = 0;
     }
@@ -117,11 +118,11 @@ export class Links {
   }
 
   #link(from: string, to: string): Link {
-    const key = `${from} ${to}`;
-    let link = this.#links.get(key);
+    const links = this.#links.get(from) ?? new Map<string, Link>();
+    let link = links.get(to);
     if (link === undefined) {
-      link = { isCut: false, clearFromMs: 0, freeFromMs: 0, random: this.#random.stream(key) };
-      this.#links.set(key, link);
+      link = { isCut: false, clearFromMs: 0, freeFromMs: 0, random: this.#random.stream(`${from} ${to}`) };
+      this.#links.set(from, links.set(to, link));
     }
     return link;
   }
