@@ -65,7 +65,6 @@ export const fastStage: Stage = {
   programs: [
     vitestProgram("unit", { VARVE_TEST_TIER: "fast" }),
     ...typeChecks(packageDirectories(".")),
-    fileStyleCheck(),
     // A traced seed runs once. `more-seeds` also repeats it, to check its determinism.
     { name: "sim broker", args: [...brokerSeed, "--trace"] },
   ],
@@ -77,9 +76,9 @@ export const stages: readonly Stage[] = [
     name: "lint",
     tier: "slow",
     load: "simulated",
-    budgetSeconds: 90,
+    budgetSeconds: 140,
     files: /^test\/tidy\//,
-    programs: [...typeChecks(["scripts", "bench"]), projectStyleCheck],
+    programs: [...typeChecks(["scripts", "bench"]), fileStyleCheck(), projectStyleCheck],
   },
   { name: "scenarios", tier: "slow", load: "simulated", budgetSeconds: 330, files: /^test\/sim\/scenarios\// },
   { name: "packages", tier: "slow", load: "real-time", budgetSeconds: 1620, files: /^packages\// },
