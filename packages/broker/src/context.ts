@@ -5,24 +5,24 @@ import type { LogStore } from "@varve/log";
 import type { Compression, Failure, NodeId, ServerConfig } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { Clock, Counter, Disk, LimitWatcher, Metrics, StateMemory } from "@varve/runtime";
+import type { FetchBudget } from "./budget/fetch-budget.ts";
 import type { MemoryBudget } from "./budget/memory-budget.ts";
 import type { MetadataChanges } from "./budget/metadata-memory.ts";
 import type { SegmentMemory } from "./budget/segment-memory.ts";
 import type { ShardLoads } from "./budget/shard-loads.ts";
+import type { PeerLinks } from "./calls/peer-links.ts";
+import type { RequestDeadlines } from "./calls/request-deadlines.ts";
 import type { ControllerLink } from "./controller-link/controller-link.ts";
-import type { PeerLinks } from "./coordinators/peer-links.ts";
-import type { FetchBudget } from "./fetch-budget.ts";
-import type { HealthSources } from "./health/health-sources.ts";
+import type { ProducerIds } from "./controller-link/producer-ids.ts";
+import type { HealthSources } from "./health-sources.ts";
 import type { Membership } from "./membership/membership.ts";
 import type { AppliedMetadata } from "./metadata/applied-metadata.ts";
-import type { ClientRedirects } from "./metadata/client-redirects.ts";
-import type { ViewMonitor } from "./metadata/view-monitor.ts";
 import type { Partitions } from "./partitions.ts";
-import type { ProducerIds } from "./producer-ids.ts";
 import type { Repairs } from "./repair/repairs.ts";
-import type { RequestDeadlines } from "./request-deadlines.ts";
 import type { Tiering } from "./tiering/tiering.ts";
 import { TopicTraffic } from "./topic-traffic.ts";
+import type { ClientRedirects } from "./view/client-redirects.ts";
+import type { ViewMonitor } from "./view/view-monitor.ts";
 
 /** A counter that DescribeTraffic reports too. */
 class ReadableCounter implements Counter {

@@ -40,13 +40,13 @@ import type { Failure, ListenerId, NodeId, PartitionId, ServerConfig, TopicId } 
 import type { Partition } from "@varve/partition";
 import type { LimitWatcher, MeasureCapacity, StateMemory } from "@varve/runtime";
 import type { GroupOptions } from "./groups/group-coordinator.ts";
-import type { HealthSource } from "./health/health-sources.ts";
-import type { ClientRedirects } from "./metadata/client-redirects.ts";
-import type { ViewMonitor } from "./metadata/view-monitor.ts";
+import type { HealthSource } from "./health-sources.ts";
 import type { StartMirrors } from "./mirror/mirror-host.ts";
 import type { ProcessUsage } from "./observations/resource-monitor.ts";
 import type { QueueRates } from "./queues/monitoring/delivery-rates.ts";
 import type { ScheduleOptions } from "./schedules/context.ts";
+import type { ClientRedirects } from "./view/client-redirects.ts";
+import type { ViewMonitor } from "./view/view-monitor.ts";
 
 export interface BrokerOptions {
   readonly nodeId: NodeId;

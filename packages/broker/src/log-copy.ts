@@ -10,7 +10,7 @@ import { TimeSlicer, untilAborted } from "@varve/runtime";
 import { manifestTable, tombstoneTable } from "@varve/tiered";
 import type { BrokerContext } from "./context.ts";
 import { coordinatorLog } from "./coordinators/coordinator-log.ts";
-import { unreadable } from "./handlers/unreadable.ts";
+import { unreadable } from "./local-logs/unreadable.ts";
 
 /** One append, which blocks the event loop. */
 const runBytesMax = 1_048_576;

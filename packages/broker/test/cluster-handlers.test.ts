@@ -4,9 +4,9 @@ import type { MetadataRecord, PartitionRecord } from "@varve/metadata";
 import { ClusterError, toOffset } from "@varve/model";
 import { describe, expect, test } from "vitest";
 import type { BrokerContext } from "../src/context.ts";
-import { namedPartitionsMax } from "../src/handlers/health.ts";
 import { removeBroker } from "../src/handlers/remove-broker.ts";
 import { describeCluster } from "../src/handlers/topics.ts";
+import { namedPartitionsMax } from "../src/health/cluster-health.ts";
 import {
   batchOf,
   machine,

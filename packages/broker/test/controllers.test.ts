@@ -3,7 +3,7 @@
 import { emptyImage, type MetadataImage } from "@varve/metadata";
 import { expect, test } from "vitest";
 import type { BrokerCluster } from "../src/cluster.ts";
-import { Controllers } from "../src/controller-link/controllers.ts";
+import { Controllers } from "../src/metadata/controllers.ts";
 
 const place = (nodeId: number) => ({ nodeId, address: `c${nodeId}:7071` });
 const imageOf = (...ids: number[]): MetadataImage => ({ ...emptyImage, clusterId: "c", controllers: ids.map(place) });

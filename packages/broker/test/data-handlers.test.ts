@@ -6,7 +6,7 @@ import { toOffset } from "@varve/model";
 import { readRecords } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { describe, expect, test } from "vitest";
-import { diskBudgetBytes, turnBudgetBytes } from "../src/fetch-budget.ts";
+import { diskBudgetBytes, turnBudgetBytes } from "../src/budget/fetch-budget.ts";
 import { deletionMsMax } from "../src/handlers/delete-records.ts";
 import {
   batchOf,

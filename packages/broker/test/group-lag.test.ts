@@ -7,7 +7,7 @@ import { type Offset, type PartitionId, toTopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { exportGroupLag, type GroupLagOptions } from "../src/group-lag/group-lag.ts";
-import type { LocalFinding } from "../src/health/health-sources.ts";
+import type { LocalFinding } from "../src/health-sources.ts";
 import { machine } from "./broker-rig.ts";
 
 const topicId = toTopicId("AAAAAAAAAAAAAAAAAAAAAQ");

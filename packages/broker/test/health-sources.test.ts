@@ -3,7 +3,7 @@
 import { ClusterError } from "@varve/model";
 import { nodeClock } from "@varve/runtime/node";
 import { expect, test } from "vitest";
-import { findingsMax, findingsPerSourceMax, HealthSources, type LocalFinding } from "../src/health/health-sources.ts";
+import { findingsMax, findingsPerSourceMax, HealthSources, type LocalFinding } from "../src/health-sources.ts";
 
 const signal = new AbortController().signal;
 const finding = (severity: LocalFinding["severity"]): LocalFinding => ({

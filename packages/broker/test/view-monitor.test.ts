@@ -3,7 +3,7 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { createWorld } from "@varve/sim";
 import { expect, test, vi } from "vitest";
-import { ViewMonitor } from "../src/metadata/view-monitor.ts";
+import { ViewMonitor } from "../src/view/view-monitor.ts";
 
 test("a broker finds that it is behind although its heartbeat responses carry no index", async () => {
   using world = createWorld({ seed: 1, turn });

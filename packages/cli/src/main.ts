@@ -22,10 +22,10 @@ if (argv.length === 1 && (argv[0] === "--version" || argv[0] === "-V")) {
 
 async function main(): Promise<void> {
   const [{ run }, { exitCodes }, { Output }, { SignalDebouncer }] = await Promise.all([
-    import("./process/program.ts"),
-    import("./process/exit-codes.ts"),
+    import("./program.ts"),
+    import("./failures/exit-codes.ts"),
     import("./terminal/output.ts"),
-    import("./process/signal-debouncer.ts"),
+    import("./signal-debouncer.ts"),
   ]);
   // A closed pipe or full disk behind standard error must not stop a cluster.
   process.stderr.on("error", () => {});

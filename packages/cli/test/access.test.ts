@@ -5,7 +5,7 @@ import { Buffer } from "node:buffer";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { loadCredentials } from "../src/cluster/credentials.ts";
+import { loadCredentials } from "../src/connecting/credentials.ts";
 import { directory, startServer, varveWith } from "./in-process.ts";
 
 const path = (name: string) => join(directory, name);

@@ -2,8 +2,8 @@
 
 import { Buffer } from "node:buffer";
 import { expect, test } from "vitest";
-import { parseDefinitions } from "../src/amqp/definitions-file.ts";
-import { planImport } from "../src/amqp/import-plan.ts";
+import { parseDefinitions } from "../src/commands/amqp/definitions-file.ts";
+import { planImport } from "../src/commands/amqp/import-plan.ts";
 
 const parse = (text: string, encoding: BufferEncoding = "utf8") =>
   parseDefinitions("f.json", Buffer.from(text, encoding));

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { connect } from "@varve/client";
 import { expect, onTestFinished, test } from "vitest";
-import { TransferReport } from "../src/backup/reporting.ts";
+import { TransferReport } from "../src/commands/backup/reporting.ts";
 import { server, startServer, varve, varveWith } from "./in-process.ts";
 
 const guide = readFileSync(join(import.meta.dirname, "../../../docs/backup.md"), "utf8");

@@ -4,7 +4,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { chmodSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
-import { parseHosts } from "../src/certificates/hosts.ts";
+import { parseHosts } from "../src/commands/certificates/hosts.ts";
 import { directory, varve } from "./in-process.ts";
 
 let dir = "";

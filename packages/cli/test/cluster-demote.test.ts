@@ -1,12 +1,12 @@
 // The counts that `varve cluster demote` prints.
 
 import { expect, test, vi } from "vitest";
-import { withCluster } from "../src/cluster/connection.ts";
-import { listPartitions } from "../src/cluster/list-partitions.ts";
+import { withCluster } from "../src/connecting/connection.ts";
+import { listPartitions } from "../src/queries/list-partitions.ts";
 import { varve } from "./in-process.ts";
 
-vi.mock("../src/cluster/connection.ts", { spy: true });
-vi.mock("../src/cluster/list-partitions.ts", { spy: true });
+vi.mock("../src/connecting/connection.ts", { spy: true });
+vi.mock("../src/queries/list-partitions.ts", { spy: true });
 
 test("a listing from before the demotion is read again", async () => {
   const onlyCopy = { leader: 2, inSyncReplicas: [2] };

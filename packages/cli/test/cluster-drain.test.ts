@@ -2,12 +2,12 @@
 
 import { ClusterError } from "@varve/model";
 import { expect, test, vi } from "vitest";
-import { withCluster } from "../src/cluster/connection.ts";
-import { listPartitions } from "../src/cluster/list-partitions.ts";
+import { withCluster } from "../src/connecting/connection.ts";
+import { listPartitions } from "../src/queries/list-partitions.ts";
 import { varve } from "./in-process.ts";
 
-vi.mock("../src/cluster/connection.ts", { spy: true });
-vi.mock("../src/cluster/list-partitions.ts", { spy: true });
+vi.mock("../src/connecting/connection.ts", { spy: true });
+vi.mock("../src/queries/list-partitions.ts", { spy: true });
 
 function drain({ inSyncReplicas = [1, 2], minInSync = 2, isThirdUp = true, isDenied = false }, ...flags: string[]) {
   const brokers = [{ id: 1 }, { id: 2 }, { id: 3, demotedFor: "operator" }];

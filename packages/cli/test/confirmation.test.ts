@@ -2,8 +2,8 @@
 
 import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
-import { failureOf } from "../src/process/failure.ts";
-import { isConfirmed } from "../src/terminal/confirmation.ts";
+import { failureOf } from "../src/failures/failure.ts";
+import { isConfirmed } from "../src/prompts/confirmation.ts";
 
 const unhurried = new AbortController().signal;
 

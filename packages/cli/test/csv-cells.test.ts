@@ -3,8 +3,8 @@
 import type { SchemaFormat } from "@varve/api";
 import { cellTypeOf, parseSchema, Serde } from "@varve/schemas";
 import { expect, test } from "vitest";
-import { CellConverter } from "../src/produce/cells.ts";
-import { Warnings } from "../src/produce/warnings.ts";
+import { CellConverter } from "../src/commands/produce/cells.ts";
+import { Warnings } from "../src/commands/produce/warnings.ts";
 
 /** Converts, encodes and decodes one row. */
 function store(format: SchemaFormat, schema: unknown, row: Record<string, string>) {

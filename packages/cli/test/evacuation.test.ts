@@ -2,8 +2,8 @@
 
 import type { BrokerHealth } from "@varve/client";
 import { expect, test } from "vitest";
-import { planEvacuation } from "../src/cluster/evacuation.ts";
-import type { TopicPartitionDescription } from "../src/cluster/list-partitions.ts";
+import { planEvacuation } from "../src/commands/partition/evacuation.ts";
+import type { TopicPartitionDescription } from "../src/queries/list-partitions.ts";
 
 function broker(id: number, place: Partial<BrokerHealth> = {}): BrokerHealth {
   return {

@@ -3,7 +3,7 @@
 import { ChangeError } from "@varve/client";
 import { ClusterError } from "@varve/model";
 import { expect, test } from "vitest";
-import { failureOf } from "../src/process/failure.ts";
+import { failureOf } from "../src/failures/failure.ts";
 
 test.each(["NOT_CONTROLLER", "REQUEST_TIMED_OUT", "LEADER_NOT_AVAILABLE", "OFFSET_NOT_AVAILABLE"] as const)(
   "%s, which a lost quorum causes, points to the health command",

@@ -1,7 +1,7 @@
 // Splitting of large admin requests.
 
 import { expect, test } from "vitest";
-import { inChunks } from "../src/cluster/in-chunks.ts";
+import { inChunks } from "../src/queries/in-chunks.ts";
 
 test("chunks are filled to the limit, and outcomes keep their order", async () => {
   const calls: (readonly number[])[] = [];

@@ -10,7 +10,7 @@ import { text } from "node:stream/consumers";
 import { loadServerConfig } from "@varve/server";
 import { startNodeServer } from "@varve/server/node";
 import { afterAll, beforeAll } from "vitest";
-import { type ProcessContext, run } from "../src/process/program.ts";
+import { type ProcessContext, run } from "../src/program.ts";
 import { Output } from "../src/terminal/output.ts";
 
 export const directory = mkdtempSync(join(tmpdir(), "varve-program-"));

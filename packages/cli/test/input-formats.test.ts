@@ -4,10 +4,10 @@ import { Readable } from "node:stream";
 import { gzipSync, zstdCompressSync } from "node:zlib";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { type Field, InputError, type InputRecord } from "../src/commands/produce/input-record.ts";
+import { type ProduceFlags, readerFor } from "../src/commands/produce/reader.ts";
+import { Warnings } from "../src/commands/produce/warnings.ts";
 import { jsonField, toJson } from "../src/parsing/line-formats.ts";
-import { type Field, InputError, type InputRecord } from "../src/produce/input-record.ts";
-import { type ProduceFlags, readerFor } from "../src/produce/reader.ts";
-import { Warnings } from "../src/produce/warnings.ts";
 
 type Flags = Partial<ProduceFlags>;
 const json: Flags = { input: "json" };

@@ -2,7 +2,11 @@
 
 import type { BrokerHealth } from "@varve/client";
 import { expect, test } from "vitest";
-import { addControllerAdvice, missingControllers, removeNodeAdvice } from "../src/cluster/membership-advice.ts";
+import {
+  addControllerAdvice,
+  missingControllers,
+  removeNodeAdvice,
+} from "../src/commands/cluster/membership-advice.ts";
 
 const broker = (id: number): BrokerHealth => ({
   id,

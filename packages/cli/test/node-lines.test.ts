@@ -1,7 +1,7 @@
 // How `varve up` prints its nodes' log lines.
 
 import { expect, test } from "vitest";
-import { NodeLines } from "../src/up/node-lines.ts";
+import { NodeLines } from "../src/commands/up/node-lines.ts";
 
 const layout = {
   clusterId: "Jq5m0Xw2TzG7bY4cKs9dLA",

@@ -3,7 +3,7 @@
 import { Buffer } from "node:buffer";
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { parseOffsets } from "../src/group/offsets-file.ts";
+import { parseOffsets } from "../src/commands/group/offsets-file.ts";
 
 const parse = (content: string | Buffer) => parseOffsets("f", Buffer.from(content));
 

@@ -2,7 +2,7 @@
 
 import { Writable } from "node:stream";
 import type { CommandPorts } from "../src/definition/command.ts";
-import { run } from "../src/process/program.ts";
+import { run } from "../src/program.ts";
 import { Output } from "../src/terminal/output.ts";
 
 export type { CommandPorts };

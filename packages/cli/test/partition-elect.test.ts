@@ -1,10 +1,10 @@
 // `varve partition elect` when the controller's own election comes first.
 
 import { expect, test, vi } from "vitest";
-import { listPartitions } from "../src/cluster/list-partitions.ts";
+import { listPartitions } from "../src/queries/list-partitions.ts";
 import { varve } from "./in-process.ts";
 
-vi.mock("../src/cluster/list-partitions.ts", { spy: true });
+vi.mock("../src/queries/list-partitions.ts", { spy: true });
 
 test("an election that the controller has run since the listing leaves nothing to do", async () => {
   expect(await varve("topic", "create", "t")).toMatchObject({ code: 0 });

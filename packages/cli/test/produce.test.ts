@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import fc from "fast-check";
 import { expect, test, vi } from "vitest";
-import type { ProduceFlags } from "../src/produce/reader.ts";
-import { parseResume, ResumeTracker } from "../src/produce/resume.ts";
-import { withCheck } from "../src/produce/resume-check.ts";
+import type { ProduceFlags } from "../src/commands/produce/reader.ts";
+import { parseResume, ResumeTracker } from "../src/commands/produce/resume.ts";
+import { withCheck } from "../src/commands/produce/resume-check.ts";
 import { closedAddress, directory, varve, watch } from "./in-process.ts";
 
 const cli = (line: string) => varve(...line.split(" "));

@@ -3,7 +3,7 @@
 import { mkdtempSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { beforeEach, expect, test } from "vitest";
-import { merge } from "../src/cluster/target.ts";
+import { merge } from "../src/connecting/target.ts";
 import { closedAddress, directory, server, varveWith } from "./in-process.ts";
 
 let home = "";

@@ -1,7 +1,7 @@
 // Command parsing and exit codes, against an in-process server.
 
 import { expect, test } from "vitest";
-import { groups, tree } from "../src/definition/tree.ts";
+import { groups, tree } from "../src/commands/tree.ts";
 import { flagVariable } from "../src/index.ts";
 import { directory, varve } from "./in-process.ts";
 

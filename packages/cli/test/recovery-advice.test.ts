@@ -3,10 +3,10 @@
 import { ClusterError } from "@varve/model";
 import { ReplayError } from "@varve/replay";
 import { expect, test } from "vitest";
-import { withCreateAdvice } from "../src/backup/reporting.ts";
-import { selectTopic } from "../src/commands/topic-restore.ts";
-import { failureOf } from "../src/process/failure.ts";
-import { rethrow, throwUnlessResumable } from "../src/replay/errors.ts";
+import { withCreateAdvice } from "../src/commands/backup/reporting.ts";
+import { rethrow, throwUnlessResumable } from "../src/commands/replay/errors.ts";
+import { selectTopic } from "../src/commands/topic/topic-restore.ts";
+import { failureOf } from "../src/failures/failure.ts";
 
 const outcomeOf = (error: Error, handle: (error: unknown) => void) =>
   Promise.reject(error)

@@ -15,7 +15,7 @@ import {
   withUnit,
 } from "@varve/model";
 import { expect, test } from "vitest";
-import { exitCodes, exitOf } from "../src/process/exit-codes.ts";
+import { exitCodes, exitOf } from "../src/failures/exit-codes.ts";
 import { referencePage, serverExitTable } from "./reference.ts";
 
 const page = (name: string) => fileURLToPath(new URL(`../../../docs/${name}`, import.meta.url));

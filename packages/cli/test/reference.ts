@@ -2,10 +2,10 @@
 
 import { withUnit } from "@varve/model";
 import { exitCodes as serverExitCodes } from "@varve/server";
+import { tree } from "../src/commands/tree.ts";
 import type { Command } from "../src/definition/command.ts";
 import { defaultOf, type Flag, usageOf } from "../src/definition/flags.ts";
-import { tree } from "../src/definition/tree.ts";
-import { exitCodes } from "../src/process/exit-codes.ts";
+import { exitCodes } from "../src/failures/exit-codes.ts";
 
 const conventions = `## Common flags
 

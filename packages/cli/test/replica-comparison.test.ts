@@ -2,7 +2,7 @@
 
 import { ClusterError, type Offset, toOffset } from "@varve/client";
 import { expect, test } from "vitest";
-import { compareReplicas } from "../src/cluster/replica-comparison.ts";
+import { compareReplicas } from "../src/commands/partition/replica-comparison.ts";
 
 const unhurried = new AbortController().signal;
 /** Offsets per response. */

@@ -1,6 +1,6 @@
 import { type Admin, ClusterError } from "@varve/client";
 import { expect, test } from "vitest";
-import { riskyChanges } from "../src/cluster/risky-settings.ts";
+import { riskyChanges } from "../src/commands/cluster/risky-settings.ts";
 
 /** The user sees `names`, and may read the settings of no topic. */
 function risksFor(isSuperUser: boolean, names: readonly string[]) {

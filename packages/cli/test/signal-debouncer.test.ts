@@ -1,7 +1,7 @@
 // Debouncing of repeated signals.
 
 import { expect, test } from "vitest";
-import { repeatedSignalMs, SignalDebouncer } from "../src/process/signal-debouncer.ts";
+import { repeatedSignalMs, SignalDebouncer } from "../src/signal-debouncer.ts";
 
 test("an immediate repeat is ignored, and a later one counts", () => {
   const interruptions = new SignalDebouncer();

@@ -1,12 +1,12 @@
 // Checks every command against the CLI's conventions.
 
-import { existsSync } from "node:fs";
+import { globSync } from "node:fs";
 import { serverConfigTable } from "@varve/model";
 import { environmentName } from "@varve/server";
 import { describe, expect, test } from "vitest";
+import { groups, tree } from "../src/commands/tree.ts";
 import { type Command, flagVariable } from "../src/definition/command.ts";
 import { defaultOf, parseFlag, type RawValue, usageOf } from "../src/definition/flags.ts";
-import { groups, tree } from "../src/definition/tree.ts";
 
 const each = tree.map((command) => [command.path.join(" "), command] as const);
 
@@ -21,7 +21,8 @@ describe.each(each)("varve %s", (words, command) => {
   });
 
   test("is loaded from a file of its name", async () => {
-    expect(existsSync(new URL(`../src/commands/${command.path.join("-")}.ts`, import.meta.url))).toBe(true);
+    const cwd = new URL("../src/commands", import.meta.url);
+    expect(globSync(`*/${command.path.join("-")}.ts`, { cwd })).toHaveLength(1);
     expect(await command.load()).toBeTypeOf("function");
   });
 

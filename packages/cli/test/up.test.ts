@@ -2,11 +2,11 @@
 
 import { commandExitCodes, LocalClusterError } from "@varve/local-cluster";
 import { expect, test } from "vitest";
-import { exitCodes } from "../src/process/exit-codes.ts";
-import { failureOf } from "../src/process/failure.ts";
-import { clientSettings } from "../src/up/client-settings.ts";
-import { parsePortChoice } from "../src/up/port-choice.ts";
-import { parseProtocolChoice } from "../src/up/protocol-choice.ts";
+import { clientSettings } from "../src/commands/up/client-settings.ts";
+import { parsePortChoice } from "../src/commands/up/port-choice.ts";
+import { parseProtocolChoice } from "../src/commands/up/protocol-choice.ts";
+import { exitCodes } from "../src/failures/exit-codes.ts";
+import { failureOf } from "../src/failures/failure.ts";
 
 test.each(["", "no", "-1", "65536", "localhost:9092"])("--kafka-port %j is rejected", (text) => {
   expect(() => parsePortChoice("kafka", text)).toThrow("--kafka-port must be a port");

@@ -5,7 +5,7 @@ import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, featureLevels, type NodeId, requireFeature } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 import { rejectInternal } from "../coordinators/internal-topic.ts";
-import type { LocalFinding } from "../health/health-sources.ts";
+import type { LocalFinding } from "../health-sources.ts";
 import { readBarrier } from "../metadata/read-barrier.ts";
 import { exportMetadata } from "./export-metadata.ts";
 import { describeExtents, readBatches } from "./read-log.ts";

@@ -4,7 +4,7 @@ import type { BatchQuery, LogExtent, Outcome } from "@varve/api";
 import { ClusterError, type Offset, type PartitionId } from "@varve/model";
 import { joinAndRelease, releaseAll } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
-import { corruptionFailure, unreadable } from "../handlers/unreadable.ts";
+import { corruptionFailure, unreadable } from "../local-logs/unreadable.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 
 const readBytesMax = 4_194_304;

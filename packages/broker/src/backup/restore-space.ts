@@ -3,7 +3,7 @@
 
 import { ClusterError, failureOf } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
-import { logSizes } from "../handlers/log-sizes.ts";
+import { logSizes } from "../local-logs/log-sizes.ts";
 
 /**
  * Checks that the brokers have enough free disk space for a restore.

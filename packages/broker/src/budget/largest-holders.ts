@@ -2,7 +2,7 @@
 
 import type { AclResource } from "@varve/model";
 import { type Clock, forEachInSlices, type Holder, TopList } from "@varve/runtime";
-import { type LocalFinding, sourceMsMax } from "../health/health-sources.ts";
+import { type LocalFinding, sourceMsMax } from "../health-sources.ts";
 
 const namedHoldersMax = 3;
 /** An entity may hold memory in several places, as a queue does at its leaders and its coordinator. */

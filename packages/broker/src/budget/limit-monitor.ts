@@ -10,7 +10,7 @@ import {
   type StateLimitName,
   stateLimits,
 } from "@varve/runtime";
-import type { LocalFinding } from "../health/health-sources.ts";
+import type { LocalFinding } from "../health-sources.ts";
 import { HolderSearch } from "./largest-holders.ts";
 
 interface Fill {

@@ -4,6 +4,7 @@ import type { MemoryReport } from "@varve/api";
 import { failureOf, featureLevels, type NodeId } from "@varve/model";
 import {
   anySignal,
+  type Clock,
   type Logger,
   limitWarningRatio,
   type MeasureCapacity,
@@ -12,9 +13,10 @@ import {
   sleep,
   ThrottledLogger,
 } from "@varve/runtime";
-import { attempt } from "../attempt.ts";
-import type { BrokerContext } from "../context.ts";
-import type { LocalFinding } from "../health/health-sources.ts";
+import { attempt } from "../calls/attempt.ts";
+import type { PeerLinks } from "../calls/peer-links.ts";
+import type { LocalFinding } from "../health-sources.ts";
+import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { bytesOf, fillRatio, type NodeRole, successionOf } from "./forecast.ts";
 import { HolderSearch } from "./largest-holders.ts";
 import { type Assessment, MemoryBudget } from "./memory-budget.ts";
@@ -29,11 +31,13 @@ const assessmentsPerRound = 10;
 const roundShare = 0.01;
 const warningIntervalMs = 600_000;
 
-export interface MemoryMonitorOptions extends Pick<BrokerContext, "nodeId" | "clock"> {
+export interface MemoryMonitorOptions {
+  readonly nodeId: NodeId;
+  readonly clock: Clock;
   readonly role: NodeRole;
-  readonly metadata: Pick<BrokerContext["metadata"], "image">;
+  readonly metadata: Pick<AppliedMetadata, "image">;
   /** A node that is only a controller calls no peer. The brokers ask it for its report. */
-  readonly peers?: BrokerContext["peers"];
+  readonly peers?: PeerLinks;
   readonly controllerIds?: () => readonly NodeId[];
   readonly logger: Logger;
   readonly metrics: Metrics;

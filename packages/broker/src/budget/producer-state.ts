@@ -1,12 +1,22 @@
 // Reports the logs' producer state to the memory budget and to the monitor of limits.
 
-import { openTransactionsMax, type PartitionProducers, producersMax } from "@varve/log";
-import type { Holder, LimitUse } from "@varve/runtime";
-import type { BrokerContext } from "../context.ts";
+import { type LogStore, openTransactionsMax, type PartitionProducers, producersMax } from "@varve/log";
+import type { NodeId } from "@varve/model";
+import type { Clock, Holder, LimitUse, LimitWatcher, StateMemory } from "@varve/runtime";
+import type { Partitions } from "../partitions.ts";
+
+export interface ProducerStateOptions {
+  readonly nodeId: NodeId;
+  readonly clock: Clock;
+  readonly logs: LogStore;
+  readonly partitions: Partitions;
+  readonly memory: StateMemory;
+  readonly limits: LimitWatcher;
+}
 
 type Count = "size" | "openTransactions";
 
-export function reportProducerState({ nodeId, clock, logs, partitions, memory, limits }: BrokerContext): void {
+export function reportProducerState({ nodeId, clock, logs, partitions, memory, limits }: ProducerStateOptions): void {
   const usage = logs.producerUsage;
 
   function holderOf({ id }: PartitionProducers, amount: number): Holder | undefined {

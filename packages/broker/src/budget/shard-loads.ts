@@ -4,7 +4,7 @@
 
 import type { NodeId, PartitionId } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
-import type { LocalFinding } from "../health/health-sources.ts";
+import type { LocalFinding } from "../health-sources.ts";
 import { bytesOf, type Forecast, fillRatio } from "./forecast.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 import { exhaustedRatio, harmlessShare } from "./pressure.ts";

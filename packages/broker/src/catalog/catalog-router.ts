@@ -4,7 +4,7 @@ import type { CatalogPeerApi, CatalogTable } from "@varve/api";
 import { stateTopicOf, type TopicImage } from "@varve/metadata";
 import { ClusterError, catalogTopicName, type ErrorCode, failureOf, type PartitionId } from "@varve/model";
 import { anySignal, Semaphore, sleep } from "@varve/runtime";
-import { attempt } from "../attempt.ts";
+import { attempt } from "../calls/attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import { callLeader } from "../coordinators/call-leader.ts";
 

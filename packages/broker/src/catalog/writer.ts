@@ -7,7 +7,7 @@ import type { CatalogChange, CatalogTable, CatalogWriteResult } from "@varve/api
 import { catalogShardOf, checkCatalogWrite } from "@varve/coordinators";
 import type { TopicImage } from "@varve/metadata";
 import { ClusterError, type ErrorCode, failureOf, featureLevels, requireFeature } from "@varve/model";
-import { attempt } from "../attempt.ts";
+import { attempt } from "../calls/attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import type { CatalogRouter, Retry } from "./catalog-router.ts";
 

@@ -4,9 +4,9 @@
 import { type ControllerApi, lostLeadershipMessage } from "@varve/api";
 import { ClusterError, type ErrorCode, type NodeId } from "@varve/model";
 import { Backoff, type Clock, type Entropy, shorteningJitter, sleep } from "@varve/runtime";
-import { type AttemptWatcher, attempt } from "../attempt.ts";
+import { type AttemptWatcher, attempt } from "../calls/attempt.ts";
 import type { KnownController } from "../cluster.ts";
-import type { Controllers } from "./controllers.ts";
+import type { Controllers } from "../metadata/controllers.ts";
 import { SuccessorSearch } from "./successor-search.ts";
 
 /** How long a request searches for the active controller. */

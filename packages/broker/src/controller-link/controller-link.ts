@@ -4,7 +4,7 @@
 import type { BrokerHeartbeat, BrokerHeartbeatResult, ControllerApi, ControllerHealth, Outcome } from "@varve/api";
 import { settingsOf } from "@varve/metadata";
 import { ClusterError, type Failure, failureOf, featureLevels, type NodeId, requireFeature } from "@varve/model";
-import { attempt } from "../attempt.ts";
+import { attempt } from "../calls/attempt.ts";
 import type { KnownController } from "../cluster.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import type { ImageHistory } from "../metadata/image-history.ts";

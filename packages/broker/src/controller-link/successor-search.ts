@@ -3,7 +3,7 @@
 
 import { ClusterError } from "@varve/model";
 import { anySignal, type Clock, retryUntilAborted } from "@varve/runtime";
-import type { AttemptWatcher } from "../attempt.ts";
+import type { AttemptWatcher } from "../calls/attempt.ts";
 import type { KnownController } from "../cluster.ts";
 
 /** How long a request waits before the search begins. Well above a healthy commit. */

@@ -3,7 +3,7 @@
 
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, type NodeId } from "@varve/model";
-import { attempt } from "../attempt.ts";
+import { attempt } from "../calls/attempt.ts";
 import type { BrokerContext } from "../context.ts";
 
 /** Most calls end before the first check. */

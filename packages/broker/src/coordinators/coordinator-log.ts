@@ -4,7 +4,7 @@ import type { CoordinatorLog } from "@varve/coordinators";
 import { ClusterError, type Failure, type Offset } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import type { BrokerContext } from "../context.ts";
-import { unreadable } from "../handlers/unreadable.ts";
+import { unreadable } from "../local-logs/unreadable.ts";
 
 const readBytes = 1_048_576;
 

@@ -18,12 +18,12 @@ import {
   totalUse,
 } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
-import type { LocalFinding } from "../health/health-sources.ts";
-import { unloadableFinding } from "../health/state-findings.ts";
+import type { LocalFinding } from "../health-sources.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { closedFailure } from "../partitions.ts";
 import { CompactionAdvice } from "./compaction-advice.ts";
 import { belowMinInSync, coordinatorLog } from "./coordinator-log.ts";
+import { unloadableFinding } from "./state-findings.ts";
 import { createStateTopic, missingReplicas, type StateTopic } from "./state-topic.ts";
 
 export interface HostedShard {

@@ -4,7 +4,7 @@ import type { ConnectPeer, LogBounds } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
 import { failureOf, type NodeId, type PartitionId, partitionKey } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import { attempt } from "../attempt.ts";
+import { attempt } from "../calls/attempt.ts";
 
 const leaderTimeoutMs = 2_000;
 /** Long enough to bridge a leader election. */

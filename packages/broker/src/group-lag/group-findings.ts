@@ -5,7 +5,7 @@ import type { LogBounds } from "@varve/api";
 import type { TopicPositions } from "@varve/coordinators";
 import { commandAdvice } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import { findingsPerSourceMax, type LocalFinding } from "../health/health-sources.ts";
+import { findingsPerSourceMax, type LocalFinding } from "../health-sources.ts";
 import { type StallTracker, stallMs } from "./stall-tracker.ts";
 
 /** A stall continues through this long without members, so that it covers a process that keeps crashing. */

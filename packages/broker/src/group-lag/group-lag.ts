@@ -3,7 +3,7 @@
 
 import type { GroupPositions } from "@varve/coordinators";
 import { gaugeSeriesMax, type Metrics, sleep } from "@varve/runtime";
-import type { HealthSources } from "../health/health-sources.ts";
+import type { HealthSources } from "../health-sources.ts";
 import { BoundsCache, type BoundsCacheOptions } from "./bounds-cache.ts";
 import { GroupFindings } from "./group-findings.ts";
 import { type LagSeries, LagSurvey, largestFirst } from "./lag-survey.ts";

@@ -6,7 +6,7 @@ import { type MetadataImage, topicByName } from "@varve/metadata";
 import { inputGrowthWarning } from "@varve/model";
 import { type GaugeOptions, type Logger, type Metrics, sleep, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
-import type { LocalFinding } from "../health/health-sources.ts";
+import type { LocalFinding } from "../health-sources.ts";
 import type { GroupCoordinator } from "./group-coordinator.ts";
 
 const refreshIntervalMs = 5_000;

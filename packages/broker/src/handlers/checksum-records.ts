@@ -14,7 +14,7 @@ import {
 } from "@varve/record";
 import { runInSteps, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
-import { unreadable } from "./unreadable.ts";
+import { unreadable } from "../local-logs/unreadable.ts";
 
 /** Bytes covered per response. The boundary depends only on the batches, so all replicas agree. */
 export const checksumBytesMax = 16_777_216;

@@ -3,10 +3,10 @@
 
 import type { DeleteRecordsEntry, Outcome } from "@varve/api";
 import { type Failure, failureOf, type Offset } from "@varve/model";
-import { attempt } from "../attempt.ts";
+import { attempt } from "../calls/attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
-import { readOnlyFailure } from "../mirror/read-only.ts";
+import { readOnlyFailure } from "../local-logs/read-only.ts";
 
 /** How long to wait for followers. A slower one leaves the ISR or applies the deletion later. */
 export const deletionMsMax = 30_000;

@@ -6,10 +6,10 @@ import type { CommittedReadResult } from "@varve/log";
 import { type ClusterError, failureOf, offsetZero } from "@varve/model";
 import { releaseAll } from "@varve/runtime";
 import { RemoteRangeError } from "@varve/tiered";
+import type { WaitLimit } from "../budget/fetch-budget.ts";
 import type { BrokerContext } from "../context.ts";
-import type { WaitLimit } from "../fetch-budget.ts";
+import { corruptionFailure, unreadable } from "../local-logs/unreadable.ts";
 import { type ClientLocation, endOf, preferredReplica, type ReadSource, readSource } from "./read-replica.ts";
-import { corruptionFailure, unreadable } from "./unreadable.ts";
 
 type ReadBatches = Pick<CommittedReadResult & { readonly kind: "batches" }, "chunks" | "byteLength" | "aborted">;
 

@@ -16,9 +16,9 @@ import {
 } from "@varve/record";
 import { runInSteps, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
+import { corruptionFailure, unreadable } from "../local-logs/unreadable.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import { readableEnd } from "./readable-end.ts";
-import { corruptionFailure, unreadable } from "./unreadable.ts";
 
 /** A led partition, and its end as of the start of a lookup. */
 interface SearchScope {

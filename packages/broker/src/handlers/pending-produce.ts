@@ -3,8 +3,8 @@
 import type { ProduceRequest, ProduceResult } from "@varve/api";
 import { appended, type Failure, isBlockingCause, type NodeId, type Offset } from "@varve/model";
 import type { CommitWait, Leadership } from "@varve/partition";
+import type { PendingRequest } from "../calls/request-deadlines.ts";
 import type { BrokerContext } from "../context.ts";
-import type { PendingRequest } from "../request-deadlines.ts";
 
 const timedOut: Failure = {
   code: "REQUEST_TIMED_OUT",

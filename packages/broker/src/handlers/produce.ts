@@ -18,7 +18,7 @@ import {
 import { finishInSteps, release, releaseAll, retain, retainAll, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
-import { confirmReadOnly, readOnlyFailure } from "../mirror/read-only.ts";
+import { confirmReadOnly, readOnlyFailure } from "../local-logs/read-only.ts";
 import type { GatedBatch, WriteGate } from "../transactions/write-gate.ts";
 import { classOfBatch } from "../write-class.ts";
 import { PendingProduce, stuckCommitFailure } from "./pending-produce.ts";

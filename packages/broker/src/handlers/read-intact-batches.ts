@@ -4,7 +4,7 @@ import type { IntactBatchesQuery, IntactCopies } from "@varve/api";
 import type { LogStore, OffsetRange, PartitionLog } from "@varve/log";
 import { ClusterError, type Offset, offsetZero } from "@varve/model";
 import { baseOffsetOf, batchSize } from "@varve/record";
-import { unreadable } from "./unreadable.ts";
+import { unreadable } from "../local-logs/unreadable.ts";
 
 const readBytes = 1_048_576;
 /** Keeps a response below the message limit, even if each copy starts with the largest batch. */

@@ -3,7 +3,7 @@
 import type { VerifiedRange, VerifyLogQuery } from "@varve/api";
 import { ClusterError, type Offset } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
-import { unreadable } from "./unreadable.ts";
+import { unreadable } from "../local-logs/unreadable.ts";
 
 const readBytes = 1_048_576;
 const readsPerCall = 8;

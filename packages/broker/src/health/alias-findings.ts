@@ -4,7 +4,7 @@ import type { HealthFinding } from "@varve/api";
 import { type Acl, aliasedTopicOf, commandAdvice, everyPrincipal } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
-import { findingsPerSourceMax } from "./health-sources.ts";
+import { findingsPerSourceMax } from "../health-sources.ts";
 
 const key = "pulsar.topic.name";
 const namedPrincipalsMax = 5;

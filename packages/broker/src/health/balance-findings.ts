@@ -5,7 +5,7 @@ import { type BrokerImage, effectiveSetting, type MetadataImage } from "@varve/m
 import { colocationPenalty, featureLevels, type NodeId } from "@varve/model";
 import { type Clock, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
-import type { LocalFinding } from "./health-sources.ts";
+import type { LocalFinding } from "../health-sources.ts";
 
 /** A plan without progress for this long is a problem. */
 export const stalledMsMax = 60_000;

@@ -4,9 +4,9 @@ import type { PartitionLog } from "@varve/log";
 import { effectiveMinInSync, type PartitionImage, type TopicImage } from "@varve/metadata";
 import { commandAdvice, isStateTopic } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
+import { stateLossAdvice } from "../coordinators/state-findings.ts";
+import type { LocalFinding } from "../health-sources.ts";
 import type { FailedRepair } from "../repair/repairs.ts";
-import type { LocalFinding } from "./health-sources.ts";
-import { stateLossAdvice } from "./state-findings.ts";
 
 type Context = Pick<BrokerContext, "logs" | "metadata" | "nodeId" | "repairs">;
 

@@ -2,7 +2,7 @@
 
 import { internalTopicNames } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
-import type { LocalFinding } from "./health-sources.ts";
+import type { LocalFinding } from "../health-sources.ts";
 
 /** How many partitions the advice names. */
 const namedLogsMax = 3;

@@ -4,7 +4,7 @@
 import type { DuplicateReport } from "@varve/api";
 import type { NodeId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import type { LocalFinding } from "./health-sources.ts";
+import type { LocalFinding } from "../health-sources.ts";
 
 const reportedMs = 86_400_000;
 const addressLengthMax = 300;

@@ -5,8 +5,8 @@ import { awaitsVerification } from "@varve/metadata";
 import { featureLevels, type NodeId, type PartitionId } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
-import { logSizes } from "../handlers/log-sizes.ts";
-import { gather, sourceMsMax } from "./health-sources.ts";
+import { gather, sourceMsMax } from "../health-sources.ts";
+import { logSizes } from "../local-logs/log-sizes.ts";
 import { PartitionList } from "./partition-list.ts";
 
 interface Copy {

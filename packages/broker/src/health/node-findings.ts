@@ -6,7 +6,7 @@ import { type BrokerImage, effectiveMinInSync, type MetadataImage } from "@varve
 import { countNodes, type DemotionCause, featureLevels, type NodeId, nodeOfBroker } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
-import { gather, type LocalFinding, sourceMsMax } from "./health-sources.ts";
+import { gather, type LocalFinding, sourceMsMax } from "../health-sources.ts";
 
 const probeMsMax = sourceMsMax - 50;
 const diskAdvice = "check the device, its I/O limits, and other programs that use it";

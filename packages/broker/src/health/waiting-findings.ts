@@ -6,7 +6,7 @@ import type { ConnectPeer, NodeDescription } from "@varve/api";
 import type { BrokerImage, ControllerEndpoint } from "@varve/metadata";
 import { type NodeId, nodeOfBroker } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
-import { gather, type LocalFinding } from "./health-sources.ts";
+import { gather, type LocalFinding } from "../health-sources.ts";
 import { canDemote } from "./node-findings.ts";
 
 /** Fenced brokers beyond these are not asked. */

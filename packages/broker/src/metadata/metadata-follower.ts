@@ -4,10 +4,10 @@
 import type { ConnectPeer, ControllerApi } from "@varve/api";
 import { ClusterError, failureOf } from "@varve/model";
 import { Backoff, type Clock, type Entropy, type Logger, shorteningJitter, sleep } from "@varve/runtime";
+import { observed } from "../calls/observed-stream.ts";
 import type { BrokerCluster, MetadataListener } from "../cluster.ts";
-import type { Controllers } from "../controller-link/controllers.ts";
 import type { PeerMonitor } from "../observations/peer-monitor.ts";
-import { observed } from "../observed-stream.ts";
+import type { Controllers } from "./controllers.ts";
 import { MetadataReplay } from "./metadata-replay.ts";
 
 /** The backoff between streams. */

@@ -1,8 +1,16 @@
 // A read barrier on the cluster metadata, which keeps a deposed leader from serving stale state.
 
 import { type Failure, failureOf } from "@varve/model";
-import { attempt } from "../attempt.ts";
-import type { BrokerContext } from "../context.ts";
+import type { Clock } from "@varve/runtime";
+import { attempt } from "../calls/attempt.ts";
+import type { AppliedMetadata } from "./applied-metadata.ts";
+
+/** The members of a broker's context that a read barrier uses. */
+export interface BarrierContext {
+  readonly clock: Clock;
+  readonly link: { committedIndex(signal: AbortSignal): Promise<number> };
+  readonly metadata: Pick<AppliedMetadata, "waitImage">;
+}
 
 /** How long the barrier waits for the controllers. */
 export const leadershipDoubtMsMax = 10_000;
@@ -12,7 +20,7 @@ export const leadershipDoubtMsMax = 10_000;
  * @throws {ClusterError} REQUEST_TIMED_OUT or NOT_CONTROLLER if no controller responds in time; the
  * signal's reason.
  */
-export function readBarrier({ clock, link, metadata }: BrokerContext, signal: AbortSignal): Promise<void> {
+export function readBarrier({ clock, link, metadata }: BarrierContext, signal: AbortSignal): Promise<void> {
   return attempt(clock, leadershipDoubtMsMax, signal, async (within) =>
     metadata.waitImage(await link.committedIndex(within), within),
   );
@@ -22,7 +30,7 @@ export function readBarrier({ clock, link, metadata }: BrokerContext, signal: Ab
  * `readBarrier` for a partition leader.
  * @returns OFFSET_NOT_AVAILABLE if no controller responds in time.
  */
-export async function awaitCurrentMetadata(context: BrokerContext, signal: AbortSignal): Promise<Failure | undefined> {
+export async function awaitCurrentMetadata(context: BarrierContext, signal: AbortSignal): Promise<Failure | undefined> {
   try {
     await readBarrier(context, signal);
     return undefined;

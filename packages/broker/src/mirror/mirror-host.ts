@@ -30,7 +30,7 @@ import { callLeader } from "../coordinators/call-leader.ts";
 import { loadedShard } from "../coordinators/loaded-shard.ts";
 import type { GroupCoordinator } from "../groups/group-coordinator.ts";
 import { endOfEpoch } from "../handlers/end-of-epoch.ts";
-import type { HealthSource } from "../health/health-sources.ts";
+import type { HealthSource } from "../health-sources.ts";
 import { LogCopy } from "../log-copy.ts";
 import { readBarrier } from "../metadata/read-barrier.ts";
 import { TransactionPeers } from "../transactions/transaction-peers.ts";

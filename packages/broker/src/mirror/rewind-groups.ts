@@ -7,7 +7,7 @@ import type { Logger } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { loadedShard } from "../coordinators/loaded-shard.ts";
 import type { GroupCoordinator } from "../groups/group-coordinator.ts";
-import { boundsAtLeaders } from "../jobs/ask-leaders.ts";
+import { boundsAtLeaders } from "../queues/jobs/ask-leaders.ts";
 import type { TransactionPeers } from "../transactions/transaction-peers.ts";
 
 /**

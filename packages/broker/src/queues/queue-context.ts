@@ -5,12 +5,12 @@ import type { Leadership, Partition } from "@varve/partition";
 import type { Clock, Logger } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import type { LeaderCapacity } from "./capacity/leader-capacity.ts";
-import type { QueueMetrics } from "./monitoring/queue-metrics.ts";
-import type { QueueRouter } from "./queue-router.ts";
-import type { RecordCacheBudget } from "./reading/record-cache.ts";
-import type { TaggedReads } from "./reading/tagged-reads.ts";
+import type { QueueMetrics } from "./queue-metrics.ts";
+import type { RecordCacheBudget } from "./records/record-cache.ts";
+import type { TaggedReads } from "./records/tagged-reads.ts";
 import type { RetentionGates } from "./retention/retention-gates.ts";
-import type { StateWrites } from "./state/state-writes.ts";
+import type { QueueRouter } from "./routing/queue-router.ts";
+import type { StateWrites } from "./routing/state-writes.ts";
 
 export interface QueueContext {
   readonly broker: BrokerContext;

@@ -6,7 +6,7 @@ import type { LogStore, OffsetRange } from "@varve/log";
 import type { PartitionImage } from "@varve/metadata";
 import { failureOf, type NodeId, type Offset, type PartitionId, partitionKey } from "@varve/model";
 import type { Clock, Logger, Timer } from "@varve/runtime";
-import { attempt } from "../attempt.ts";
+import { attempt } from "../calls/attempt.ts";
 import { ReplicaSource } from "./replica-source.ts";
 
 /** Bounds of the exponential backoff between attempts on one log. */

@@ -4,7 +4,7 @@ import type { ConnectPeer, PeerConnection } from "@varve/api";
 import { type ClusterError, type NodeId, type PartitionId, partitionKey } from "@varve/model";
 import { FollowerStream, type Followership } from "@varve/partition";
 import { type Allowance, type Clock, forEachInSlices, type Logger, type Timer } from "@varve/runtime";
-import { observed } from "../observed-stream.ts";
+import { observed } from "../calls/observed-stream.ts";
 
 /** Bounds of the reconnect backoff, which doubles after each short-lived stream. */
 export const reopenMsMin = 10;

@@ -15,7 +15,7 @@ import { type MetadataImage, type PartitionImage, unseatedBrokers } from "@varve
 import { ClusterError, type NodeId, type PartitionId } from "@varve/model";
 import { type CopyThrottle, LeaderStream, type Partition, PartitionMap } from "@varve/partition";
 import type { Allowance, Clock, Logger, Metrics } from "@varve/runtime";
-import type { LocalFinding } from "../health/health-sources.ts";
+import type { LocalFinding } from "../health-sources.ts";
 import type { Partitions } from "../partitions.ts";
 import { IsrUpdater } from "./isr-updater.ts";
 import { LeaderLink } from "./leader-link.ts";

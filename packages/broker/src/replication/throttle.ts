@@ -3,7 +3,7 @@
 import type { NodeId } from "@varve/model";
 import { CopyThrottle, type OutpacedCopies, replicationMessageBytesMax } from "@varve/partition";
 import type { Clock, Logger, Metrics } from "@varve/runtime";
-import type { LocalFinding } from "../health/health-sources.ts";
+import type { LocalFinding } from "../health-sources.ts";
 
 export interface ThrottleOptions {
   readonly clock: Clock;

@@ -3,7 +3,7 @@
 
 import { catalogTopicName, featureLevels } from "@varve/model";
 import { forEachInSlices } from "@varve/runtime";
-import type { LocalFinding } from "../health/health-sources.ts";
+import type { LocalFinding } from "../health-sources.ts";
 import type { ScheduleContext } from "./context.ts";
 import type { Scheduler } from "./scheduler.ts";
 

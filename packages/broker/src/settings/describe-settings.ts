@@ -16,7 +16,7 @@ import {
   topicDefaultKeys,
   topicKeyOfDefault,
 } from "@varve/model";
-import { attempt } from "../attempt.ts";
+import { attempt } from "../calls/attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import { readBarrier } from "../metadata/read-barrier.ts";
 

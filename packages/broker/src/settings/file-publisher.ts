@@ -18,7 +18,7 @@ import {
 } from "@varve/model";
 import { type Clock, type Logger, sleep } from "@varve/runtime";
 import type { ControllerLink } from "../controller-link/controller-link.ts";
-import type { LocalFinding } from "../health/health-sources.ts";
+import type { LocalFinding } from "../health-sources.ts";
 
 const retryIntervalMs = 1_000;
 /** Other brokers that a finding names. */

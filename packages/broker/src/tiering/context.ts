@@ -6,8 +6,8 @@ import type { MetadataImage } from "@varve/metadata";
 import type { NodeId, PartitionId, ServerConfig } from "@varve/model";
 import type { Clock, Entropy, Logger, Semaphore, StateMemory } from "@varve/runtime";
 import type { Archive } from "@varve/tiered";
-import type { PeerLinks } from "../coordinators/peer-links.ts";
-import type { HealthSources } from "../health/health-sources.ts";
+import type { PeerLinks } from "../calls/peer-links.ts";
+import type { HealthSources } from "../health-sources.ts";
 import type { Repairs } from "../repair/repairs.ts";
 
 export interface TieringContext {

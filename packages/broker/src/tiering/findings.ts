@@ -1,7 +1,7 @@
 // Reports tiered partitions that cannot upload, read, lead or replicate.
 
 import type { Failure, NodeId } from "@varve/model";
-import type { LocalFinding } from "../health/health-sources.ts";
+import type { LocalFinding } from "../health-sources.ts";
 import type { RetriedTask } from "./retried-task.ts";
 import type { TieredReplica } from "./tiered-replica.ts";
 

@@ -1,13 +1,13 @@
 // Serves the calls of `varve topic restore` from the broker's object store.
 
 import type { RestoreApi } from "@varve/api";
-import { ClusterError, type TopicId } from "@varve/model";
+import { ClusterError, type NodeId, type TopicId } from "@varve/model";
 import { type BucketArchive, Restorer, type RestorerOptions, type RestoreTarget } from "@varve/tiered";
-import type { BrokerContext } from "../context.ts";
+import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 
-export interface RestoreApiOptions
-  extends Pick<BrokerContext, "nodeId" | "metadata">,
-    Pick<RestorerOptions, "clock" | "logger" | "closed"> {
+export interface RestoreApiOptions extends Pick<RestorerOptions, "clock" | "logger" | "closed"> {
+  readonly nodeId: NodeId;
+  readonly metadata: Pick<AppliedMetadata, "image" | "index" | "waitImage">;
   /** Undefined without `remote.storage.url`. */
   readonly archive: BucketArchive | undefined;
 }

@@ -15,7 +15,7 @@ import {
   surveyBucket,
   type Tier,
 } from "@varve/tiered";
-import { attempt } from "../attempt.ts";
+import { attempt } from "../calls/attempt.ts";
 import { logCatchUp } from "./bucket-gate.ts";
 import type { TieringContext } from "./context.ts";
 

@@ -4,7 +4,7 @@
 import { ClusterError, type Offset } from "@varve/model";
 import type { FollowerState, Partition } from "@varve/partition";
 import { restoreProducers } from "@varve/tiered";
-import { attempt } from "../attempt.ts";
+import { attempt } from "../calls/attempt.ts";
 import type { TieringContext } from "./context.ts";
 import { RetriedTask, type RetriedTaskOptions } from "./retried-task.ts";
 import { takeOver } from "./take-over.ts";

@@ -7,7 +7,7 @@ import { type Failure, type PartitionId, parseTopicConfig, type TopicId } from "
 import { type Partition, PartitionMap } from "@varve/partition";
 import { type Metrics, Semaphore, type Timer } from "@varve/runtime";
 import { type Archive, markDeleted, tombstoneTable } from "@varve/tiered";
-import type { LocalFinding } from "../health/health-sources.ts";
+import type { LocalFinding } from "../health-sources.ts";
 import type { TieringContext } from "./context.ts";
 import { purgeFinding, replicaFinding } from "./findings.ts";
 import { missingArchive } from "./missing-archive.ts";

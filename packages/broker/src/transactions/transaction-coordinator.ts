@@ -9,12 +9,12 @@ import {
   validateTransactionalId,
 } from "@varve/model";
 import type { Clock, Logger, Metrics } from "@varve/runtime";
-import { attempt } from "../attempt.ts";
+import { attempt } from "../calls/attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import { loadedShard } from "../coordinators/loaded-shard.ts";
 import { ShardHost } from "../coordinators/shard-host.ts";
-import { longTransactionMs, transactionFindings } from "../health/transaction-findings.ts";
 import type { MarkerSender } from "./marker-sender.ts";
+import { longTransactionMs, transactionFindings } from "./transaction-findings.ts";
 
 export type TransactionCoordinator = ShardHost<TransactionShard>;
 

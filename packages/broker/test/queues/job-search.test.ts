@@ -2,14 +2,14 @@
 
 import { queueHeaders } from "@varve/model";
 import { expect, test, vi } from "vitest";
-import { inspectJobs } from "../../src/jobs/inspect-jobs.ts";
+import { inspectJobs } from "../../src/queues/api/inspect-jobs.ts";
 
 const time = vi.hoisted(() => ({ nowMs: 0 }));
 
 vi.mock("../../src/metadata/read-barrier.ts", () => ({ awaitCurrentMetadata: async () => undefined }));
 
 // Each read takes a second and returns one record, whose id is its offset.
-vi.mock("../../src/queues/reading/committed-records.ts", () => ({
+vi.mock("../../src/queues/records/committed-records.ts", () => ({
   async readCommittedRecords(_partition: unknown, _leadership: unknown, offset: number) {
     time.nowMs += 1_000;
     const rules = [{ key: queueHeaders.jobId, value: new TextEncoder().encode(String(offset)) }];

@@ -5,8 +5,8 @@ import { BatchBuilder } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
 import { jobHeadersMax } from "../../src/queues/limits.ts";
-import { readCommittedRecords } from "../../src/queues/reading/committed-records.ts";
-import { RecordRun } from "../../src/queues/reading/record-run.ts";
+import { readCommittedRecords } from "../../src/queues/records/committed-records.ts";
+import { RecordRun } from "../../src/queues/records/record-run.ts";
 import { withQueues } from "./queue-rig.ts";
 
 const mebibyte = 1_048_576;

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { jobBytesMax, recordCacheBytesMax, recordCacheBytesMin } from "../../src/queues/limits.ts";
-import { RecordCache, RecordCacheBudget } from "../../src/queues/reading/record-cache.ts";
+import { RecordCache, RecordCacheBudget } from "../../src/queues/records/record-cache.ts";
 
 const run = (offset: number, count = 1) => ({ offset, end: offset + count });
 

@@ -5,7 +5,7 @@ import { BatchBuilder, readRecords } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
 import { JobBatches } from "../../src/queues/delivery/job-batches.ts";
-import { readCommittedRecords } from "../../src/queues/reading/committed-records.ts";
+import { readCommittedRecords } from "../../src/queues/records/committed-records.ts";
 import { withQueues } from "./queue-rig.ts";
 
 test.each(["none", "gzip"] as const)("a run ends at a rule, another key or another time (codec %s)", (codec) =>

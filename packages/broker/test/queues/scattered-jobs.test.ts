@@ -3,7 +3,7 @@
 import { featureLevels } from "@varve/model";
 import { RecordReader } from "@varve/record";
 import { afterEach, expect, test, vi } from "vitest";
-import { RecordCacheBudget } from "../../src/queues/reading/record-cache.ts";
+import { RecordCacheBudget } from "../../src/queues/records/record-cache.ts";
 import { orders } from "../broker-rig.ts";
 import { controllerWith, newEpoch, withQueues } from "./queue-rig.ts";
 

@@ -4,7 +4,7 @@ import { attributesOf, BatchBuilder, batchSize, codecOf, readRecords, stampCheck
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
 import { JobBatches } from "../../src/queues/delivery/job-batches.ts";
-import { readCommittedRecords } from "../../src/queues/reading/committed-records.ts";
+import { readCommittedRecords } from "../../src/queues/records/committed-records.ts";
 import { orders, signal } from "../broker-rig.ts";
 import { withQueues } from "./queue-rig.ts";
 

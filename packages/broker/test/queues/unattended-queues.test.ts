@@ -2,7 +2,7 @@
 
 import { deletedQueueOwnerPrefix, temporaryQueueOwner } from "@varve/model";
 import { expect, test } from "vitest";
-import { UnattendedQueues } from "../../src/health/unattended-queues.ts";
+import { UnattendedQueues } from "../../src/queues/monitoring/unattended-queues.ts";
 
 function isReported({ groupId = "mail", owner = "", mirror = "", accepted = 1 }): boolean {
   let nowMs = 0;

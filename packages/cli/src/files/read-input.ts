@@ -4,7 +4,7 @@ import { Buffer } from "node:buffer";
 import { createReadStream } from "node:fs";
 import process from "node:process";
 import { addAbortSignal } from "node:stream";
-import { rejectDirectory } from "../process/failure.ts";
+import { rejectDirectory } from "../failures/failure.ts";
 
 export function inputName(path: string): string {
   return path === "-" ? "standard input" : path;

@@ -4,8 +4,8 @@ import { Buffer } from "node:buffer";
 import { createReadStream } from "node:fs";
 import { addAbortSignal, type Readable } from "node:stream";
 import { UsageError } from "../definition/command.ts";
+import { rejectDirectory } from "../failures/failure.ts";
 import { encodingOf } from "../parsing/encodings.ts";
-import { rejectDirectory } from "../process/failure.ts";
 
 const secretFileBytesMax = 1_048_576;
 

@@ -15,7 +15,7 @@ import {
 import { basename, dirname, join } from "node:path";
 import process from "node:process";
 import { retryWhileHeld } from "@varve/runtime/node";
-import { CommandError } from "../process/failure.ts";
+import { CommandError } from "../failures/failure.ts";
 
 export interface NewFile {
   readonly path: string;

@@ -7,7 +7,7 @@ import { serverConfigTable, type Table } from "@varve/model";
 import { excerpt } from "@varve/record";
 import { isAlias, isMap, isNode, isScalar, isSeq, type Pair, parseDocument, type Scalar } from "yaml";
 import { UsageError } from "../definition/command.ts";
-import { rejectDirectory } from "../process/failure.ts";
+import { rejectDirectory } from "../failures/failure.ts";
 import { encodingOf, foreignFormatOf } from "./encodings.ts";
 
 const fileBytesMax = 1_048_576;

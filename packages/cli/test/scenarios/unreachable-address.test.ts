@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { degrade } from "../../../../test/sim/faults/gray-failures.ts";
 import { inHangCluster } from "../../../../test/sim/scenarios/hung-node-world.ts";
-import { addressFindings } from "../../src/cluster/address-findings.ts";
+import { addressFindings } from "../../src/commands/cluster/address-findings.ts";
 
 const { signal } = new AbortController();
 

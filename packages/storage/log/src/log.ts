@@ -12,7 +12,7 @@ import type {
   TopicConfig,
   TopicId,
 } from "@varve/model";
-import type { JournalTuning } from "./journal/tuning.ts";
+import type { JournalTuning } from "./journal-tuning.ts";
 import type { OffsetRange, RepairSource } from "./log-repair.ts";
 import type { LogTiering } from "./log-tiering.ts";
 import type { ProducerUsage } from "./producer-usage.ts";

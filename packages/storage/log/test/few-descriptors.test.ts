@@ -2,7 +2,7 @@
 
 import { sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { deferredFileBytesMax } from "../src/segments/deferred-writes.ts";
+import { deferredFileBytesMax } from "../src/deferral/deferred-writes.ts";
 import { append, appendDurably, batch, contents, machine, open, partition, topicConfig } from "./harness.ts";
 
 test.each(["clean", "process", "power"] as const)(

@@ -4,7 +4,7 @@ import { featureLevels, partitionKey } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { DiskOnly, MachinePorts } from "@varve/sim";
 import { expect, test, vi } from "vitest";
-import { ballastFile } from "../src/directory/ballast-file.ts";
+import { ballastFile } from "../src/deferral/ballast-file.ts";
 import type { LogStore } from "../src/log.ts";
 import {
   append,

@@ -5,8 +5,8 @@ import { nodeCompression } from "@varve/runtime/node";
 import { createWorld, noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
 import { HighWatermarkCheckpoint } from "../src/directory/high-watermark-checkpoint.ts";
+import { EpochCache } from "../src/layout/epochs.ts";
 import type { PartitionLog } from "../src/log.ts";
-import { EpochCache } from "../src/segments/epochs.ts";
 
 /** @param records one digit per record: its leader epoch. */
 function logOf(records: string): PartitionLog {

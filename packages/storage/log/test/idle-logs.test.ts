@@ -4,9 +4,9 @@ import { featureLevels, partitionKey } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { DiskOnly, MachinePorts } from "@varve/sim";
 import { expect, test, vi } from "vitest";
-import { settledMarkerFile } from "../src/directory/settled-marker.ts";
+import { deferredFileBytesMax } from "../src/deferral/deferred-writes.ts";
+import { settledMarkerFile } from "../src/deferral/settled-marker.ts";
 import type { LogStore, LogStoreOptions } from "../src/log.ts";
-import { deferredFileBytesMax } from "../src/segments/deferred-writes.ts";
 import { fileSystem } from "./file-system.ts";
 import { append, appendDurably, batch, contents, machine, open, partition, topicConfig } from "./harness.ts";
 

@@ -3,11 +3,11 @@
 import { sleep } from "@varve/runtime";
 import { busyClock, type MachinePorts } from "@varve/sim";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { evictionCandidatesMax, unusedFilesMax, WriteFile } from "../src/descriptors/write-files.ts";
 import { CommitBuffer } from "../src/journal/commit-buffer.ts";
 import { JournalPartition } from "../src/journal/journal-partition.ts";
-import { defaultTuning } from "../src/journal/tuning.ts";
+import { defaultTuning } from "../src/journal-tuning.ts";
 import type { LogStore, PartitionLog } from "../src/log.ts";
-import { evictionCandidatesMax, unusedFilesMax, WriteFile } from "../src/segments/write-files.ts";
 import { scrubbedLogBytesMin, scrubFirstMs, scrubStepMs, unusedFileCheckMs } from "../src/store/maintenance.ts";
 import { append, appendDurably, at, batch, contents, machine, open, partition, topicConfig } from "./harness.ts";
 

@@ -3,7 +3,7 @@
 import { sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
 import type { PartitionLog } from "../src/log.ts";
-import { evictedRetryWindowMs } from "../src/segments/producer-eviction.ts";
+import { evictedRetryWindowMs } from "../src/producers/producer-eviction.ts";
 import { durable, machine, open, partition, topicConfig } from "./harness.ts";
 import { batchAt } from "./segments/harness.ts";
 

@@ -3,8 +3,8 @@
 import { partitionKey } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { segmentPath } from "../src/segments/names.ts";
-import { deleteSegment } from "../src/segments/truncate.ts";
+import { segmentPath } from "../src/layout/names.ts";
+import { deleteSegment } from "../src/segments/writing/truncate.ts";
 import { appendDurably, at, batch, machine, open, partition, topicConfig } from "./harness.ts";
 import { contextOf } from "./segments/harness.ts";
 

@@ -11,9 +11,9 @@ import type {
 } from "@varve/api";
 import { ClusterError, changedJobsMax, type Offset } from "@varve/model";
 import { type Clock, turn } from "@varve/runtime";
-import { isFromLaterPromotion } from "../../jobs/reused-offsets.ts";
+import { isFromLaterPromotion } from "../jobs/reused-offsets.ts";
 import { peekJobsMax } from "../limits.ts";
-import type { LoadedQueue } from "../loaded-queue.ts";
+import type { LoadedQueue } from "../loaded/loaded-queue.ts";
 
 /**
  * Bounds the work of one call that lists or purges jobs. A step is one log read or, for a list, one

@@ -31,19 +31,19 @@ import {
   validateGroupId,
 } from "@varve/model";
 import type { ShardHost } from "../../coordinators/shard-host.ts";
-import { jobApi } from "../../jobs/job-api.ts";
-import { awaitStableJobs, recordsAt, recordsBelow } from "../../jobs/unstable-jobs.ts";
 import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
 import { acknowledge, lockFailure } from "../delivery/acknowledge.ts";
 import { type CreditSource, Dispatch } from "../delivery/dispatch.ts";
 import { Subscription, type SubscriptionHost } from "../delivery/subscription.ts";
 import { UnaryAcquires } from "../delivery/unary-acquires.ts";
+import { prepareJobTopic } from "../jobs/job-topic.ts";
+import { awaitStableJobs, recordsAt, recordsBelow } from "../jobs/unstable-jobs.ts";
 import { jobsPerKeyMax } from "../limits.ts";
+import type { QueueRegistry } from "../loaded/queue-registry.ts";
 import { instant, type QueueContext } from "../queue-context.ts";
-import type { QueueRegistry } from "../queue-registry.ts";
-import { confirmLeaderships, unavailable } from "../queue-router.ts";
+import { confirmLeaderships, unavailable } from "../routing/queue-router.ts";
 import { changeJobs, listJobs, purgeJobs } from "./job-admin.ts";
-import { prepareJobTopic } from "./job-topic.ts";
+import { jobApi } from "./job-api.ts";
 import { LocalMembers } from "./local-members.ts";
 import { RevocationWaits } from "./revocation-waits.ts";
 

@@ -4,20 +4,20 @@ import type { QueuePeerApi } from "@varve/api";
 import type { QueueShard } from "@varve/coordinators";
 import { ClusterError, failureOf, requireQueueConfigLevel } from "@varve/model";
 import type { ShardHost } from "../../coordinators/shard-host.ts";
-import { jobPeerApi } from "../../jobs/job-api.ts";
 import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
 import { appendTicks } from "../../schedules/append-ticks.ts";
 import { findTicks } from "../../schedules/find-ticks.ts";
 import { LetterStore } from "../dead-letters/letter-store.ts";
-import { noUnusedPermits } from "../delivery/throttle.ts";
+import type { QueueRegistry } from "../loaded/queue-registry.ts";
+import { noUnusedPermits } from "../loaded/throttle.ts";
 import type { QueueMonitor } from "../monitoring/queue-monitor.ts";
 import { missingDeadLetterTopic } from "../monitoring/queue-problems.ts";
 import { queueStatuses } from "../monitoring/queue-statuses.ts";
-import { outcomeOf } from "../outcomes.ts";
 import type { QueueContext } from "../queue-context.ts";
-import type { QueueRegistry } from "../queue-registry.ts";
-import { unavailable } from "../queue-router.ts";
+import { outcomeOf } from "../routing/outcomes.ts";
+import { unavailable } from "../routing/queue-router.ts";
 import { withInherited } from "../state/inherited-config.ts";
+import { jobPeerApi } from "./job-api.ts";
 import { pushChange } from "./settings-push.ts";
 
 export function queuePeerApi(

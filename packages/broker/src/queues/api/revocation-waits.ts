@@ -2,8 +2,8 @@
 
 import type { RevocationWait } from "@varve/api";
 import { revocationWaitMsMax } from "@varve/model";
+import type { QueueRegistry } from "../loaded/queue-registry.ts";
 import type { QueueContext } from "../queue-context.ts";
-import type { QueueRegistry } from "../queue-registry.ts";
 
 /** The pending requests with which workers wait to hear that one of their running jobs was cancelled or purged. */
 export class RevocationWaits {

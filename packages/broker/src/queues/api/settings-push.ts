@@ -3,7 +3,7 @@
 import { reservationLeaseMs, type StoredQueue } from "@varve/coordinators";
 import { failureOf } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import { attempt } from "../../attempt.ts";
+import { attempt } from "../../calls/attempt.ts";
 import { queueStatuses } from "../monitoring/queue-statuses.ts";
 import type { QueueContext } from "../queue-context.ts";
 

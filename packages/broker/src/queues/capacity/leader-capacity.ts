@@ -5,7 +5,7 @@ import { compileJobFilter, type Failure } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { LimitUse, MemoryUse } from "@varve/runtime";
 import type { BrokerContext } from "../../context.ts";
-import { isCancel } from "../reading/cancel-records.ts";
+import { isCancel } from "../records/cancel-records.ts";
 import { queueHolder } from "./coordinator-capacity.ts";
 import { someRecord } from "./produced-records.ts";
 import type { QueueCapacity } from "./queue-capacity.ts";

@@ -11,11 +11,11 @@ import {
   jobLockMsMax,
   partitionKey,
 } from "@varve/model";
-import { reportFailure } from "../../jobs/job-changes.ts";
 import { acknowledgedOffsetsMax } from "../limits.ts";
-import type { LoadedQueue } from "../loaded-queue.ts";
-import { failed } from "../outcomes.ts";
-import type { QueueRegistry } from "../queue-registry.ts";
+import type { LoadedQueue } from "../loaded/loaded-queue.ts";
+import type { QueueRegistry } from "../loaded/queue-registry.ts";
+import { reportFailure } from "../routing/job-changes.ts";
+import { failed } from "../routing/outcomes.ts";
 
 const done: Outcome<void> = { kind: "ok", value: undefined };
 

@@ -13,7 +13,7 @@ import {
   subsetHeader,
 } from "@varve/record";
 import { joinAndRelease, keep, release, retain, slabBytesMin, slabs } from "@varve/runtime";
-import type { RecordRun } from "../reading/record-run.ts";
+import type { RecordRun } from "../records/record-run.ts";
 
 /**
  * The fraction of a stored batch's uncompressed bytes that a worker must have acquired to get the batch

@@ -5,11 +5,11 @@ import { concurrencyMaxOf, hashText, type Instant, type Selection } from "@varve
 import { appended, failureOf, type Offset, type QueueSettings, queueHeaders } from "@varve/model";
 import { attributesOf, baseOffsetOf, codecOf, lastOffsetOf } from "@varve/record";
 import { type Clock, isLeased, releaseAll, retain, slabBytesMin, type Task, turn } from "@varve/runtime";
-import type { LoadedQueue } from "../loaded-queue.ts";
+import type { LoadedQueue } from "../loaded/loaded-queue.ts";
 import { instant } from "../queue-context.ts";
 import type { Reading } from "../reading/queue-source.ts";
-import type { LockedRange, RecordRun } from "../reading/record-run.ts";
 import type { SlowRead } from "../reading/slow-read.ts";
+import type { LockedRange, RecordRun } from "../records/record-run.ts";
 
 /** What an acquire request may still add to its response. All its partitions deduct from the same budget. */
 export interface AcquireBudget {

@@ -1,8 +1,8 @@
 // Applies a queue's rate limit to the jobs that one acquire request has locked.
 
+import { addUnused, noUnusedPermits } from "../loaded/throttle.ts";
 import { instant, type QueueContext } from "../queue-context.ts";
 import { type PartitionAcquire, rangeOf } from "./partition-acquire.ts";
-import { addUnused, noUnusedPermits } from "./throttle.ts";
 
 /**
  * The queue's rate limit in jobs per interval, or -1 for none. If the partitions disagree because the

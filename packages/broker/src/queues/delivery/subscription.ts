@@ -12,10 +12,10 @@ import type {
 import { isReceived } from "@varve/api";
 import { ClusterError, type PartitionId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import type { LoadedQueue } from "../loaded-queue.ts";
-import { outcomeOf } from "../outcomes.ts";
+import type { Hold, Holds } from "../loaded/holds.ts";
+import type { LoadedQueue } from "../loaded/loaded-queue.ts";
+import { outcomeOf } from "../routing/outcomes.ts";
 import type { CreditSource, Dispatch } from "./dispatch.ts";
-import type { Hold, Holds } from "./holds.ts";
 
 /** The broker's queue operations that a `Subscription` uses. Each operation validates its own request. */
 export interface SubscriptionHost {

@@ -2,8 +2,8 @@
 
 import type { AcquiredJobs, AcquireRequest, Outcome } from "@varve/api";
 import { acquireWaitMsMax } from "../limits.ts";
+import { LatestRequests } from "../loaded/latest-requests.ts";
 import type { CreditSource, Dispatch } from "./dispatch.ts";
-import { LatestRequests } from "./latest-requests.ts";
 
 /**
  * Serves acquire requests that arrive as single calls with a time limit. A call is *current*, or

@@ -7,12 +7,12 @@ import type { QueueShard, StoredQueue } from "@varve/coordinators";
 import { type PartitionId, partitionKey } from "@varve/model";
 import { type Metrics, sleep, TimeSlicer } from "@varve/runtime";
 import type { BoundsCache } from "../../group-lag/bounds-cache.ts";
-import type { LocalFinding } from "../../health/health-sources.ts";
-import { UnattendedQueues } from "../../health/unattended-queues.ts";
+import type { LocalFinding } from "../../health-sources.ts";
 import type { QueueContext } from "../queue-context.ts";
 import { DeliveryRates, type QueueRates } from "./delivery-rates.ts";
 import { overdueProblem } from "./queue-problems.ts";
 import { queueStatuses } from "./queue-statuses.ts";
+import { UnattendedQueues } from "./unattended-queues.ts";
 
 interface TopicReport {
   readonly labels: { readonly group: string; readonly topic: string };

@@ -4,7 +4,7 @@ import type { QueuePartitionStatus, QueueProblem } from "@varve/api";
 import { type Instant, type JobQueue, keyWindowDeliveriesMax } from "@varve/coordinators";
 import { topicByName } from "@varve/metadata";
 import { commandAdvice, parsePausedKeys } from "@varve/model";
-import { longTransactionMs } from "../../health/transaction-findings.ts";
+import { longTransactionMs } from "../../transactions/transaction-findings.ts";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import type { RetentionHold } from "../retention/retention-gates.ts";
 

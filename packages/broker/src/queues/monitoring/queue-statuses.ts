@@ -3,8 +3,8 @@
 import type { QueueDescription } from "@varve/api";
 import type { StoredQueue } from "@varve/coordinators";
 import { failureOf, type NodeId } from "@varve/model";
-import { failed } from "../outcomes.ts";
 import type { QueueContext } from "../queue-context.ts";
+import { failed } from "../routing/outcomes.ts";
 
 type Row = QueueDescription["partitions"][number];
 

@@ -2,10 +2,10 @@
 
 import { queueFills } from "@varve/coordinators";
 import type { Clock } from "@varve/runtime";
-import type { DelayCounter } from "../capacity/delay-counter.ts";
 import type { QueueCapacity } from "../capacity/queue-capacity.ts";
 import { instant } from "../queue-context.ts";
 import { BackgroundReader } from "./background-reader.ts";
+import type { DelayCounter } from "./delay-counter.ts";
 import { type ExpiringQueue, ExpiryReader } from "./expiry-reader.ts";
 
 /** The members of `LoadedQueue` that `BackgroundReads` uses. */

@@ -5,7 +5,7 @@ import { queueLimits, traitsOf } from "@varve/coordinators";
 import { featureLevels, type JobTag } from "@varve/model";
 import type { RecordHeader } from "@varve/record";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
-import { isCancel } from "./cancel-records.ts";
+import { isCancel } from "../records/cancel-records.ts";
 import { scanHeaders } from "./header-scan.ts";
 
 /**

@@ -4,7 +4,7 @@ import { featureLevels, queueHeaders } from "@varve/model";
 import { redriveMarkOf } from "@varve/record";
 import { awaited, type Task } from "@varve/runtime";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
-import type { RecordRun } from "./record-run.ts";
+import type { RecordRun } from "../records/record-run.ts";
 
 /**
  * The most coordinator lookups that one log read makes to decide whether resent dead letters are meant

@@ -4,7 +4,7 @@ import { ruleHeaders } from "@varve/coordinators";
 import { ClusterError, failureOf, type JobPredicate, type JobTag, type Offset, type Steps } from "@varve/model";
 import { batchSize, lastOffsetOf, type RecordHeader, RecordReader } from "@varve/record";
 import { releaseAll, runInSteps } from "@varve/runtime";
-import { unreadable } from "../../handlers/unreadable.ts";
+import { unreadable } from "../../local-logs/unreadable.ts";
 import { jobHeadersMax } from "../limits.ts";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
 

@@ -3,11 +3,11 @@
 
 import { ClusterError, featureLevels, queueHeaders } from "@varve/model";
 import { producerIdOf } from "@varve/record";
-import { isOpen } from "../../jobs/unstable-jobs.ts";
+import { isOpen } from "../jobs/unstable-jobs.ts";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
-import { headerOf, isCancel } from "./cancel-records.ts";
-import { type CommittedRecords, readUnabortedRecords } from "./committed-records.ts";
-import type { RecordRun } from "./record-run.ts";
+import { headerOf, isCancel } from "../records/cancel-records.ts";
+import { type CommittedRecords, readUnabortedRecords } from "../records/committed-records.ts";
+import type { RecordRun } from "../records/record-run.ts";
 
 /** The search pauses at this many cancels, until the queue has read some of them. */
 const cancelsMax = 10_000;

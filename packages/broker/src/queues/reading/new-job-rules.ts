@@ -4,7 +4,7 @@ import { jobIdHasher, type NewJob, recordRulesOf } from "@varve/coordinators";
 import type { PartitionId } from "@varve/model";
 import { redriveMarkOf } from "@varve/record";
 import type { QueuePlace } from "../queue-context.ts";
-import type { RecordRun } from "./record-run.ts";
+import type { RecordRun } from "../records/record-run.ts";
 
 /**
  * Builds the start of the header that tells where a dead letter's job was first added: the topic id and

@@ -13,22 +13,22 @@ import {
 } from "@varve/model";
 import type { LogRecord } from "@varve/record";
 import { awaited, byteLengthOf, runTask, type Task } from "@varve/runtime";
-import type { JobTracker } from "../../jobs/job-tracker.ts";
-import { delayLimitsOf } from "../api/job-topic.ts";
-import type { LossCause } from "../monitoring/queue-metrics.ts";
+import { delayLimitsOf } from "../jobs/job-topic.ts";
+import type { JobTracker } from "../jobs/job-tracker.ts";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
+import type { LossCause } from "../queue-metrics.ts";
+import { isCancel, separateCancels } from "../records/cancel-records.ts";
+import { type RecordSelector, readBytes, readCommittedRecords } from "../records/committed-records.ts";
+import type { RecordCache } from "../records/record-cache.ts";
+import type { RecordRun } from "../records/record-run.ts";
+import { RecordSelection } from "../records/record-selection.ts";
+import { ScatteredReads } from "../records/scattered-reads.ts";
+import { isCommon, type TaggedRecords } from "../records/tagged-reads.ts";
 import type { Reservation } from "../state/reservation.ts";
 import { BacklogScanner } from "./backlog-scanner.ts";
-import { isCancel, separateCancels } from "./cancel-records.ts";
-import { type RecordSelector, readBytes, readCommittedRecords } from "./committed-records.ts";
 import { hasRedriveMark, withoutForeignCopies } from "./foreign-copies.ts";
 import { HeldCancels } from "./held-cancels.ts";
 import { NewJobRules, wholeFlowsCount } from "./new-job-rules.ts";
-import type { RecordCache } from "./record-cache.ts";
-import type { RecordRun } from "./record-run.ts";
-import { RecordSelection } from "./record-selection.ts";
-import { ScatteredReads } from "./scattered-reads.ts";
-import { isCommon, type TaggedRecords } from "./tagged-reads.ts";
 
 /** The size of a read of new jobs while the record cache has space. Fewer reads cost less per job. */
 const bulkReadBytes = 1_048_576;

@@ -6,7 +6,7 @@ import { commandAdvice, type Failure, failureOf } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { sleep } from "@varve/runtime";
 import type { BrokerContext } from "../../context.ts";
-import type { LocalFinding } from "../../health/health-sources.ts";
+import type { LocalFinding } from "../../health-sources.ts";
 
 /** The multiple of a topic's default `retention.bytes` above which a log with unfinished jobs rejects writes. */
 const limitsMax = 2;

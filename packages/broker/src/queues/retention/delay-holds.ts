@@ -6,7 +6,7 @@ import { topicByName } from "@varve/metadata";
 import { catalogTopicName, type TopicId } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { BrokerContext } from "../../context.ts";
-import type { LocalFinding } from "../../health/health-sources.ts";
+import type { LocalFinding } from "../../health-sources.ts";
 
 /**
  * The table, in the cluster's internal key-value store, of topics whose retention is suspended for

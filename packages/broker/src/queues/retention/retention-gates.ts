@@ -11,7 +11,7 @@ import { baseOffsetOf } from "@varve/record";
 import { deletionTimeMs } from "@varve/runtime";
 import type { BrokerContext } from "../../context.ts";
 import { isInternal } from "../../coordinators/internal-topic.ts";
-import type { QueueRouter } from "../queue-router.ts";
+import type { QueueRouter } from "../routing/queue-router.ts";
 import { BacklogGuard, hasDefaultLimit } from "./backlog-guard.ts";
 import { DelayHolds } from "./delay-holds.ts";
 

@@ -4,11 +4,11 @@
 import { type Instant, type JobQueue, unknownOwner } from "@varve/coordinators";
 import { failureOf, featureLevels, type Offset } from "@varve/model";
 import { anySignal } from "@varve/runtime";
-import { attempt } from "../../attempt.ts";
+import { attempt } from "../../calls/attempt.ts";
 import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
 import { queueLoadWaitMsMax } from "../limits.ts";
 import { instant, type QueueContext, type QueuePlace } from "../queue-context.ts";
-import { isLeaderMoving } from "../queue-router.ts";
+import { isLeaderMoving } from "../routing/queue-router.ts";
 import type { Reservation } from "./reservation.ts";
 import type { StateWriter } from "./state-writer.ts";
 

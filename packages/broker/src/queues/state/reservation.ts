@@ -5,7 +5,7 @@ import { isReservable, type JobQueue, type NewJob, reservationLeaseMs, unknownOw
 import { invariant, type QueueSettings } from "@varve/model";
 import type { Leadership } from "@varve/partition";
 import type { QueuePlace } from "../queue-context.ts";
-import type { LockedRange } from "../reading/record-run.ts";
+import type { LockedRange } from "../records/record-run.ts";
 
 /**
  * How many unread offsets a leader marks in advance as possibly delivered, so that it can deliver their

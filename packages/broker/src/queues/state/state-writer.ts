@@ -2,12 +2,12 @@
 
 import type { WrittenQueueState } from "@varve/api";
 import type { JobQueue, UnreadCost } from "@varve/coordinators";
-import { takeJobChanges } from "../../jobs/job-changes.ts";
-import type { JobTracker } from "../../jobs/job-tracker.ts";
+import type { JobTracker } from "../jobs/job-tracker.ts";
 import { instant, type QueueContext, type QueuePlace } from "../queue-context.ts";
+import { takeJobChanges } from "../routing/job-changes.ts";
+import { takeWrite } from "../routing/state-writes.ts";
 import { GroupCommit } from "./group-commit.ts";
 import type { Reservation } from "./reservation.ts";
-import { takeWrite } from "./state-writes.ts";
 
 /** The members of `LoadedQueue` that `StateWriter` uses. */
 interface WrittenQueue {

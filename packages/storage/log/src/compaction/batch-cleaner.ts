@@ -17,7 +17,7 @@ import {
   RecordReader,
   recordCountOf,
 } from "@varve/record";
-import type { CleanerCheckpoint } from "./cleaner-state.ts";
+import type { CleanerCheckpoint } from "../segments/state/cleaner-state.ts";
 
 /** The records that a later one with the same key replaces. */
 export interface SupersededRecords {

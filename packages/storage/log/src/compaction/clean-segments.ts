@@ -4,8 +4,8 @@
 import { baseOffsetOf, lastOffsetOf, producerIdOf, recordCountOf } from "@varve/record";
 import { type DiskFile, runInSteps } from "@varve/runtime";
 import { createOrEmpty } from "../io/files.ts";
-import type { ActiveSegment, ClosedSegment } from "../segments/segment.ts";
-import type { LogState } from "../segments/state.ts";
+import type { ActiveSegment, ClosedSegment } from "../segments/state/segment.ts";
+import type { LogState } from "../segments/state/state.ts";
 import type { BatchCleaner, SupersededRecords } from "./batch-cleaner.ts";
 import type { PassReader } from "./pass-reader.ts";
 import { isWorthMerging } from "./plan.ts";

@@ -4,7 +4,7 @@ import { queueHeaders, type Steps, type TopicId } from "@varve/model";
 import { attributesOf, isControl, RecordReader, redriveMarkOf } from "@varve/record";
 import { runInSteps } from "@varve/runtime";
 import { isTransient } from "../io/disk-errors.ts";
-import type { LogState } from "../segments/state.ts";
+import type { LogState } from "../segments/state/state.ts";
 import type { CleaningRules } from "./batch-cleaner.ts";
 import type { KeyMap } from "./key-map.ts";
 import { KeySpill } from "./key-spill.ts";

@@ -4,8 +4,8 @@
 import type { RecordReader } from "@varve/record";
 import { TimeSlicer } from "@varve/runtime";
 import { temporarySuffix } from "../io/files.ts";
-import { cleanerKeysName, cleanerSupersededName } from "../segments/names.ts";
-import type { LogState } from "../segments/state.ts";
+import { cleanerKeysName, cleanerSupersededName } from "../layout/names.ts";
+import type { LogState } from "../segments/state/state.ts";
 import type { SupersededRecords } from "./batch-cleaner.ts";
 import { type BucketCursor, BucketFile } from "./bucket-file.ts";
 import { hashKey, type KeyMap } from "./key-map.ts";

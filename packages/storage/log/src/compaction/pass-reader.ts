@@ -3,12 +3,12 @@
 import { CorruptionError, type Offset } from "@varve/model";
 import { attributesOf, baseOffsetOf, batchSize, isTransactional, lastOffsetOf } from "@varve/record";
 import { TimeSlicer } from "@varve/runtime";
-import { epochProblem } from "../segments/epoch-audit.ts";
-import { readStored } from "../segments/read.ts";
-import { type BatchVisitor, scanBatches } from "../segments/scan.ts";
-import type { LogState, SegmentView } from "../segments/state.ts";
-import { findAborted } from "../transactions/abort-index.ts";
-import { AbortedBatches } from "../transactions/aborted-batches.ts";
+import { AbortedBatches } from "../segments/committed/aborted-batches.ts";
+import { readStored } from "../segments/reading/read.ts";
+import { epochProblem } from "../segments/scanning/epoch-audit.ts";
+import { type BatchVisitor, scanBatches } from "../segments/scanning/scan.ts";
+import { findAborted } from "../segments/snapshots/abort-index.ts";
+import type { LogState, SegmentView } from "../segments/state/state.ts";
 
 /** The log was closed, reset or repaired, or lost the segments that the pass was working on. */
 export class PassAborted extends Error {}

@@ -2,11 +2,11 @@
 
 import type { Offset, TopicConfig } from "@varve/model";
 import { maxTimestampOf } from "@varve/record";
-import { readLog } from "../segments/read.ts";
-import type { ClosedSegment } from "../segments/segment.ts";
-import { relativeOffsetMax } from "../segments/sparse-index.ts";
-import type { LogState } from "../segments/state.ts";
-import { maxTimestampOfClosed } from "../segments/time-bounds.ts";
+import { relativeOffsetMax } from "../layout/sparse-index.ts";
+import { readLog } from "../segments/reading/read.ts";
+import { maxTimestampOfClosed } from "../segments/reading/time-bounds.ts";
+import type { ClosedSegment } from "../segments/state/segment.ts";
+import type { LogState } from "../segments/state/state.ts";
 
 /** Rewriting a smaller segment costs less than keeping its files. */
 const keptSegmentBytesMin = 1_048_576;

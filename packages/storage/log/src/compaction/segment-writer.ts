@@ -5,10 +5,10 @@ import { CorruptionError, type Offset } from "@varve/model";
 import { baseOffsetOf, buildGapBatch, type Gap, lastOffsetOf, leaderEpochOf, maxTimestampOf } from "@varve/record";
 import { DiskError, type DiskFile } from "@varve/runtime";
 import { syncTemporary, unsyncedTemporaryBytesMax } from "../io/files.ts";
-import { type ScanPosition, scanBatches } from "../segments/scan.ts";
-import { ActiveSegment, bytesSinceIndexEntryMax } from "../segments/segment.ts";
-import { relativeOffsetMax } from "../segments/sparse-index.ts";
-import type { LogState } from "../segments/state.ts";
+import { relativeOffsetMax } from "../layout/sparse-index.ts";
+import { type ScanPosition, scanBatches } from "../segments/scanning/scan.ts";
+import { ActiveSegment, bytesSinceIndexEntryMax } from "../segments/state/segment.ts";
+import type { LogState } from "../segments/state/state.ts";
 
 const flushBytes = 262_144;
 

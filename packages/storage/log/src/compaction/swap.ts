@@ -2,11 +2,11 @@
 // log stays usable whichever step the disk rejects. After a crash, recover.ts finishes the job.
 
 import { replaceFile, temporarySuffix, unlinkIfExists } from "../io/files.ts";
-import type { ActiveSegment, ClosedSegment } from "../segments/segment.ts";
-import { dropSnapshots } from "../segments/side-files.ts";
-import type { LogState } from "../segments/state.ts";
-import { deleteSegment } from "../segments/truncate.ts";
-import { dropCachedAborts } from "../transactions/abort-index.ts";
+import { dropCachedAborts } from "../segments/snapshots/abort-index.ts";
+import type { ActiveSegment, ClosedSegment } from "../segments/state/segment.ts";
+import type { LogState } from "../segments/state/state.ts";
+import { dropSnapshots } from "../segments/syncing/side-files.ts";
+import { deleteSegment } from "../segments/writing/truncate.ts";
 
 /**
  * The caller keeps truncation and retention out.

@@ -2,13 +2,13 @@
 
 import { type PartitionId, partitionKey, type TopicId } from "@varve/model";
 import { type Clock, type Disk, DiskError } from "@varve/runtime";
+import { ballastFile } from "../deferral/ballast-file.ts";
+import { settledMarkerFile } from "../deferral/settled-marker.ts";
 import { unlinkIfExists } from "../io/files.ts";
 import { mapConcurrently } from "../io/map-concurrently.ts";
 import { isCorruption, readWithRetries } from "../io/read-retries.ts";
-import { ballastFile } from "./ballast-file.ts";
 import { partitionDirectoryPattern } from "./identity.ts";
 import { partitionMetadataFile, readPartitionMetadata } from "./partition-metadata.ts";
-import { settledMarkerFile } from "./settled-marker.ts";
 
 /** A complete partition directory. */
 export interface FoundPartition {

@@ -1,7 +1,7 @@
 // Slows commits while many logs must be synced before a journal file can be reused. At full speed they would use up
 // the ring, and then wait for all of those syncs at once. Rules: docs/formats/journal.md, "Reusing files".
 
-import type { JournalTuning } from "./tuning.ts";
+import type { JournalTuning } from "../journal-tuning.ts";
 
 export class CommitPacer {
   readonly #tuning: JournalTuning;

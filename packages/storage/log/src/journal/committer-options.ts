@@ -2,11 +2,11 @@
 
 import type { Compression, Generation, Offset } from "@varve/model";
 import type { Clock } from "@varve/runtime";
+import type { JournalTuning } from "../journal-tuning.ts";
 import type { CommitPacer } from "./commit-pacer.ts";
 import type { JournalMetrics } from "./journal-metrics.ts";
 import type { Ring } from "./ring.ts";
 import type { StallDetector } from "./stall-detector.ts";
-import type { JournalTuning } from "./tuning.ts";
 
 export interface CommitterOptions {
   readonly clock: Clock;

@@ -3,11 +3,11 @@
 
 import type { Clock, DiskError, Timer } from "@varve/runtime";
 import { isTransient } from "../io/disk-errors.ts";
+import type { JournalTuning } from "../journal-tuning.ts";
 import { CapacityWaiters } from "./capacity-waiters.ts";
 import type { JournalMetrics } from "./journal-metrics.ts";
 import type { JournalPartition } from "./journal-partition.ts";
 import type { StallDetector } from "./stall-detector.ts";
-import type { JournalTuning } from "./tuning.ts";
 
 /** Backoff after a transient disk error. */
 const retryMs = 500;

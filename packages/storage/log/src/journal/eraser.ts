@@ -4,9 +4,9 @@
 import { type Clock, type Logger, sleep, syncWriteBytesMax, type Timer } from "@varve/runtime";
 import { isTransient } from "../io/disk-errors.ts";
 import { unlessUnreadable } from "../io/partial-read.ts";
+import type { JournalTuning } from "../journal-tuning.ts";
 import { alignCommit } from "./frame.ts";
 import type { Ring, RingFile } from "./ring.ts";
-import type { JournalTuning } from "./tuning.ts";
 
 export interface EraserOptions {
   readonly clock: Clock;

@@ -3,12 +3,12 @@
 
 import { type Clock, type DiskError, sleep, type Timer } from "@varve/runtime";
 import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
-import type { SyncScope } from "../segments/position.ts";
+import type { JournalTuning } from "../journal-tuning.ts";
+import type { SyncScope } from "../layout/position.ts";
 import { Backlog } from "./backlog.ts";
 import type { CommitPacer } from "./commit-pacer.ts";
 import type { JournalPartition } from "./journal-partition.ts";
 import type { Ring, RingFile } from "./ring.ts";
-import type { JournalTuning } from "./tuning.ts";
 
 export interface FlusherOptions {
   readonly clock: Clock;

@@ -2,7 +2,7 @@
 // Rules: docs/formats/journal.md, "Recovery".
 
 import { InvariantError, type Offset, offsetZero } from "@varve/model";
-import type { Trusted } from "../segments/position.ts";
+import type { Trusted } from "../layout/position.ts";
 import type { Frame, RecoveryPoint } from "./frame.ts";
 import { isNewer } from "./journal-partition.ts";
 

@@ -35,7 +35,7 @@ import {
   writeInt64,
 } from "@varve/model";
 import { batchSize, checksummedAt, crc32c, crcOf, joinedCrc32c } from "@varve/record";
-import type { LogPosition } from "../segments/position.ts";
+import type { LogPosition } from "../layout/position.ts";
 
 export const frameHeaderBytes = 56;
 /** The segment base offset that precedes an append frame's batches. */

@@ -2,7 +2,7 @@
 // committer and the flusher drive it. docs/formats/journal.md defines frames and LSNs.
 
 import { InvariantError, invariant, type Offset, type PartitionId } from "@varve/model";
-import type { LogPosition, SyncScope } from "../segments/position.ts";
+import type { LogPosition, SyncScope } from "../layout/position.ts";
 import { CommitLoad } from "./commit-load.ts";
 import { partitionBytes, type RecoveryPoint } from "./frame.ts";
 

@@ -3,6 +3,7 @@
 
 import type { Compression, Failure, Generation, Offset, PartitionId } from "@varve/model";
 import type { Clock, Disk, DiskError, Logger, Metrics, Timer } from "@varve/runtime";
+import type { JournalTuning } from "../journal-tuning.ts";
 import type { CommitTotals } from "../log.ts";
 import { CommitPacer } from "./commit-pacer.ts";
 import { Committer } from "./committer.ts";
@@ -16,7 +17,6 @@ import { journalMetrics } from "./journal-metrics.ts";
 import { isNewer, type JournalPartition } from "./journal-partition.ts";
 import { Ring } from "./ring.ts";
 import { StallDetector } from "./stall-detector.ts";
-import type { JournalTuning } from "./tuning.ts";
 
 export interface JournalPorts {
   readonly clock: Clock;

@@ -2,7 +2,7 @@
 
 import type { TopicConfig } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
-import { defaultTuning } from "../journal/tuning.ts";
+import { defaultTuning } from "../journal-tuning.ts";
 
 export class FlushSchedule {
   readonly #clock: Clock;

@@ -2,8 +2,8 @@
 // times the memory.
 
 import type { JournaledSegments } from "../journal/journal-partition.ts";
-import type { LogPosition } from "../segments/position.ts";
-import type { SegmentedLog } from "../segments/segmented-log.ts";
+import type { LogPosition } from "../layout/position.ts";
+import type { SegmentedLog } from "../segmented-log/segmented-log.ts";
 
 export class JournalView implements JournaledSegments {
   readonly sync: JournaledSegments["sync"];

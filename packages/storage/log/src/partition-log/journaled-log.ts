@@ -27,7 +27,7 @@ import type {
 } from "../log.ts";
 import type { OffsetRange, RepairSource } from "../log-repair.ts";
 import type { LogTiering } from "../log-tiering.ts";
-import type { ScrubStep, SegmentedLog } from "../segments/segmented-log.ts";
+import type { ScrubStep, SegmentedLog } from "../segmented-log/segmented-log.ts";
 import { JournalView } from "./journal-view.ts";
 import { JournaledTiering } from "./journaled-tiering.ts";
 import { LogAppender } from "./log-appender.ts";

@@ -3,8 +3,8 @@
 import type { Offset } from "@varve/model";
 import { type Clock, deletionTimeMs } from "@varve/runtime";
 import type { Pins } from "../io/pins.ts";
+import type { EpochStart } from "../layout/epochs.ts";
 import type { ExportedSegment, LogTiering } from "../log-tiering.ts";
-import type { EpochStart } from "../segments/epochs.ts";
 import type { LogRetentionOptions } from "./log-retention.ts";
 
 export interface JournaledTieringOptions extends Omit<LogRetentionOptions, "highWatermark"> {

@@ -5,10 +5,10 @@ import { ClusterError, type Failure, InvariantError, type Offset, partitionKey, 
 import { checkKeys, lastOffsetDeltaOf, stampBatch, stampLogAppendTime } from "@varve/record";
 import { DiskError } from "@varve/runtime";
 import { isCompacted } from "../compaction/plan.ts";
+import { deferredFileBytesMax } from "../deferral/deferred-writes.ts";
 import type { JournalPartition } from "../journal/journal-partition.ts";
 import type { AppendResult, WriteClass } from "../log.ts";
-import { deferredFileBytesMax } from "../segments/deferred-writes.ts";
-import type { SegmentedLog } from "../segments/segmented-log.ts";
+import type { SegmentedLog } from "../segmented-log/segmented-log.ts";
 import { FlushSchedule } from "./flush-schedule.ts";
 import { checkStamped, trimLeadingGap } from "./follower-batches.ts";
 import { ignoreClusterError, type LogChanges } from "./log-changes.ts";

@@ -5,7 +5,7 @@ import type { Clock, DiskError } from "@varve/runtime";
 import type { RecoveryPoint } from "../journal/frame.ts";
 import type { Journal } from "../journal/journal.ts";
 import type { WriteClass } from "../log.ts";
-import type { SegmentedLog } from "../segments/segmented-log.ts";
+import type { SegmentedLog } from "../segmented-log/segmented-log.ts";
 
 export interface OpenedLog {
   readonly id: PartitionId;

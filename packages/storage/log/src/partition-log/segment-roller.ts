@@ -2,7 +2,7 @@
 
 import type { Journal } from "../journal/journal.ts";
 import type { JournalPartition } from "../journal/journal-partition.ts";
-import type { SegmentedLog } from "../segments/segmented-log.ts";
+import type { SegmentedLog } from "../segmented-log/segmented-log.ts";
 import type { LogChanges } from "./log-changes.ts";
 
 /** Rolled segments that may stay open awaiting their sync. A further roll syncs them first. */

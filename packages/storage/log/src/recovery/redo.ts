@@ -4,7 +4,7 @@
 import { batchSize, lastOffsetOf } from "@varve/record";
 import type { RedoFilter } from "../journal/fold.ts";
 import type { Frame } from "../journal/frame.ts";
-import type { SegmentedLog } from "../segments/segmented-log.ts";
+import type { SegmentedLog } from "../segmented-log/segmented-log.ts";
 
 const bufferBytes = 262_144;
 

@@ -15,9 +15,9 @@ import {
 import { DiskError } from "@varve/runtime";
 import { unlessUnreadable } from "../io/partial-read.ts";
 import type { IntactBatches, OffsetRange, RepairSource } from "../log-repair.ts";
-import { inspectBatch } from "../segments/scan.ts";
-import { readBatchAt } from "../segments/skip-corrupt.ts";
-import type { LogState, SegmentView } from "../segments/state.ts";
+import { inspectBatch } from "../segments/scanning/scan.ts";
+import { readBatchAt } from "../segments/scanning/skip-corrupt.ts";
+import type { LogState, SegmentView } from "../segments/state/state.ts";
 
 export interface WantedRange extends OffsetRange {
   /** Where the corrupt batch at `from` is stored, if that is known. */

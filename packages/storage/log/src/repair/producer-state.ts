@@ -3,15 +3,15 @@
 
 import { baseOffsetOf, lastOffsetOf } from "@varve/record";
 import { syncIfExists } from "../io/files.ts";
-import { segmentPath } from "../segments/names.ts";
-import { decodeProducerSnapshot, type ProducerSnapshot } from "../segments/producer-snapshot.ts";
-import { ProducerTable } from "../segments/producers.ts";
-import { loadSnapshot, newestSnapshot, readSnapshot } from "../segments/restore-producers.ts";
-import { dropSnapshots, encodeSnapshot, saveRebuiltSnapshot } from "../segments/side-files.ts";
-import { scanSkippingCorrupt } from "../segments/skip-corrupt.ts";
-import type { LogState, SegmentView } from "../segments/state.ts";
-import { quiesce } from "../segments/truncate.ts";
-import { dropCachedAborts } from "../transactions/abort-index.ts";
+import { segmentPath } from "../layout/names.ts";
+import { decodeProducerSnapshot, type ProducerSnapshot } from "../producers/producer-snapshot.ts";
+import { ProducerTable } from "../producers/producers.ts";
+import { scanSkippingCorrupt } from "../segments/scanning/skip-corrupt.ts";
+import { dropCachedAborts } from "../segments/snapshots/abort-index.ts";
+import { loadSnapshot, newestSnapshot, readSnapshot } from "../segments/snapshots/restore-producers.ts";
+import type { LogState, SegmentView } from "../segments/state/state.ts";
+import { dropSnapshots, encodeSnapshot, saveRebuiltSnapshot } from "../segments/syncing/side-files.ts";
+import { quiesce } from "../segments/writing/truncate.ts";
 
 /**
  * Whether the snapshot at the segment's end differs from what its batches give.

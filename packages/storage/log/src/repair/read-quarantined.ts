@@ -5,11 +5,11 @@ import { baseOffsetOf, batchHeaderBytes, batchSize, lastOffsetOf } from "@varve/
 import { DiskError } from "@varve/runtime";
 import { quarantineDirectory } from "../directory/quarantine.ts";
 import { readSideFile } from "../io/files.ts";
+import { parseSegmentName, segmentPath } from "../layout/names.ts";
+import { floorEntry, offsetFormat } from "../layout/sparse-index.ts";
 import type { OffsetRange } from "../log-repair.ts";
-import { indexCacheBytesMax, type SegmentContext } from "../segments/context.ts";
-import { parseSegmentName, segmentPath } from "../segments/names.ts";
-import { scanBatches, scanBytes } from "../segments/scan.ts";
-import { floorEntry, offsetFormat } from "../segments/sparse-index.ts";
+import { scanBatches, scanBytes } from "../segments/scanning/scan.ts";
+import { indexCacheBytesMax, type SegmentContext } from "../segments/state/context.ts";
 
 /** See `LogStore.readQuarantined`. @param key the partition's directory name. */
 export async function readQuarantined(

@@ -6,12 +6,12 @@ import { baseOffsetOf, batchSize, lastOffsetOf, leaderEpochOf } from "@varve/rec
 import { DiskError, type DiskFile } from "@varve/runtime";
 import { SegmentWriter } from "../compaction/segment-writer.ts";
 import { unlessUnreadable } from "../io/partial-read.ts";
-import { epochProblem } from "../segments/epoch-audit.ts";
-import { findNextValid } from "../segments/resync.ts";
-import { type BatchVisitor, batchProblem, scanBatches, scanBytes } from "../segments/scan.ts";
-import type { ActiveSegment } from "../segments/segment.ts";
-import { readBatchAt, type ValidBatch } from "../segments/skip-corrupt.ts";
-import type { LogState, SegmentView } from "../segments/state.ts";
+import { epochProblem } from "../segments/scanning/epoch-audit.ts";
+import { findNextValid } from "../segments/scanning/resync.ts";
+import { type BatchVisitor, batchProblem, scanBatches, scanBytes } from "../segments/scanning/scan.ts";
+import { readBatchAt, type ValidBatch } from "../segments/scanning/skip-corrupt.ts";
+import type { ActiveSegment } from "../segments/state/segment.ts";
+import type { LogState, SegmentView } from "../segments/state/state.ts";
 import type { WantedRange } from "./fetch-range.ts";
 
 /** Index positions are int32, so a longer run of missing segments is restored as several. */

@@ -9,9 +9,9 @@ import { holdsRecords, markDirectoryIncomplete, removePartitionDirectory } from 
 import { partitionMetadataFile, writePartitionMetadata } from "../directory/partition-metadata.ts";
 import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
 import type { Journal } from "../journal/journal.ts";
-import type { SegmentContext } from "../segments/context.ts";
-import { createSegmentedLog } from "../segments/disk-segmented-log.ts";
-import type { SegmentedLog } from "../segments/segmented-log.ts";
+import { createSegmentedLog } from "../segmented-log/disk-segmented-log.ts";
+import type { SegmentedLog } from "../segmented-log/segmented-log.ts";
+import type { SegmentContext } from "../segments/state/context.ts";
 
 /** New logs that are synced concurrently. Each takes a descriptor, and threads that commits need. */
 const creationSyncsAtOnceMax = 16;

@@ -3,13 +3,13 @@
 
 import { ClusterError, type PartitionId } from "@varve/model";
 import { type Clock, deletionTimeMs, type Logger, stepBudgetMs, type Timer, turn } from "@varve/runtime";
-import type { LogCleaner } from "../compaction/log-cleaner.ts";
+import type { WriteFiles } from "../descriptors/write-files.ts";
 import { isTransient } from "../io/disk-errors.ts";
 import { isUnreadable } from "../io/read-retries.ts";
 import type { CompactionGate, ExpiryGate } from "../log.ts";
 import type { JournaledLog } from "../partition-log/journaled-log.ts";
-import { unreadableMsMax } from "../segments/unreadable-end.ts";
-import type { WriteFiles } from "../segments/write-files.ts";
+import { unreadableMsMax } from "../segments/state/unreadable-end.ts";
+import type { LogCleaner } from "./log-cleaner.ts";
 
 /** After this long on one log, move on to the next, in case its I/O hangs. */
 export const stepMsMax = 5_000;

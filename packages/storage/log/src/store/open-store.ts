@@ -3,7 +3,8 @@
 
 import { type Compression, CorruptionError } from "@varve/model";
 import type { Disk, DiskLock } from "@varve/runtime";
-import { removeBallast } from "../directory/ballast-file.ts";
+import { removeBallast } from "../deferral/ballast-file.ts";
+import { takeSettledMarker } from "../deferral/settled-marker.ts";
 import {
   type RecoveryCheckpoint,
   readLogStarts,
@@ -14,11 +15,10 @@ import { type CleanMarker, readCleanMarker, removeCleanMarker } from "../directo
 import { readGenerations, writeGenerations } from "../directory/generation-history.ts";
 import { generateIdentity, lockDirectory, readIdentity, writeIdentity } from "../directory/identity.ts";
 import { listPartitionDirectories } from "../directory/partition-directory.ts";
-import { takeSettledMarker } from "../directory/settled-marker.ts";
 import type { LogStore, LogStoreOptions } from "../log.ts";
 import { quarantineDataDirectory } from "../recovery/lost-logs.ts";
 import { openClean, type Recovery, type RecoveryOptions, recover } from "../recovery/recovery.ts";
-import { createSegmentContext, releaseHandles } from "../segments/context.ts";
+import { createSegmentContext, releaseHandles } from "../segments/state/context.ts";
 import type { LogPorts } from "./opened-directory.ts";
 import { JournaledLogStore } from "./store.ts";
 

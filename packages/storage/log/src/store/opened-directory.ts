@@ -5,7 +5,7 @@ import type { Clock, Disk, DiskLock, Entropy, Logger, Metrics } from "@varve/run
 import type { LogStartPoint } from "../directory/checkpoint.ts";
 import type { LogStoreIdentity, LogStoreOptions } from "../log.ts";
 import type { Recovery } from "../recovery/recovery.ts";
-import type { SegmentContext } from "../segments/context.ts";
+import type { SegmentContext } from "../segments/state/context.ts";
 
 export interface LogPorts {
   readonly clock: Clock;

@@ -2,6 +2,7 @@
 
 import type { Failure } from "@varve/model";
 import type { DiskError } from "@varve/runtime";
+import type { Ballast } from "../deferral/ballast.ts";
 import { writeCleanMarker } from "../directory/clean-marker.ts";
 import { settleUnlessFatal } from "../io/disk-errors.ts";
 import { logsAtOnce } from "../io/map-concurrently.ts";
@@ -9,8 +10,7 @@ import type { Journal } from "../journal/journal.ts";
 import type { LogStore } from "../log.ts";
 import type { JournaledLog } from "../partition-log/journaled-log.ts";
 import { clearLostLogs } from "../recovery/lost-logs.ts";
-import { releaseHandles } from "../segments/context.ts";
-import type { Ballast } from "./ballast.ts";
+import { releaseHandles } from "../segments/state/context.ts";
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
 import type { LogCreator } from "./log-creator.ts";
 import type { Maintenance } from "./maintenance.ts";

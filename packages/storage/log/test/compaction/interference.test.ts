@@ -5,7 +5,7 @@ import { sleep } from "@varve/runtime";
 import type { MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
 import { temporarySuffix } from "../../src/io/files.ts";
-import { segmentPath } from "../../src/segments/names.ts";
+import { segmentPath } from "../../src/layout/names.ts";
 import { at, durable, machine, partition } from "../harness.ts";
 import { compact, compacted, fill, offsetsOf, openLog } from "./rig.ts";
 

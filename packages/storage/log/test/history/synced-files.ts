@@ -2,8 +2,8 @@
 // wrong one.
 
 import type { DiskOnly } from "@varve/sim";
+import { segmentPath } from "../../src/layout/names.ts";
 import type { JournaledLog } from "../../src/partition-log/journaled-log.ts";
-import { segmentPath } from "../../src/segments/names.ts";
 import { Violation } from "./model.ts";
 
 type Disk = DiskOnly["disk"];

@@ -3,7 +3,7 @@
 import { sleep } from "@varve/runtime";
 import type { DiskOnly, MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
-import { defaultTuning } from "../../src/journal/tuning.ts";
+import { defaultTuning } from "../../src/journal-tuning.ts";
 import type { LogStoreOptions, PartitionLog } from "../../src/log.ts";
 import {
   append,

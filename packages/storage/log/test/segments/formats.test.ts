@@ -4,12 +4,12 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { toOffset } from "@varve/model";
 import { expect, test } from "vitest";
-import { createSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
-import { decodeEpochs, encodeEpochs } from "../../src/segments/epochs.ts";
-import { parseSegmentName, segmentPath } from "../../src/segments/names.ts";
-import { encodeProducerSnapshot } from "../../src/segments/producer-snapshot.ts";
-import { ProducerTable } from "../../src/segments/producers.ts";
-import { GrowingIndex, offsetFormat, timeFormat } from "../../src/segments/sparse-index.ts";
+import { decodeEpochs, encodeEpochs } from "../../src/layout/epochs.ts";
+import { parseSegmentName, segmentPath } from "../../src/layout/names.ts";
+import { GrowingIndex, offsetFormat, timeFormat } from "../../src/layout/sparse-index.ts";
+import { encodeProducerSnapshot } from "../../src/producers/producer-snapshot.ts";
+import { ProducerTable } from "../../src/producers/producers.ts";
+import { createSegmentedLog } from "../../src/segmented-log/disk-segmented-log.ts";
 import { batchAt, compression, contextOf, logDirectory, machine, topicConfig } from "./harness.ts";
 
 const page = readFileSync(fileURLToPath(new URL("../../../../../docs/formats/segment.md", import.meta.url)), "utf8");

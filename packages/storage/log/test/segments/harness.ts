@@ -6,9 +6,9 @@ import type { Disk, DiskFile } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
 import { batchedTurn, type DiskOnly, diskOnly, type MachinePorts } from "@varve/sim";
 import type { ReadResult } from "../../src/log.ts";
-import { createSegmentContext, type SegmentContext } from "../../src/segments/context.ts";
-import { createSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
-import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
+import { createSegmentedLog } from "../../src/segmented-log/disk-segmented-log.ts";
+import type { SegmentedLog } from "../../src/segmented-log/segmented-log.ts";
+import { createSegmentContext, type SegmentContext } from "../../src/segments/state/context.ts";
 import { fileSystem } from "../file-system.ts";
 
 export const logDirectory = "p";

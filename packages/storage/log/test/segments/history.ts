@@ -5,10 +5,10 @@ import { type Offset, toOffset } from "@varve/model";
 import { baseOffsetOf } from "@varve/record";
 import { type DiskOnly, type MachinePorts, Random } from "@varve/sim";
 import { expect } from "vitest";
-import { createSegmentContext, type SegmentContext } from "../../src/segments/context.ts";
-import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
-import type { LogPosition, Trusted } from "../../src/segments/position.ts";
-import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
+import type { LogPosition, Trusted } from "../../src/layout/position.ts";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segmented-log/disk-segmented-log.ts";
+import type { SegmentedLog } from "../../src/segmented-log/segmented-log.ts";
+import { createSegmentContext, type SegmentContext } from "../../src/segments/state/context.ts";
 import { batchAt, batchesOf, compression, endOf, joined, logDirectory, machine, topicConfig } from "./harness.ts";
 import { ModelLog } from "./model.ts";
 

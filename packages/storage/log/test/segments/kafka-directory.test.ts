@@ -7,9 +7,9 @@ import { type Offset, toOffset } from "@varve/model";
 import { baseOffsetOf, batchSize, lastOffsetOf, leaderEpochOf, maxTimestampOf, readRecords } from "@varve/record";
 import type { MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
-import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
-import { decodeProducerSnapshot } from "../../src/segments/producer-snapshot.ts";
-import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
+import { decodeProducerSnapshot } from "../../src/producers/producer-snapshot.ts";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segmented-log/disk-segmented-log.ts";
+import type { SegmentedLog } from "../../src/segmented-log/segmented-log.ts";
 import { basesOf, batchAt, batchesOf, compression, contextOf, logDirectory, machine, topicConfig } from "./harness.ts";
 
 const fixtures = fileURLToPath(new URL("../fixtures/", import.meta.url));

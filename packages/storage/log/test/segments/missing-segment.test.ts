@@ -2,7 +2,7 @@
 
 import { toOffset } from "@varve/model";
 import { expect, test } from "vitest";
-import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segmented-log/disk-segmented-log.ts";
 import { batchAt, contextOf, logDirectory, machine, topicConfig } from "./harness.ts";
 
 const config = topicConfig({});

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { toOffset } from "@varve/model";
 import { nodeClock, nodeDisk } from "@varve/runtime/node";
 import { afterEach, expect, test } from "vitest";
-import { createSegmentContext, type SegmentContext } from "../../src/segments/context.ts";
-import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segmented-log/disk-segmented-log.ts";
+import { createSegmentContext, type SegmentContext } from "../../src/segments/state/context.ts";
 import { basesOf, batchAt, compression, endOf, joined, logDirectory, readAll, topicConfig } from "./harness.ts";
 
 const directories: string[] = [];

@@ -3,10 +3,10 @@
 import { nodeCompression as compression } from "@varve/runtime/node";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { emptyProducer } from "../../src/segments/producer.ts";
-import { ProducerBudget, sheddableIdleMs, unsheddableEntries } from "../../src/segments/producer-eviction.ts";
-import { ProducerRows } from "../../src/segments/producer-rows.ts";
-import { ProducerTable } from "../../src/segments/producers.ts";
+import { emptyProducer } from "../../src/producers/producer.ts";
+import { ProducerBudget, sheddableIdleMs, unsheddableEntries } from "../../src/producers/producer-eviction.ts";
+import { ProducerRows } from "../../src/producers/producer-rows.ts";
+import { ProducerTable } from "../../src/producers/producers.ts";
 
 function producerOf(id: number, changes = {}) {
   const batches = { lastSequences: [id, 2 ** 31 - 1], lastOffsets: [id, 2 ** 52], offsetDeltas: [0, 3] };

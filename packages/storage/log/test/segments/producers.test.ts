@@ -3,14 +3,14 @@
 import { toOffset } from "@varve/model";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
-import { producerBatchesMax } from "../../src/segments/producer.ts";
+import { producerBatchesMax } from "../../src/producers/producer.ts";
 import {
   decodeProducerSnapshot,
   encodeProducerSnapshot,
   type RestartPoint,
-} from "../../src/segments/producer-snapshot.ts";
-import { ProducerTable, producersMax } from "../../src/segments/producers.ts";
+} from "../../src/producers/producer-snapshot.ts";
+import { ProducerTable, producersMax } from "../../src/producers/producers.ts";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segmented-log/disk-segmented-log.ts";
 import { batchAt, compression, contextOf, logDirectory, machine, topicConfig } from "./harness.ts";
 
 const dayMs = 86_400_000;

@@ -4,9 +4,9 @@ import { toOffset } from "@varve/model";
 import type { MachinePorts } from "@varve/sim";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
-import { batchBytesMax } from "../../src/segments/scan.ts";
-import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segmented-log/disk-segmented-log.ts";
+import type { SegmentedLog } from "../../src/segmented-log/segmented-log.ts";
+import { batchBytesMax } from "../../src/segments/scanning/scan.ts";
 import {
   basesOf,
   batchAt,

@@ -3,8 +3,8 @@
 import { toOffset } from "@varve/model";
 import type { DiskOnly } from "@varve/sim";
 import { expect, test } from "vitest";
-import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
-import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segmented-log/disk-segmented-log.ts";
+import type { SegmentedLog } from "../../src/segmented-log/segmented-log.ts";
 import {
   basesOf,
   batchAt,

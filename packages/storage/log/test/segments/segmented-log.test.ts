@@ -5,8 +5,8 @@ import { batchSize } from "@varve/record";
 import { type DiskFile, sleep } from "@varve/runtime";
 import type { DiskOnly, MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
-import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
-import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segmented-log/disk-segmented-log.ts";
+import type { SegmentedLog } from "../../src/segmented-log/segmented-log.ts";
 import {
   basesOf,
   batchAt,

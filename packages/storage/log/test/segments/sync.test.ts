@@ -4,7 +4,7 @@ import { toOffset } from "@varve/model";
 import { DiskError, sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { temporarySuffix } from "../../src/io/files.ts";
-import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segmented-log/disk-segmented-log.ts";
 import {
   basesOf,
   batchAt,

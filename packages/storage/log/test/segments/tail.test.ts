@@ -2,9 +2,9 @@
 
 import { isLeased, release, releaseAll, slabs } from "@varve/runtime";
 import { expect, test, vi } from "vitest";
-import { LogTail } from "../../src/segments/tail.ts";
-import { sharedSlabsMax, TailCopies } from "../../src/segments/tail-copies.ts";
-import { TailPool } from "../../src/segments/tail-pool.ts";
+import { LogTail } from "../../src/tail-cache/tail.ts";
+import { sharedSlabsMax, TailCopies } from "../../src/tail-cache/tail-copies.ts";
+import { TailPool } from "../../src/tail-cache/tail-pool.ts";
 
 /** A batch of `bytes` that all are `value`: a tail does not look inside. */
 function batch(bytes: number, value: number): Uint8Array {

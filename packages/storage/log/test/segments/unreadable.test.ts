@@ -4,8 +4,8 @@ import { toOffset } from "@varve/model";
 import { DiskError, sleep } from "@varve/runtime";
 import { healthyDisk, sectorBytes } from "@varve/sim";
 import { describe, expect, test } from "vitest";
-import { openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
-import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
+import { openSegmentedLog } from "../../src/segmented-log/disk-segmented-log.ts";
+import type { SegmentedLog } from "../../src/segmented-log/segmented-log.ts";
 import { basesOf, batchAt, contextOf, logDirectory, topicConfig, withLog } from "./harness.ts";
 
 const config = topicConfig({ "segment.bytes": 40_000, "index.interval.bytes": 4_000 });

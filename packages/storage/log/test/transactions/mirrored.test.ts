@@ -4,8 +4,8 @@ import { holdsKafkaTransactions, kafkaCopyTopicId, partitionKey, type TopicConfi
 import { stampBatch } from "@varve/record";
 import { sleep } from "@varve/runtime";
 import { describe, expect, test } from "vitest";
+import { segmentPath } from "../../src/layout/names.ts";
 import type { PartitionLog } from "../../src/log.ts";
-import { segmentPath } from "../../src/segments/names.ts";
 import { batchOf, compact, compacted, offsetsOf, openLog } from "../compaction/rig.ts";
 import { at, machine, partition } from "../harness.ts";
 import { topicConfig } from "../segments/harness.ts";

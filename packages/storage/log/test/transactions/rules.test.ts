@@ -3,12 +3,12 @@
 import { partitionKey } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
+import { segmentPath } from "../../src/layout/names.ts";
 import type { PartitionLog } from "../../src/log.ts";
-import { segmentPath } from "../../src/segments/names.ts";
-import { emptyProducer } from "../../src/segments/producer.ts";
-import { decodeProducerSnapshot, encodeProducerSnapshot } from "../../src/segments/producer-snapshot.ts";
-import { ProducerTable, producersMax } from "../../src/segments/producers.ts";
-import { openTransactionsMax } from "../../src/transactions/append-rules.ts";
+import { openTransactionsMax } from "../../src/producers/append-rules.ts";
+import { emptyProducer } from "../../src/producers/producer.ts";
+import { decodeProducerSnapshot, encodeProducerSnapshot } from "../../src/producers/producer-snapshot.ts";
+import { ProducerTable, producersMax } from "../../src/producers/producers.ts";
 import { segmentAbortsMax } from "../../src/transactions/transaction-tracker.ts";
 import { batchOf, compact, compacted, offsetsOf, openLog } from "../compaction/rig.ts";
 import { append, at, machine, partition } from "../harness.ts";

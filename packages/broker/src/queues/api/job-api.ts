@@ -1,0 +1,109 @@
+// Serves the calls about single jobs, for clients and for other brokers. The code that does the work
+// is in the other files here.
+
+import type { JobApi, JobPeerApi } from "@varve/api";
+import type { QueueShard } from "@varve/coordinators";
+import {
+  awaitedJobsMax,
+  ClusterError,
+  featureLevels,
+  jobIdBytesMax,
+  requireFeature,
+  validateGroupId,
+} from "@varve/model";
+import type { Metrics } from "@varve/runtime";
+import type { ShardHost } from "../../coordinators/shard-host.ts";
+import type { LocalFinding } from "../../health-sources.ts";
+import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
+import { awaitJobs } from "../jobs/await-jobs.ts";
+import { describeJob } from "../jobs/describe-job.ts";
+import type { QueueRegistry } from "../loaded/queue-registry.ts";
+import type { QueueContext } from "../queue-context.ts";
+import { isCoordinatorMoving, unavailable } from "../routing/queue-router.ts";
+import { inspectJobs } from "./inspect-jobs.ts";
+
+const evictionReportedMs = 600_000;
+
+/**
+ * Creates the handlers with which clients look up single jobs and wait for them.
+ * @param ensureTopic creates the queue state topic if it is missing.
+ */
+export function jobApi(
+  context: QueueContext,
+  host: ShardHost<QueueShard>,
+  ensureTopic: (signal: AbortSignal) => Promise<void>,
+): JobApi {
+  const { broker, router } = context;
+
+  async function prepare(groupId: string, signal: AbortSignal): Promise<void> {
+    requireFeature("a lookup of one job", featureLevels.jobs, broker.metadata.image.featureLevel);
+    validateGroupId(groupId);
+    await ensureTopic(signal);
+  }
+
+  return {
+    async describeJob(lookup, signal) {
+      const { groupId, jobId, position } = lookup;
+      if (jobId.length > jobIdBytesMax || (jobId === "" && position === undefined))
+        throw new ClusterError("INVALID_REQUEST", `a lookup needs a position or an id of 1 to ${jobIdBytesMax} bytes`);
+      await prepare(groupId, signal);
+      return router.toShard(router.shardOf(groupId), signal, (peer, within) => peer.describeJob(lookup, within));
+    },
+    async awaitJobs(request, signal) {
+      const { groupId, jobs } = request;
+      if (jobs.length > awaitedJobsMax || jobs.some(({ jobId }) => jobId.length > jobIdBytesMax)) {
+        const limit = `${awaitedJobsMax} jobs, with ids of up to ${jobIdBytesMax} bytes`;
+        throw new ClusterError("INVALID_REQUEST", `a request may wait for at most ${limit}`);
+      }
+      await prepare(groupId, signal);
+      return router.retrying(isCoordinatorMoving, signal, async () => {
+        const shard = router.shardOf(groupId);
+        const coordinatorId = router.coordinatorOf(shard);
+        if (coordinatorId !== broker.nodeId) return { coordinatorId, updates: [], isUnstarted: false };
+        return awaitJobs(context, host.shard(shard), request, signal);
+      });
+    },
+  };
+}
+
+export function jobPeerApi(context: QueueContext, host: ShardHost<QueueShard>, registry: QueueRegistry): JobPeerApi {
+  const shardOf = (groupId: string) => host.shard(context.router.shardOf(groupId));
+  return {
+    claimJobs: async (claims) => shardOf(claims.groupId).ledger.claim(claims),
+    async describeJob(lookup, signal) {
+      const shard = shardOf(lookup.groupId);
+      // A deposed coordinator would describe the past.
+      const failure = await awaitCurrentMetadata(context.broker, signal);
+      if (failure !== undefined) throw unavailable(failure);
+      return describeJob(context, shard, lookup, signal);
+    },
+    inspectJobs: (inspection) => inspectJobs(context, registry, inspection),
+  };
+}
+
+/**
+ * Registers the gauge and health warning for the memory that this broker's coordinators use for job ids
+ * and results.
+ */
+export function monitorLedgers({ broker }: QueueContext, host: ShardHost<QueueShard>, metrics: Metrics): void {
+  const help = "Approximate memory for job ids, and for results and progress, in the queues coordinated here.";
+  metrics.gauge({ name: "varve_queue_ledger_bytes", help, labels: ["part"] }, () => {
+    const usages = host.shards().map(({ ledger }) => ledger.usage);
+    return [
+      { labels: { part: "ids" }, value: usages.reduce((sum, { entryBytes }) => sum + entryBytes, 0) },
+      { labels: { part: "results" }, value: usages.reduce((sum, { noteBytes }) => sum + noteBytes, 0) },
+    ];
+  });
+  broker.health.add(function* (): Iterable<LocalFinding> {
+    for (const [groupId, atMs] of host.shards().flatMap(({ ledger }) => [...ledger.evictedAtMs])) {
+      if (broker.clock.wallMs() - atMs > evictionReportedMs) continue;
+      yield {
+        kind: "queue-job-results",
+        severity: "warning",
+        what: `the coordinator of queue ${groupId} is full, so it deletes the results and endings of jobs early`,
+        next: "return smaller results, or lower share.result.retention.ms",
+        resources: [{ type: "group", name: groupId }],
+      };
+    }
+  });
+}

@@ -1,0 +1,97 @@
+// Finds, in the queue monitor's passes, the queues whose ready jobs wait because they have no worker.
+
+import type { QueueConfig, QueueDescription, QueuePartitionStatus } from "@varve/api";
+import { commandAdvice, deletedQueueOwnerPrefix, temporaryQueueOwner } from "@varve/model";
+import type { GaugeSeries } from "@varve/runtime";
+import type { BrokerContext } from "../../context.ts";
+import type { LocalFinding } from "../../health-sources.ts";
+
+/** The time without a worker after which a queue is reported. It outlasts a deploy, and a poller's pause. */
+const unattendedMsMin = 120_000;
+/** The setting that makes a queue a dead-letter queue belongs to another queue, on any broker, so the name must tell. */
+const deadLetterName = /dl[qx](?![a-z])|dead[._-]?letter/i;
+/** The queues that keep messages for subscribers while those are offline. */
+const sessionName = /^mqtt\.|stomp-subscription/;
+
+interface Backlog {
+  readonly groupId: string;
+  readonly topicName: string;
+  readonly readyJobs: number;
+  /** When a pass first found ready jobs and no worker (monotonic). */
+  readonly sinceMs: number;
+}
+
+export class UnattendedQueues {
+  readonly #context: Pick<BrokerContext, "clock" | "metadata">;
+  /** The backlogs of the last complete pass, by topic and group. */
+  #current = new Map<string, Backlog>();
+  #next = new Map<string, Backlog>();
+
+  constructor(context: Pick<BrokerContext, "clock" | "metadata">) {
+    this.#context = context;
+  }
+
+  /** Call it once in a pass for each queue that has jobs and no members. */
+  observe(groupId: string, config: QueueConfig, partitions: QueueDescription["partitions"]): void {
+    const { clock, metadata } = this.#context;
+    const owner = config.get("share.owner") ?? "";
+    if (config.get("share.paused") === "true" || owner === temporaryQueueOwner || sessionName.test(groupId)) return;
+    if (owner.startsWith(deletedQueueOwnerPrefix)) return;
+    for (const [topicName, rows] of Map.groupBy(partitions, (row) => row.topicName)) {
+      const isCopy = Boolean(metadata.image.topics.get(rows[0]!.id.topicId)?.config["mirror.name"]);
+      if (isCopy || deadLetterName.test(topicName)) continue;
+      const statuses = rows.flatMap(({ status }) => (status.kind === "ok" ? status.value : []));
+      // In SQS and AMQP, a queue that was never consumed is the usual way to park or delay messages.
+      if (owner !== "" && statuses.every(({ accepted }) => accepted === 0)) continue;
+      const readyJobs = statuses.reduce((sum, status) => sum + readyJobsOf(status), 0);
+      // A poller is no member. It shows in the locks that it holds, and in the time since its last request.
+      if (readyJobs === 0 || statuses.some(({ locked }) => locked > 0)) continue;
+      const key = `${topicName} ${groupId}`;
+      const nowMs = clock.monotonicMs();
+      const firstSeenMs = this.#current.get(key)?.sinceMs ?? nowMs;
+      const sinceMs = statuses.reduce((latest, { idleMs }) => Math.max(latest, nowMs - idleMs), firstSeenMs);
+      this.#next.set(key, { groupId, topicName, readyJobs, sinceMs });
+    }
+  }
+
+  endPass(): void {
+    this.#current = this.#next;
+    this.#next = new Map();
+  }
+
+  series(): GaugeSeries<"group" | "topic">[] {
+    return this.#overdue().map((one) => ({
+      labels: { group: one.groupId, topic: one.topicName },
+      value: one.readyJobs,
+    }));
+  }
+
+  *findings(): Iterable<LocalFinding> {
+    for (const { groupId, topicName, readyJobs, sinceMs } of this.#overdue()) {
+      const minutes = Math.floor((this.#context.clock.monotonicMs() - sinceMs) / 60_000);
+      yield {
+        kind: "queue-no-worker",
+        severity: "warning",
+        what: `queue ${groupId} has ${readyJobs} ready ${readyJobs === 1 ? "job" : "jobs"} in ${topicName}, and has had no worker for over ${minutes} min`,
+        next: `start a worker; if the jobs are meant to wait, run ${commandAdvice("queue pause", groupId)}`,
+        resources: [
+          { type: "group", name: groupId },
+          { type: "topic", name: topicName },
+        ],
+      };
+    }
+  }
+
+  /** The backlogs to report, largest first. */
+  #overdue(): Backlog[] {
+    const latestMs = this.#context.clock.monotonicMs() - unattendedMsMin;
+    return [...this.#current.values()]
+      .filter(({ sinceMs }) => sinceMs <= latestMs)
+      .sort((one, other) => other.readyJobs - one.readyJobs);
+  }
+}
+
+function readyJobsOf({ depth, delayed, blocked = 0, heldBack, oldestAgeMs }: QueuePartitionStatus): number {
+  // The depth counts unread records, which may all be delayed.
+  return oldestAgeMs === 0 ? 0 : Math.max(0, depth - delayed - blocked - heldBack);
+}

@@ -1,0 +1,92 @@
+// Tells a broker whose heartbeats fail whether the rest of the cluster may have moved on without it.
+
+import type { ConnectPeer } from "@varve/api";
+import type { ControllerEndpoint, MetadataImage } from "@varve/metadata";
+import { failureOf, type NodeId, nodeOfBroker } from "@varve/model";
+import { anySignal, type Clock } from "@varve/runtime";
+import { attempt } from "../calls/attempt.ts";
+
+const responseMsMax = 1_000;
+/** Besides the controllers. Every broker surveys while the quorum is down, so none asks all others. */
+const brokersMax = 4;
+
+export interface SurveyOptions {
+  readonly nodeId: NodeId;
+  readonly clock: Clock;
+  readonly connect: ConnectPeer;
+  /** The configured controllers. The metadata lists none for a quorum of one. */
+  readonly voters: readonly ControllerEndpoint[];
+}
+
+export interface Survey {
+  /** The highest index among the peers that are in touch with an active controller. */
+  readonly committedIndex: number | undefined;
+  /** Set if the cluster can be working without this broker. */
+  readonly separation: Separation | undefined;
+}
+
+/** The nodes that a broker cannot reach. They include most controllers, and some live broker. */
+export interface Separation {
+  /** These have lost power, or the network drops their packets. */
+  readonly silent: readonly NodeId[];
+  /** These are stopped, or a firewall rejects the connections. */
+  readonly rejecting: readonly NodeId[];
+  /** Whether the silent controllers alone are a majority. */
+  readonly isQuorumSilent: boolean;
+  /** Whether a majority without this broker needs a node that was down before the separation. */
+  readonly isQuorumDepleted: boolean;
+  /** Whether the brokers that still reach each other are the majority of the live ones. */
+  readonly hasMostBrokers: boolean;
+}
+
+type Response = "silent" | "rejecting" | { readonly metadataIndex?: number | undefined };
+
+export async function surveyPeers(options: SurveyOptions, image: MetadataImage, signal: AbortSignal): Promise<Survey> {
+  const isRemote = (id: NodeId) => nodeOfBroker(id) !== nodeOfBroker(options.nodeId);
+  const brokers = [...image.brokers.values()].filter(({ id, isFenced }) => isRemote(id) && !isFenced);
+  const controllers = image.controllers.length > 0 ? image.controllers : options.voters;
+  const voters = controllers.filter(({ nodeId }) => isRemote(nodeId));
+  const brokersByNode = Map.groupBy(brokers, ({ id }) => nodeOfBroker(id));
+  const others = [...brokersByNode]
+    .filter(([node]) => !voters.some(({ nodeId }) => nodeId === node))
+    .map(([, [first]]) => ({ nodeId: first!.id, address: first!.clusterAddress }));
+  const nodes = [...voters, ...others.slice(0, brokersMax)];
+  const responses = await Promise.all(nodes.map(({ nodeId, address }) => ask(options, nodeId, address, signal)));
+  const indexes = responses.flatMap((response) => (typeof response === "object" ? (response.metadataIndex ?? []) : []));
+  if (indexes.length > 0) return { committedIndex: Math.max(...indexes), separation: undefined };
+
+  const asked = nodes.map(({ nodeId }) => nodeOfBroker(nodeId));
+  const silent = asked.filter((_, at) => responses[at] === "silent");
+  const rejecting = asked.filter((_, at) => responses[at] === "rejecting");
+  const unreached = [...silent, ...rejecting];
+  const isQuorum = (ids: readonly NodeId[]) =>
+    2 * voters.filter(({ nodeId }) => ids.includes(nodeId)).length > controllers.length;
+  const countBrokers = (ids: readonly NodeId[]) => ids.filter((id) => brokersByNode.has(id)).length;
+  if (!isQuorum(unreached) || countBrokers(unreached) === 0)
+    return { committedIndex: undefined, separation: undefined };
+  const isQuorumDepleted = !isQuorum(unreached.filter((id) => !image.brokers.get(id)?.isFenced));
+  const hasMostBrokers = 2 * countBrokers(unreached) <= countBrokers(asked);
+  return {
+    committedIndex: undefined,
+    separation: { silent, rejecting, isQuorumSilent: isQuorum(silent), isQuorumDepleted, hasMostBrokers },
+  };
+}
+
+/** Asks twice, because one failure proves nothing: a connection may just have timed out. */
+async function ask(
+  { clock, connect }: SurveyOptions,
+  nodeId: NodeId,
+  address: string,
+  signal: AbortSignal,
+): Promise<Response> {
+  const connection = connect(address, nodeId);
+  try {
+    return await attempt(clock, responseMsMax, anySignal([signal]), (within) =>
+      connection.node.describeNode(within).catch(() => connection.node.describeNode(within)),
+    );
+  } catch (error) {
+    return failureOf(error).code === "REQUEST_TIMED_OUT" ? "silent" : "rejecting";
+  } finally {
+    void connection.close();
+  }
+}

@@ -1,0 +1,108 @@
+// Counts the dead letters of consumer groups, for `group desc` and `cluster health`. Brokers cannot: only
+// the records of a dead-letter topic tell which group they belong to.
+
+import { ClusterError, type ClusterHealth, type GroupSummary, type HealthFinding, type Varve } from "@varve/client";
+import { commandAdvice, featureLevels } from "@varve/model";
+import { anySignal } from "@varve/runtime";
+import { counted } from "../../terminal/table.ts";
+
+export interface GroupLetters {
+  readonly topic: string;
+  /** The letters that are neither redriven nor discarded. Null if they could not be counted. */
+  readonly count: number | null;
+  /** False if `count` is an upper bound. */
+  readonly isExact: boolean;
+}
+
+type Group = Pick<GroupSummary, "groupId" | "deadLetterTopic">;
+
+/** A command's own result must not wait long for the counts, least of all in an outage. */
+const countingMsMax = 3_000;
+const concurrentCounts = 8;
+/** As many as a broker's source of findings reports. */
+const findingsMax = 20;
+
+/** Undefined if the group has named no dead-letter topic. */
+export async function lettersOf(varve: Varve, group: Group, signal: AbortSignal): Promise<GroupLetters | undefined> {
+  const { groupId, deadLetterTopic: topic } = group;
+  if (topic === undefined) return undefined;
+  const found = await inTime(varve, signal, (within) => count(varve, groupId, topic, within));
+  return found ?? { topic, count: null, isExact: false };
+}
+
+/** A warning for each group with dead letters, the most first. Groups that cannot be counted in time are left out. */
+export async function deadLetterFindings(
+  varve: Varve,
+  { featureLevel = 0, leaderless, view }: ClusterHealth,
+  signal: AbortSignal,
+): Promise<readonly HealthFinding[]> {
+  // A partition without a leader could hold up each check for the whole time limit.
+  if (featureLevel < featureLevels.groupDeadLetters || view === undefined || view.isCutOff || leaderless.count > 0)
+    return [];
+  const found: (GroupLetters & { readonly groupId: string })[] = [];
+  await inTime(varve, signal, async (within) => {
+    const groups = (await varve.admin.groups.list({ signal: within })).values();
+    const countRest = async () => {
+      for (const { groupId, deadLetterTopic: topic } of groups) {
+        const letters = topic === undefined ? undefined : await count(varve, groupId, topic, within);
+        if (letters?.count) found.push({ groupId, ...letters });
+      }
+    };
+    await Promise.all(Array.from({ length: concurrentCounts }, countRest));
+  });
+  found.sort((one, other) => other.count! - one.count! || (one.groupId < other.groupId ? -1 : 1));
+  return found.slice(0, findingsMax).map(({ groupId, ...letters }) => ({
+    kind: "group-dead-letters",
+    severity: "warning",
+    what: `group ${groupId} has ${lettersText(letters)}`,
+    next: lettersAdvice(groupId, letters),
+    brokerId: view.brokerId,
+    resources: [
+      { type: "group", name: groupId },
+      { type: "topic", name: letters.topic },
+    ],
+  }));
+}
+
+export function lettersText({ topic, count, isExact }: GroupLetters): string {
+  if (count === null) return `an unknown number of dead letters in ${topic}`;
+  return `${isExact ? "" : "up to "}${counted(count, "dead letter")} in ${topic}`;
+}
+
+export function lettersAdvice(groupId: string, { topic }: GroupLetters): string {
+  const errors = commandAdvice("queue errors", groupId, "--dead-letter-topic", topic);
+  return `${errors} shows why; \`varve queue redrive\` sends them back, and \`varve queue discard\` settles them`;
+}
+
+/** Undefined if the topic is gone, or the caller may not read the group's progress in it. */
+async function count(
+  { admin }: Varve,
+  groupId: string,
+  topic: string,
+  signal: AbortSignal,
+): Promise<GroupLetters | undefined> {
+  try {
+    return { topic, ...(await admin.queues.countDeadLetters(groupId, { deadLetterTopic: topic, signal })) };
+  } catch (error) {
+    if (signal.aborted || !(error instanceof ClusterError)) throw error;
+    return undefined;
+  }
+}
+
+/** Undefined if `work` fails with a cluster's error or takes over `countingMsMax`. */
+async function inTime<T>(
+  varve: Varve,
+  signal: AbortSignal,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T | undefined> {
+  const late = new AbortController();
+  const timer = varve.raw.ports.clock.setTimer(countingMsMax, () => late.abort());
+  try {
+    return await work(anySignal([signal, late.signal]));
+  } catch (error) {
+    if (signal.aborted || !(late.signal.aborted || error instanceof ClusterError)) throw error;
+    return undefined;
+  } finally {
+    timer.cancel();
+  }
+}

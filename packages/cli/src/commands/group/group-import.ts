@@ -1,0 +1,10 @@
+// `varve group import`: commits the offsets of a file, all or none.
+
+import type { Invocation } from "../../definition/command.ts";
+import type { ChangeFlags } from "./flags.ts";
+import { readOffsetsFile } from "./offsets-file.ts";
+import { runSeek } from "./run-seek.ts";
+
+export async function run(invocation: Invocation<ChangeFlags>): Promise<number> {
+  return runSeek(invocation, { offsets: await readOffsetsFile(invocation.args[1]!, invocation.signal) });
+}

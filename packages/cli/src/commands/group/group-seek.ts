@@ -1,0 +1,32 @@
+// `varve group seek`: moves a group to a position, by a shift, or to another group's or a file's offsets.
+
+import type { SeekTarget } from "@varve/client";
+import { type Invocation, UsageError } from "../../definition/command.ts";
+import { parsePartitions } from "../../parsing/ids.ts";
+import { parsePath } from "../../parsing/paths.ts";
+import { parsePosition } from "../../parsing/positions.ts";
+import type { ChangeFlags, seekFlags } from "./flags.ts";
+import { readOffsetsFile } from "./offsets-file.ts";
+import { runSeek } from "./run-seek.ts";
+
+type Flags = ChangeFlags & typeof seekFlags;
+
+export async function run(invocation: Invocation<Flags>): Promise<number> {
+  return runSeek(invocation, await targetOf(invocation), parsePartitions(invocation.flags.partition));
+}
+
+async function targetOf({ flags: { to, shift }, signal, environment, say }: Invocation<Flags>): Promise<SeekTarget> {
+  if (shift !== undefined && to === undefined) {
+    if (/^[+-]?\d{1,15}$/.test(shift)) return { shift: Number(shift) };
+    throw new UsageError([`--shift is a number of offsets, as in -100 or +1, not ${JSON.stringify(shift)}`]);
+  }
+  if (to === undefined || shift !== undefined) throw new UsageError(["give either --to or --shift"]);
+  if (/^[+-]\d+$/.test(to))
+    throw new UsageError([`--to ${to} is ambiguous; use --shift ${to} for offsets, or a unit for a time, as in -2h`]);
+  if (to.startsWith("group:")) return { group: to.slice("group:".length) };
+  if (to.startsWith("file:"))
+    return {
+      offsets: await readOffsetsFile(parsePath("--to file:", to.slice("file:".length), { environment, say }), signal),
+    };
+  return parsePosition("--to", to, Date.now());
+}

@@ -1,0 +1,62 @@
+// Previews or applies a seek, for `group seek` and `group import`.
+
+import { ClusterError, type PartitionSeek, type SeekPlan, type SeekTarget } from "@varve/client";
+import { withCluster } from "../../connecting/connection.ts";
+import type { Invocation } from "../../definition/command.ts";
+import { exitCodes } from "../../failures/exit-codes.ts";
+import { counted, table } from "../../terminal/table.ts";
+import type { ChangeFlags } from "./flags.ts";
+
+export async function runSeek(
+  invocation: Invocation<ChangeFlags>,
+  to: SeekTarget,
+  partitions?: readonly number[],
+): Promise<number> {
+  const { args, flags, output, say, signal } = invocation;
+  const groupId = args[0]!;
+  const applied = flags.yes && !flags["dry-run"];
+  const options = { topics: flags.topic.length === 0 ? undefined : flags.topic, partitions, signal };
+  const { history: _notShown, ...plan } = await withCluster(invocation, ({ admin: { groups } }) =>
+    applied ? groups.seek(groupId, to, options) : groups.planSeek(groupId, to, options),
+  );
+  if (flags.format === "json") {
+    output.json({
+      ...plan,
+      applied,
+      partitions: plan.partitions.map((item) => ({ ...item, committed: item.committed ?? null })),
+    });
+  } else {
+    output.print(planText(plan, applied));
+  }
+  if (applied) return exitCodes.ok.code;
+  await output.flush();
+  if (plan.memberCount > 0) throw activeGroupError(groupId, plan.memberCount);
+  if (flags["dry-run"]) return exitCodes.ok.code;
+  say("varve: nothing was changed; add --yes to commit these offsets");
+  return exitCodes.conditionNotMet.code;
+}
+
+export function activeGroupError(groupId: string, memberCount: number): ClusterError {
+  return new ClusterError("NON_EMPTY_GROUP", `group ${groupId} has ${counted(memberCount, "active member")}`);
+}
+
+function planText({ groupId, isNewGroup, partitions }: SeekPlan, applied: boolean): string {
+  const rows = partitions.map((item) => [
+    item.topic,
+    item.partition,
+    item.committed ?? "-",
+    item.offset,
+    item.end - item.offset,
+    effect(item),
+  ]);
+  const summary = `group ${groupId} ${applied ? "was" : "would be"} ${isNewGroup ? "created with" : "moved in"} ${counted(rows.length, "partition")}`;
+  return `${table(["TOPIC", "PARTITION", "COMMITTED", "NEW", "NEW LAG", "EFFECT"], rows)}\n\n${summary}`;
+}
+
+function effect({ committed, requested, offset, start }: PartitionSeek): string {
+  const distance = offset - Math.max(start, committed ?? offset);
+  const move = distance === 0 ? "none" : `${distance < 0 ? "rereads" : "skips"} ${Math.abs(distance)}`;
+  return requested === offset
+    ? move
+    : `${move} (${requested} is ${requested < offset ? "before the start" : "past the end"})`;
+}

@@ -1,8 +1,0 @@
-// `varve job retry`: makes a delayed job due now, or redrives its dead letter.
-
-import type { Invocation } from "../definition/command.ts";
-import { type ChangeJobFlags, changeJob } from "../queue/change-job.ts";
-
-export function run(invocation: Invocation<ChangeJobFlags>): Promise<number> {
-  return changeJob(invocation, "retry");
-}

@@ -1,8 +1,0 @@
-// `varve mirror pause`.
-
-import type { Invocation } from "../definition/command.ts";
-import { type PauseFlags, setPaused } from "../mirror/set-paused.ts";
-
-export function run(invocation: Invocation<PauseFlags>): Promise<number> {
-  return setPaused(invocation, true);
-}

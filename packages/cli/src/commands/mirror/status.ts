@@ -1,0 +1,52 @@
+// Finds a mirror, and words its status.
+
+import type { MirrorStatus } from "@varve/client";
+import { isSplitFrom } from "@varve/client/tooling";
+import { CommandError } from "../../failures/failure.ts";
+import { counted, grouped, printable } from "../../terminal/table.ts";
+
+/** The reminder at a mirror's end. No call reveals whether the mirror had credentials. */
+export const credentialsNote: string =
+  "varve: if the mirror had a login, change its password, secret or key at the source; " +
+  "this cluster's metadata files may still hold it";
+
+/** The status includes the topics that an unfinished promotion has split off. @throws {CommandError} */
+export function findMirror(mirrors: readonly MirrorStatus[], name: string): MirrorStatus {
+  const found = mirrors.find((mirror) => mirror.name === name);
+  if (found !== undefined) return mirrors.filter((other) => isSplitFrom(name, other)).reduce(withSplit, found);
+  const help = "`varve mirror status` lists the mirrors. One that is promoted is gone.";
+  throw new CommandError("notFound", `there is no mirror ${printable(name)}`, { help });
+}
+
+function withSplit(mirror: MirrorStatus, split: MirrorStatus): MirrorStatus {
+  const isKnown = mirror.behindMs !== undefined && split.behindMs !== undefined;
+  return {
+    ...mirror,
+    lag: mirror.lag + split.lag,
+    behindMs: isKnown ? Math.max(mirror.behindMs, split.behindMs) : undefined,
+    topicCount: mirror.topicCount + split.topicCount,
+    topics: [...mirror.topics, ...split.topics],
+    problems: [...new Set([...mirror.problems, ...split.problems])],
+    warnings: [...new Set([...mirror.warnings, ...split.warnings])],
+  };
+}
+
+export function behindText({ behindMs }: MirrorStatus): string {
+  return behindMs === undefined ? "unknown" : `${grouped(Math.ceil(behindMs / 1_000))} s`;
+}
+
+/** One line for each, at most ten about topics. */
+export function problemLines({ name, problems, topics }: MirrorStatus): string[] {
+  const stopped = topics.filter(({ state }) => state !== "copying");
+  const lines = [
+    ...problems,
+    ...stopped.slice(0, 10).map((topic) => `topic ${topic.name}, ${topic.state}: ${topic.problem}`),
+  ];
+  if (stopped.length > 10) lines.push(`${counted(stopped.length - 10, "more topic")} are not copied`);
+  return lines.map((line) => printable(`${name}: ${line}`));
+}
+
+export function warningLines({ name, warnings, missingSchemas }: MirrorStatus): string[] {
+  const lines = [...missingSchemas.map((one) => `missing schema: ${one}`), ...warnings.map((one) => `warning: ${one}`)];
+  return lines.map((line) => printable(`${name}: ${line}`));
+}

@@ -1,0 +1,53 @@
+// Maps the replay library's errors to exit codes and advice in terms of flags.
+
+import { ClusterError } from "@varve/model";
+import { ReplayError, type ReplayErrorKind } from "@varve/replay";
+import { DiskError } from "@varve/runtime";
+import { type Exit, exitOf } from "../../failures/exit-codes.ts";
+import { CommandError } from "../../failures/failure.ts";
+
+const outcomes: Readonly<Record<ReplayErrorKind, readonly [exit: Exit, help?: string]>> = {
+  invalid: ["usage"],
+  "not-found": ["notFound"],
+  expired: ["failed", "Add --skip-expired to continue with the records that are left."],
+  locked: ["failed", "Wait for it to finish, or stop it and run this command again."],
+  stale: ["failed", "`varve replay run --restart` starts the replay over."],
+  exists: ["failed", "Choose another file, or add --overwrite to replace it."],
+  rejected: [
+    "partial",
+    "Fix the cause, and resume. Another --where or range starts a new replay, which writes the earlier records again.",
+  ],
+};
+
+export function rethrow(error: unknown): never {
+  if (error instanceof DiskError) {
+    throw new CommandError("failed", error.message, {
+      help: "--state-dir and a target file must be writable and have free space.",
+    });
+  }
+  if (error instanceof ClusterError && error.cause instanceof ReplayError) {
+    const [exit, help] = outcomes[error.cause.kind];
+    throw new CommandError(exit, error.message, { cause: error, help });
+  }
+  if (error instanceof ClusterError && error.code === "CORRUPT_MESSAGE") {
+    const help =
+      "`varve cluster health` says what to repair before you repeat the command. " +
+      "To leave those records out, select the ranges around them with --partition, --from and --until.";
+    throw new CommandError(exitOf(error.code), error.message, { cause: error, help });
+  }
+  if (!(error instanceof ReplayError)) throw error;
+  const [exit, help] = outcomes[error.kind];
+  throw new CommandError(exit, error.message, help === undefined ? {} : { help });
+}
+
+/** @throws an error that has interrupted a replay, unless the same command can resume after it. */
+export function throwUnlessResumable(error: unknown): void {
+  if (error instanceof ReplayError && (error.kind === "stale" || error.kind === "expired")) throw error;
+  if (
+    error instanceof ClusterError &&
+    (error.code === "UNKNOWN_TOPIC_ID" || error.code === "UNKNOWN_TOPIC_OR_PARTITION")
+  ) {
+    const help = "A replay cannot resume once its source or target has been deleted; --restart starts it over.";
+    throw new CommandError(exitOf(error.code), error.message, { cause: error, help });
+  }
+}

@@ -1,0 +1,122 @@
+// Flag tables of the replay commands.
+
+import type { connectionFlags, formatFlags, isolationFlags } from "../../definition/flag-tables.ts";
+
+export const selectionFlags = {
+  from: {
+    kind: "text",
+    value: "position",
+    default: "start",
+    about: "Start of the range: start, @offset, a time, -2h or group:NAME",
+  },
+  until: {
+    kind: "text",
+    value: "position",
+    default: "end",
+    about: "End of the range, exclusive, in the same forms as --from",
+  },
+  partition: { kind: "text", short: "p", value: "n,…", many: true, about: "Only these partitions" },
+  where: {
+    kind: "text",
+    value: "expression",
+    about: "Only records that match this CEL filter, such as 'value.total > 100'",
+  },
+  "skip-expired": { kind: "switch", about: "Skip offsets that retention has deleted instead of failing" },
+  timeout: {
+    kind: "ms",
+    value: "duration",
+    min: 1,
+    max: 600_000,
+    default: 30_000,
+    about: "Give up when the cluster is unavailable for this long",
+  },
+} as const;
+
+export const checkpointFlags = {
+  "to-topic": {
+    kind: "text",
+    value: "topic",
+    about: "Target topic; a run creates it like the source if it is missing",
+  },
+  "state-dir": {
+    kind: "text",
+    value: "directory",
+    isPath: true,
+    about: "Keep checkpoints here instead of ~/.local/state/varve/replay",
+  },
+} as const;
+
+export const deliveryFlags = {
+  "to-file": { kind: "text", value: "file", isPath: true, about: "Write JSON lines to this file" },
+  "to-stdout": { kind: "switch", about: "Write JSON lines to standard output" },
+  "to-url": { kind: "text", value: "url", about: "POST each record to this HTTP endpoint" },
+  "to-handler": {
+    kind: "text",
+    value: "module",
+    isPath: true,
+    about: "Call this module's default export with each record",
+  },
+  rate: { kind: "text", value: "records/s", about: "At most this many records per second, such as 500 or 5k/s" },
+  speed: { kind: "text", value: "factor", default: "max", about: "Keep the original timing, scaled: 1x, 10x or 0.5x" },
+  restart: { kind: "switch", about: "Ignore the checkpoint and replay the range again" },
+  overwrite: { kind: "switch", about: "Let --to-file replace a file that is not empty" },
+  compression: {
+    kind: "choice",
+    choices: ["none", "gzip", "snappy", "lz4", "zstd"],
+    default: "none",
+    about: "Codec for --to-topic",
+  },
+  "http-header": { kind: "text", value: "name: value", many: true, about: "A header for every request of --to-url" },
+  "http-attempts": {
+    kind: "count",
+    value: "n",
+    min: 1,
+    max: 1_000,
+    default: 5,
+    about: "Attempts per record for --to-url",
+  },
+  "http-timeout": {
+    kind: "ms",
+    value: "duration",
+    min: 1,
+    max: 300_000,
+    default: 10_000,
+    about: "Time limit of each attempt",
+  },
+} as const;
+
+export const runFlags = {
+  yes: { kind: "switch", short: "y", about: "Run the replay instead of only printing its plan" },
+  quiet: { kind: "switch", short: "q", about: "Print no plan or progress" },
+} as const;
+
+export const reportFlags = {
+  limit: {
+    kind: "count",
+    value: "n",
+    min: 0,
+    max: 100_000,
+    default: 10,
+    about: "Examples to list for each kind of difference",
+  },
+} as const;
+
+export const diffFlags = {
+  "target-from": {
+    kind: "text",
+    value: "position",
+    about: "Start of the range in the target; --from if that is a time, else start",
+  },
+  "target-until": {
+    kind: "text",
+    value: "position",
+    about: "End of the range in the target; --until if that is a time, else end",
+  },
+  timestamps: { kind: "switch", about: "Compare timestamps too" },
+} as const;
+
+export type SelectionFlags = typeof formatFlags &
+  typeof connectionFlags &
+  typeof selectionFlags &
+  typeof isolationFlags;
+export type PlanFlags = SelectionFlags & typeof checkpointFlags & typeof deliveryFlags;

@@ -1,0 +1,78 @@
+// Plans, progress and diff reports as text.
+
+import type { DiffReport, RecordLocation, ReplayPlan, ReplayProgress } from "@varve/replay";
+import type { Invocation } from "../../definition/command.ts";
+import type { formatFlags } from "../../definition/flag-tables.ts";
+import { exitCodes } from "../../failures/exit-codes.ts";
+import { counted, grouped, sized, table } from "../../terminal/table.ts";
+
+export function planSummary({
+  source,
+  target,
+  total,
+  remaining,
+  status,
+  guarantee,
+  checkpoint,
+  notes,
+}: ReplayPlan): string {
+  const state = {
+    new: "",
+    unfinished: `; resumes with ${grouped(remaining)} left`,
+    finished: "; already finished",
+  }[status];
+  return [
+    `Replay      ${source} -> ${target}`,
+    `Range       ${counted(total, "offset")}${state}`,
+    `Delivery    ${guarantee}`,
+    ...(checkpoint === undefined ? [] : [`Checkpoint  ${checkpoint}`]),
+    ...notes.map((note) => `Note        ${note}`),
+  ].join("\n");
+}
+
+export function printPlan({ flags, output }: Invocation<typeof formatFlags>, plan: ReplayPlan): void {
+  const rows = plan.partitions.map(({ partition, from, until, next }) => [partition, from, until, until - next]);
+  if (flags.format === "json") output.json(plan);
+  else output.print(`${planSummary(plan)}\n\n${table(["PARTITION", "FROM", "UNTIL", "LEFT"], rows)}`);
+}
+
+/** `42%, 1,000 records, 3.00 MB, 0:01:05 left` */
+export function progressLine({ total, remaining, written, bytes, timeLeftMs = 0 }: ReplayProgress): string {
+  const seconds = Math.ceil(timeLeftMs / 1000);
+  const twoDigits = (value: number) => String(Math.floor(value) % 60).padStart(2, "0");
+  const left = `${Math.floor(seconds / 3600)}:${twoDigits(seconds / 60)}:${twoDigits(seconds)}`;
+  return `${Math.floor((100 * (total - remaining)) / total)}%, ${counted(written, "record")}, ${sized(bytes)}, ${left} left`;
+}
+
+/** @returns the exit code. */
+export function printReport({ flags, output }: Invocation<typeof formatFlags>, report: DiffReport): number {
+  if (flags.format === "json") output.json(report);
+  else for (const line of [...reportLines(report), ...report.notes]) output.print(line);
+  return exitCodes[report.equal ? "ok" : "conditionNotMet"].code;
+}
+
+function reportLines(report: DiffReport): readonly string[] {
+  const { equal, sourceRecords, targetRecords, differences } = report;
+  if (equal) return [`No differences in ${counted(sourceRecords, "record")}.`];
+  const counts = (["missing", "extra", "changed", "reordered"] as const).map(
+    (kind) => `${grouped(report[kind])} ${kind}`,
+  );
+  const rows = differences.map(({ kind, source, target, key, decodedKey }) => [
+    kind,
+    located(source),
+    located(target),
+    decodedKey ?? JSON.stringify(key),
+  ]);
+  const changes = differences.flatMap(({ source: at, fields = [] }) =>
+    fields.map(({ path, source, target }) => [located(at), path, source ?? "missing", target ?? "missing"]),
+  );
+  return [
+    ...(rows.length === 0 ? [] : [table(["KIND", "SOURCE", "TARGET", "KEY"], rows), ""]),
+    ...(changes.length === 0 ? [] : [table(["RECORD", "FIELD", "SOURCE", "TARGET"], changes), ""]),
+    `${counts.join(", ")} (${counted(sourceRecords, "source record")}, ${counted(targetRecords, "target record")})`,
+  ];
+}
+
+function located(location: RecordLocation | undefined): string {
+  return location === undefined ? "-" : `${location.partition}@${location.offset}`;
+}

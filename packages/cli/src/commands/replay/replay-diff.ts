@@ -1,0 +1,33 @@
+// `varve replay diff`: compares two topics, and exits with 7 if they differ.
+
+import { type Bound, diffTopics } from "@varve/replay";
+import { withCluster } from "../../connecting/connection.ts";
+import type { Invocation } from "../../definition/command.ts";
+import { rethrow } from "./errors.ts";
+import type { diffFlags, reportFlags, SelectionFlags } from "./flags.ts";
+import { printReport } from "./print.ts";
+import { parseBound, selectionOf } from "./spec.ts";
+
+export async function run(
+  invocation: Invocation<SelectionFlags & typeof diffFlags & typeof reportFlags>,
+): Promise<number> {
+  const { args, flags, signal } = invocation;
+  const source = selectionOf(invocation);
+  const target = {
+    ...source,
+    topic: args[1]!,
+    from: targetBound("--target-from", flags["target-from"], source.from),
+    until: targetBound("--target-until", flags["target-until"], source.until),
+  };
+  const options = { timestamps: flags.timestamps, limit: flags.limit, signal };
+  return printReport(
+    invocation,
+    await withCluster(invocation, (varve) => diffTopics(varve, source, target, options)).catch(rethrow),
+  );
+}
+
+/** A time means the same in both topics; an offset or a group's position does not. */
+function targetBound(flag: string, text: string | undefined, source: Bound | undefined): Bound | undefined {
+  if (text !== undefined) return parseBound(flag, text);
+  return typeof source === "object" && ("timestamp" in source || "agoMs" in source) ? source : undefined;
+}

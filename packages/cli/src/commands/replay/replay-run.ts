@@ -1,0 +1,88 @@
+// `varve replay run`: starts or resumes a replay. Every target but standard output needs --yes.
+
+import process from "node:process";
+import type { Varve } from "@varve/client";
+import { type ReplayPlan, type ReplayProgress, type ReplayResult, type ReplaySpec, runReplay } from "@varve/replay";
+import { withCluster } from "../../connecting/connection.ts";
+import type { Invocation } from "../../definition/command.ts";
+import { exitCodes } from "../../failures/exit-codes.ts";
+import { barOf } from "../../terminal/progress-bar.ts";
+import { counted, grouped, sized } from "../../terminal/table.ts";
+import { rethrow, throwUnlessResumable } from "./errors.ts";
+import type { PlanFlags, runFlags } from "./flags.ts";
+import { planSummary, progressLine } from "./print.ts";
+import { run as showPlan } from "./replay-plan.ts";
+import { specOf } from "./spec.ts";
+
+type Flags = PlanFlags & typeof runFlags;
+
+const terminalProgressMs = 200;
+const logProgressMs = 5_000;
+
+export async function run(invocation: Invocation<Flags>): Promise<number> {
+  const { flags, output, say } = invocation;
+  const spec = await specOf(invocation);
+  const usesStdout = "output" in spec.to;
+  if (!flags.yes && !usesStdout) {
+    await showPlan(invocation);
+    await output.flush();
+    say("varve: nothing was replayed; add --yes to run this plan");
+    return exitCodes.conditionNotMet.code;
+  }
+  const result = await withCluster(invocation, (varve) => runWithProgress(invocation, varve, spec)).catch(rethrow);
+  if (result.filterWarning !== undefined) say(`varve: ${result.filterWarning}`);
+  const { warnings = [], plan } = result;
+  if (flags.format === "text") {
+    for (const warning of warnings) if (!plan.warnings?.includes(warning)) say(`varve: ${warning}`);
+  } else if (usesStdout && flags.quiet && warnings.length > 0) say(JSON.stringify({ warnings }));
+  const summary = flags.format === "json" ? JSON.stringify(result) : resultLine(result);
+  if (!usesStdout) output.print(summary);
+  else if (!flags.quiet) say(summary);
+  return exitCodes.ok.code;
+}
+
+async function runWithProgress(
+  { flags, output, say, signal, ports }: Invocation<Flags>,
+  varve: Varve,
+  spec: ReplaySpec,
+): Promise<ReplayResult> {
+  const isText = flags.format === "text";
+  const isShown = !flags.quiet && !("output" in spec.to && output.isTerminal);
+  const redraws = isShown && isText && process.stderr.isTTY === true;
+  const redraw = (line: string) => redraws && process.stderr.write(`\r\u001b[K${line}`);
+  let shownMs = Number.NEGATIVE_INFINITY;
+  let isResumable = false;
+
+  function onPlan(plan: ReplayPlan): void {
+    if (isShown && isText) say(planSummary(plan));
+    else if (isText) for (const warning of plan.warnings ?? []) say(`varve: ${warning}`);
+  }
+
+  function onProgress(progress: ReplayProgress): void {
+    isResumable = !("output" in spec.to);
+    if (!isShown || progress.timeLeftMs === undefined || progress.remaining === 0) return;
+    if (performance.now() - shownMs < (redraws ? terminalProgressMs : logProgressMs)) return;
+    shownMs = performance.now();
+    if (redraws) redraw(`${barOf(progress.total - progress.remaining, progress.total)} ${progressLine(progress)}`);
+    else say(isText ? progressLine(progress) : JSON.stringify({ progress }));
+  }
+
+  try {
+    return await runReplay(varve, spec, { signal, ports: ports?.replay, onPlan, onProgress }).finally(() => redraw(""));
+  } catch (error) {
+    if (isResumable) throwUnlessResumable(error);
+    if (isResumable && isText)
+      say(`varve: the replay is unfinished; the same command${flags.restart ? " without --restart" : ""} resumes it`);
+    throw error;
+  }
+}
+
+function resultLine({ plan, written, bytes, filtered, expired }: ReplayResult): string {
+  const records = counted(written, "record");
+  if (plan.status === "finished")
+    return `Nothing written: this replay already finished with ${records}. --restart runs it again.`;
+  const parts = [`Replayed ${records} (${sized(bytes)}) to ${plan.target}`];
+  if (filtered > 0) parts.push(`${grouped(filtered)} filtered out`);
+  if (expired > 0) parts.push(`${grouped(expired)} expired`);
+  return parts.join("; ");
+}

@@ -1,0 +1,100 @@
+// Turns the flags of the replay commands into the library's options.
+
+import { homedir } from "node:os";
+import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { Bound, Handler, ReplaySpec, ReplayTarget, Selection } from "@varve/replay";
+import { type Invocation, UsageError } from "../../definition/command.ts";
+import { rejectDirectory } from "../../failures/failure.ts";
+import { parsePartitions } from "../../parsing/ids.ts";
+import { parsePosition } from "../../parsing/positions.ts";
+import type { checkpointFlags, PlanFlags, SelectionFlags } from "./flags.ts";
+
+/** A relative time stays relative, so that the same command names the same replay later. */
+export function parseBound(flag: string, text: string): Bound {
+  if (text.startsWith("group:")) return { group: text.slice("group:".length) };
+  const nowMs = Date.now();
+  const place = parsePosition(flag, text, nowMs);
+  if (typeof place === "string" || !("timestamp" in place) || /^\s*\d/.test(text)) return place;
+  // The parser clamps at the Unix epoch, and that does not move with the clock.
+  return place.timestamp <= 0 ? { timestamp: 0 } : { agoMs: nowMs - place.timestamp };
+}
+
+export function selectionOf({ args, flags }: Invocation<SelectionFlags>): Selection {
+  return {
+    topic: args[0]!,
+    from: parseBound("--from", flags.from),
+    until: parseBound("--until", flags.until),
+    partitions: parsePartitions(flags.partition),
+    where: flags.where,
+    isolation: flags.isolation,
+    skipExpired: flags["skip-expired"],
+  };
+}
+
+export function stateDirectoryOf({ flags, environment }: Invocation<typeof checkpointFlags>): string {
+  return (
+    flags["state-dir"] ??
+    join(environment.get("XDG_STATE_HOME") || join(homedir(), ".local", "state"), "varve", "replay")
+  );
+}
+
+export async function specOf(invocation: Invocation<PlanFlags>): Promise<ReplaySpec> {
+  const { rate, speed, restart } = invocation.flags;
+  return {
+    ...selectionOf(invocation),
+    rate: rate === undefined ? undefined : parseRate(rate),
+    speed: speed === "max" ? undefined : parseSpeed(speed),
+    stateDirectory: stateDirectoryOf(invocation),
+    restart,
+    to: await targetOf(invocation),
+  };
+}
+
+function parseRate(text: string): number {
+  const [, digits, thousands] = /^([\d.]+)(k)?(?:\/s)?$/i.exec(text) ?? [];
+  const rate = Number(digits) * (thousands === undefined ? 1 : 1000);
+  if (rate > 0) return rate;
+  throw new UsageError([`--rate is a number of records per second above 0, such as 500 or 5k/s, not "${text}"`]);
+}
+
+function parseSpeed(text: string): number {
+  const speed = Number(text.replace(/[x×]$/i, ""));
+  if (speed > 0) return speed;
+  throw new UsageError([`--speed is max or a factor above 0, such as 1x, 10x or 0.5x, not "${text}"`]);
+}
+
+async function targetOf({ flags, output }: Invocation<PlanFlags>): Promise<ReplayTarget> {
+  const { "to-topic": topic, "to-file": file, "to-url": url, "to-handler": module } = flags;
+  if ([topic, file, url, module, flags["to-stdout"]].filter(Boolean).length !== 1) {
+    throw new UsageError(["give exactly one of --to-topic, --to-file, --to-stdout, --to-url and --to-handler"]);
+  }
+  if (topic) return { topic, compression: flags.compression };
+  if (file && file !== "-") return { file, overwrite: flags.overwrite };
+  if (module) return { name: resolve(module), handler: await loadHandler(module) };
+  if (url) {
+    const headers = Object.fromEntries(flags["http-header"].map(parseHeader));
+    return { url, headers, attempts: flags["http-attempts"], timeoutMs: flags["http-timeout"] };
+  }
+  return {
+    output(lines) {
+      output.write(lines);
+      return output.flush();
+    },
+  };
+}
+
+function parseHeader(text: string): [string, string] {
+  const colon = text.indexOf(":");
+  if (colon < 1) throw new UsageError(['--http-header takes "name: value"']);
+  return [text.slice(0, colon), text.slice(colon + 1).trim()];
+}
+
+async function loadHandler(path: string): Promise<Handler> {
+  await rejectDirectory(path);
+  const module: { readonly default?: unknown } = await import(pathToFileURL(path).href).catch((error: unknown) => {
+    throw new UsageError([`cannot load ${path}: ${String(error)}`]);
+  });
+  if (typeof module.default !== "function") throw new UsageError([`the default export of ${path} must be a function`]);
+  return module.default as Handler;
+}

@@ -1,0 +1,44 @@
+// Parses and prints when a schedule ticks.
+
+import type { ScheduleTimes } from "@varve/client";
+import { parseLogPlace, withUnit } from "@varve/model";
+import { UsageError } from "../../definition/command.ts";
+import type { FlagValues } from "../../definition/flags.ts";
+import { age } from "../../terminal/age.ts";
+import type { timeFlags } from "./flags.ts";
+
+/** @throws {UsageError} */
+export function timesOf(flags: FlagValues<typeof timeFlags>): ScheduleTimes {
+  const { cron, "time-zone": timeZone, every: everyMs, start, end } = flags;
+  if ((cron === undefined) === (everyMs === undefined)) throw new UsageError(["give either --cron or --every"]);
+  return { cron, timeZone, everyMs, startAt: parseTime("--start", start), endAt: parseTime("--end", end) };
+}
+
+function parseTime(flag: string, text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  const parsed = parseLogPlace(flag, text, Date.now());
+  if ("place" in parsed && typeof parsed.place === "object" && "timestamp" in parsed.place)
+    return parsed.place.timestamp;
+  throw new UsageError([`${flag} is a time as in 2027-05-01T12:00:00Z, or now, not ${JSON.stringify(text)}`]);
+}
+
+/** `0 3 * * * Europe/Berlin`, `every 5m` */
+export function timesText({ cron, timeZone, everyMs = 0 }: ScheduleTimes): string {
+  return cron === undefined ? `every ${withUnit("ms", everyMs)}` : `${cron} ${timeZone}`;
+}
+
+/** `in 3h 5m`, `12s ago`; `-` without a time. */
+export function relativeText(timeMs: number | undefined): string {
+  if (timeMs === undefined) return "-";
+  const leftMs = timeMs - Date.now();
+  return leftMs >= 0 ? `in ${age(leftMs)}` : `${age(-leftMs)} ago`;
+}
+
+/** `Sat 2027-05-01 14:00:00 GMT+2 (in 3h 5m)` */
+export function timeText(timeMs: number, timeZone = "UTC"): string {
+  const format = (locale: string, options: Intl.DateTimeFormatOptions) =>
+    new Date(timeMs).toLocaleString(locale, { ...options, timeZone });
+  const zone = format("en-US", { timeZoneName: "short" }).split(" ").at(-1);
+  // Swedish writes dates as ISO 8601 does.
+  return `${format("en-US", { weekday: "short" })} ${format("sv-SE", {})} ${zone} (${relativeText(timeMs)})`;
+}

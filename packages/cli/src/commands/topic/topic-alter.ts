@@ -1,0 +1,43 @@
+// `varve topic alter`: changes a topic's settings, key by key, and adds partitions.
+
+import { topicConfigTable } from "@varve/model";
+import { withCluster } from "../../connecting/connection.ts";
+import { type Invocation, UsageError } from "../../definition/command.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../../definition/flag-tables.ts";
+import { missingUnitWarnings } from "../../parsing/missing-units.ts";
+import { parseTopicSettings } from "../../parsing/topic-settings.ts";
+import type { topicAlterFlags } from "./topic-flags.ts";
+
+type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof topicAlterFlags;
+
+export async function run(invocation: Invocation<Flags>): Promise<number> {
+  const { args, flags, output, say, signal } = invocation;
+  const name = args[0]!;
+  const set = parseTopicSettings("--set", flags.set);
+  const { unset, partitions, "dry-run": isDryRun } = flags;
+  const hasSettings = flags.set.length + unset.length > 0;
+  if (!hasSettings && partitions === undefined) throw new UsageError(["give --set or --unset, or --partitions"]);
+  for (const warning of missingUnitWarnings(topicConfigTable, set)) say(warning);
+  const warnings: string[] = [];
+  await withCluster(invocation, async ({ admin }) => {
+    // Checked first, so that a bad count changes no setting. Added last, since that cannot be undone.
+    if (partitions !== undefined) {
+      await admin.createPartitions(name, partitions, { validateOnly: true, warn: false, signal });
+      warnings.push(...(await admin.partitionWarnings(name, { signal })));
+      if (flags.format !== "json") for (const warning of warnings) say(`varve: warning: ${warning}`);
+    }
+    if (hasSettings) await admin.alterConfigs(name, { set, unset }, { validateOnly: isDryRun, signal });
+    if (partitions !== undefined && !isDryRun) await admin.createPartitions(name, partitions, { warn: false, signal });
+  });
+  if (flags.format === "json")
+    output.json({ name, changed: !isDryRun, set, unset, partitions, ...(warnings.length > 0 && { warnings }) });
+  else {
+    const changes = [
+      ...(partitions === undefined ? [] : [`${partitions} partitions`]),
+      ...Object.entries(set).map(([key, value]) => `${key}=${value}`),
+      ...unset.map((key) => `${key} at its default`),
+    ];
+    output.print(`${name} ${isDryRun ? "could have" : "has"} ${changes.join(", ")}`);
+  }
+  return 0;
+}

@@ -1,7 +1,0 @@
-// `varve user passwd`: replaces a user's password.
-
-import { type PasswordInvocation, runSetPassword } from "../access/set-password.ts";
-
-export function run(invocation: PasswordInvocation): Promise<number> {
-  return runSetPassword("changed", invocation);
-}

@@ -1,0 +1,117 @@
+// Keeps the ballast file a little larger than the deferred work, which may never exceed it.
+// Rules: docs/formats/journal.md, "The ballast file".
+
+import type { SegmentContext } from "../segments/state/context.ts";
+import { growBallast, isShortage, removeBallast, shrinkBallast } from "./ballast-file.ts";
+import { type DeferredWrites, deferredFileBytesMax, emptyLogBytes } from "./deferred-writes.ts";
+
+/** The slack is the ballast beyond the deferred work. It covers a burst of appends while the file grows. */
+const slackBytesPerLog = 16_384;
+const slackBytesMin = 65_536;
+const slackBytesMax = 134_217_728;
+/** Backoff after the file could not be resized. */
+const retryMs = 1_000;
+
+export interface BallastOptions {
+  readonly context: SegmentContext;
+  readonly freeBytesMin: number;
+  /** Counts the logs, with those that are being created. */
+  readonly logCount: () => number;
+  readonly onFailure: (error: unknown) => void;
+}
+
+export class Ballast {
+  readonly #options: BallastOptions;
+  readonly #deferred: DeferredWrites;
+  /** The space for the creations that are waiting in `growForNewLog`. */
+  #awaitedBytes = 0;
+  #resizing: Promise<void> | undefined;
+  #retryAtMs = Number.NEGATIVE_INFINITY;
+  #isStopped = false;
+
+  constructor(options: BallastOptions) {
+    this.#options = options;
+    this.#deferred = options.context.writeFiles.deferred;
+    this.#deferred.diskBytesMax = 0;
+    this.#deferred.onDemandChange = () => void this.adjust();
+  }
+
+  /** Whether one more creation may be deferred. The caller must defer it before it next awaits. */
+  get coversNewLog(): boolean {
+    return this.#deferred.diskBytes + emptyLogBytes <= this.#deferred.diskBytesMax;
+  }
+
+  /** The running resize, if appends have used up the file. Waiting for it costs a burst less than opening every segment. */
+  get awaitedGrowth(): Promise<void> | undefined {
+    return this.#deferred.coversAppend(deferredFileBytesMax) ? undefined : this.#resizing;
+  }
+
+  /** Tries to make `coversNewLog` true. Concurrent calls share one growth. */
+  async growForNewLog(): Promise<void> {
+    this.#awaitedBytes += emptyLogBytes;
+    // A resize that is already running may not count this log.
+    await this.#resizing;
+    if (this.#deferred.diskBytes + this.#awaitedBytes > this.#deferred.diskBytesMax) await this.adjust();
+    this.#awaitedBytes -= emptyLogBytes;
+  }
+
+  /** Resizes the file if its slack is off by more than half. @returns the running resize, if any. */
+  adjust(): Promise<void> | undefined {
+    const { context, onFailure } = this.#options;
+    if (this.#resizing !== undefined || this.#isStopped || !context.hasManyLogs) return this.#resizing;
+    const excessBytes = this.#deferred.diskBytesMax - this.#targetBytes;
+    if (Math.abs(excessBytes) <= this.#slackBytes / 2) return undefined;
+    if (context.ports.clock.monotonicMs() < this.#retryAtMs) return undefined;
+    this.#resizing = (excessBytes < 0 ? this.#grow() : this.#shrink())
+      .catch((error: unknown) => {
+        this.#backOff();
+        if (!isShortage(error)) onFailure(error);
+      })
+      .then(() => {
+        this.#resizing = undefined;
+        void this.adjust();
+      });
+    return this.#resizing;
+  }
+
+  /** Keeps the file at its size from now on. Resolves when its I/O has finished. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#resizing;
+  }
+
+  /** Deletes the file. Call once every log is closed. */
+  async remove(): Promise<void> {
+    const { context } = this.#options;
+    await this.stop();
+    if (context.hasManyLogs) await removeBallast(context.ports.disk);
+  }
+
+  get #slackBytes(): number {
+    return Math.min(slackBytesMax, slackBytesMin + this.#options.logCount() * slackBytesPerLog);
+  }
+
+  get #targetBytes(): number {
+    return this.#deferred.diskBytes + this.#awaitedBytes + this.#slackBytes;
+  }
+
+  async #grow(): Promise<void> {
+    const { context, freeBytesMin } = this.#options;
+    const { freeBytes } = await context.ports.disk.space();
+    const [fromBytes, toBytes] = [this.#deferred.diskBytesMax, this.#targetBytes];
+    if (toBytes <= fromBytes || this.#isStopped) return;
+    // A running broker writes its deferred work beside the ballast, and that must not get appends rejected.
+    if (freeBytes - (toBytes - fromBytes) < toBytes + 2 * freeBytesMin) return this.#backOff();
+    await growBallast(context.ports, fromBytes, toBytes);
+    this.#deferred.diskBytesMax = toBytes;
+  }
+
+  #shrink(): Promise<void> {
+    this.#deferred.diskBytesMax = this.#targetBytes;
+    return shrinkBallast(this.#options.context.ports.disk, this.#deferred.diskBytesMax);
+  }
+
+  #backOff(): void {
+    this.#retryAtMs = this.#options.context.ports.clock.monotonicMs() + retryMs;
+  }
+}

@@ -1,0 +1,209 @@
+// The interface to one partition's files: segments, indexes, leader epochs and producer state. The
+// caller decides when to sync and what to trust after a crash. Layout: docs/formats/segment.md.
+
+import type { Offset, ReadMemory, TopicConfig } from "@varve/model";
+import type { PassHost, PassResult } from "../compaction/pass.ts";
+import type { EpochStart } from "../layout/epochs.ts";
+import type { AdoptedTail, LogPosition, SyncScope } from "../layout/position.ts";
+import type { CommittedReadResult, EpochEnd, ProducerState, ReadResult } from "../log.ts";
+import type { OffsetRange } from "../log-repair.ts";
+import type { ExportedSegment } from "../log-tiering.ts";
+import type { ProducerCheck } from "../producers/producers.ts";
+import type { RepairHost } from "../repair/repair.ts";
+import type { ScrubStep } from "../segments/reading/scrub.ts";
+import type { CleanerState } from "../segments/state/cleaner-state.ts";
+import type { CorruptRange } from "../segments/state/corrupt-ranges.ts";
+
+export type { ProducerCheck } from "../producers/producers.ts";
+export type { ScrubStep } from "../segments/reading/scrub.ts";
+
+/**
+ * The caller must serialize calls that change the log, except that `appendStamped` and `roll` may
+ * overlap with `deleteBelowStart`. Read-only calls and `sync` may overlap with anything but `close`
+ * and `drop`.
+ */
+export interface SegmentedLog {
+  readonly directory: string;
+  readonly logStart: Offset;
+  readonly logEnd: Offset;
+  /** The active segment's base offset and length. */
+  readonly activeBase: Offset;
+  readonly activeBytes: number;
+  /** The position of `logEnd`. */
+  readonly position: LogPosition;
+  /** See `PartitionLog.oldestSegment`. */
+  readonly oldestSegment: { readonly end: Offset; readonly bytes: number };
+  /** See `PartitionLog.segmentCount`. */
+  readonly segmentCount: number;
+  /** Bytes of all segments. */
+  readonly byteLength: number;
+  readonly latestEpoch: { readonly epoch: number; readonly startOffset: Offset } | undefined;
+  /** Whether any write, truncation or deletion is unsynced. */
+  readonly isDirty: boolean;
+  /** Unsynced batch bytes. */
+  readonly dirtyBytes: number;
+  /** Rolled segments that stay open until the next `sync`. */
+  readonly sealedFiles: number;
+  /** Whether the active segment holds a descriptor, which `appendStamped` requires unless `canDefer`. */
+  readonly isWritable: boolean;
+  /** Whether `appendStamped` can keep this many bytes in memory until the next sync. A process crash loses them. */
+  canDefer(bytes: number): boolean;
+  /** Makes `isWritable` true until at least the next turn of the event loop. @throws {DiskError} */
+  makeWritable(): Promise<void>;
+  /** Whether bytes past the log end must be adopted or truncated before the next append. */
+  readonly hasResidue: boolean;
+  /** Segments lie wholly below `logStart`, and `deleteBelowStart` would delete them. */
+  readonly hasExpired: boolean;
+  /**
+   * The active segment should be rolled: all its records are deleted, some are and it is large, or it alone exceeds
+   * `retention.bytes`.
+   */
+  readonly blocksRetention: boolean;
+  /** Ranges of offsets that are known to be offline. */
+  readonly corruptRanges: readonly CorruptRange[];
+  /** See `PartitionLog.corruptOffsets`. */
+  readonly corruptOffsets: readonly OffsetRange[];
+  /** Whether records are known to be missing or corrupt. */
+  readonly isCorrupt: boolean;
+  readonly cleaner: CleanerState;
+
+  configure(config: TopicConfig): void;
+
+  /**
+   * Whether this append needs a `roll` first: segment.bytes, segment.ms, a full index, or relative
+   * offset overflow.
+   */
+  mustRoll(batchBytes: number, nowMs: number): boolean;
+  /** Closes the active segment and opens the next at `logEnd`. A no-op while the active one is empty. */
+  roll(): Promise<void>;
+
+  /**
+   * See `ProducerTable.check`.
+   * @param batch has a valid header; its base offset and leader epoch are ignored.
+   * @param nowMs monotonic.
+   */
+  checkProducer(batch: Uint8Array, nowMs: number): ProducerCheck;
+
+  /**
+   * Writes batches to the page cache and takes ownership of them. The caller has checked that they
+   * are valid, start at `logEnd` and do not lower the epoch.
+   * @throws {DiskError} no-space or io. The log is unchanged, but needs `truncate(logEnd)` before
+   * the next append.
+   */
+  appendStamped(batches: Uint8Array): void;
+
+  /** See `PartitionLog.read`. */
+  read(from: Offset, bytesMax: number, below: Offset, memory?: ReadMemory): ReadResult | Promise<ReadResult>;
+
+  /** See `PartitionLog.readCommitted`. */
+  readCommitted(
+    from: Offset,
+    bytesMax: number,
+    below: Offset,
+    memory?: ReadMemory,
+  ): CommittedReadResult | Promise<CommittedReadResult>;
+
+  /** See `PartitionLog.readStored`. */
+  readStored(from: Offset, bytesMax: number, below: Offset): Promise<ReadResult>;
+
+  /** See `PartitionLog.isOnDiskOnly`. */
+  isOnDiskOnly(from: Offset): boolean;
+  /** See `PartitionLog.findByTime`. */
+  findByTime(timestampMs: number, below: Offset, from?: Offset): Promise<ReadResult | undefined>;
+  /** See `PartitionLog.endOfEpoch`. */
+  endOfEpoch(epoch: number): EpochEnd | undefined;
+  /** See `PartitionLog.producers`. */
+  producers(): Iterable<ProducerState>;
+  producer(id: number): ProducerState | undefined;
+  /** See `PartitionLog.openTransactions`. */
+  openTransactions(): Iterable<ProducerState>;
+  /** See `PartitionLog.lastStableOffset`. */
+  lastStableOffset(highWatermark: Offset): Offset;
+  /** See `PartitionLog.recordsEnd`. */
+  recordsEnd(highWatermark: Offset): Offset;
+  /** Forgets the transactions whose markers are committed. */
+  noteHighWatermark(highWatermark: Offset): void;
+
+  /**
+   * The log end after truncating to `end`: the base of the batch that holds it, and at least
+   * `logStart`.
+   */
+  truncatedEnd(end: Offset): Promise<Offset>;
+  /**
+   * Truncates the log and its derived state to `truncatedEnd(end)`. At `logEnd` it only removes
+   * residue. Not synced; can be retried.
+   * @returns the new end.
+   */
+  truncate(end: Offset): Promise<Offset>;
+  /** Empties the log and restarts it at `start`. Not synced; can be retried. */
+  reset(start: Offset): Promise<void>;
+  /** Moves `logStart` (a no-op at or below it), and deletes nothing. @param start at most `logEnd`. */
+  raiseStart(start: Offset): void;
+  /**
+   * Deletes the closed segments wholly below `logStart`, oldest first. The recovery point must be
+   * at or above `logStart`, or a restart would lose the producer state in between.
+   * @returns how many.
+   */
+  deleteBelowStart(): Promise<number>;
+
+  /**
+   * After opening, keeps and rewrites the valid batches past the trusted end, and truncates the
+   * rest.
+   */
+  adoptTail(): Promise<AdoptedTail>;
+
+  /**
+   * Syncs everything dirty at the call: segments, the epoch checkpoint and the directory.
+   * @returns the synced position: the log end at the call, or lower after a concurrent truncation.
+   * @throws {DiskError} io: see `DiskFile.sync`.
+   */
+  sync(scope?: SyncScope): Promise<LogPosition>;
+
+  /**
+   * The new log start under retention by age and size. It may expire the active segment, but never
+   * passes `highWatermark`.
+   * @param keepFrom age does not delete the records at and above it.
+   */
+  retentionStart(nowMs: number, highWatermark: Offset, keepFrom?: Offset): Promise<Offset | undefined>;
+  /**
+   * Runs one compaction pass if one is due. It may overlap with other calls; `host` does the locking.
+   * @returns undefined if none was due or it was aborted.
+   * @throws {DiskError | CorruptionError | ClusterError} and leaves the log usable.
+   */
+  compact(host: PassHost): Promise<PassResult | undefined>;
+  /**
+   * See `PartitionLog.repair`. It may overlap with other calls; `host` does the locking.
+   * @throws {DiskError | CorruptionError | ClusterError} and leaves the log usable.
+   */
+  repair(host: RepairHost): Promise<void>;
+  /** Verifies about `bytesMax` bytes, continuing from the previous step. */
+  scrubStep(bytesMax: number): Promise<ScrubStep>;
+  /**
+   * Drops producers idle for `producerExpiryMs`.
+   * @param nowMs monotonic.
+   * @returns how many.
+   */
+  expireProducers(nowMs: number): number;
+
+  /** See `LogTiering` for these. */
+  exportSegment(from: Offset, below: Offset): Promise<ExportedSegment | undefined>;
+  producersAt(offset: Offset): Promise<Uint8Array | undefined>;
+  epochsBetween(from: Offset, below: Offset): readonly EpochStart[];
+  expiredEnd(nowMs: number, below: Offset, keepFrom: Offset): Promise<Offset | undefined>;
+  closedBytesFrom(offset: Offset): number;
+  isDueForUpload(nowMs: number): boolean;
+  readonly lacksProducerState: boolean;
+  /** Loads the snapshot, and saves and syncs it at the base of the empty log. */
+  seedProducers(snapshot: Uint8Array | undefined): Promise<void>;
+
+  /** Sets the active segment's length again unless it is known to be durable, so that the next sync covers it. */
+  rewriteLength(): Promise<void>;
+
+  /** Writes the indexes and a producer snapshot unless a scan is cheaper, syncs everything and closes all files. */
+  close(): Promise<void>;
+  /**
+   * Closes the log and deletes its directory; can be retried. The caller syncs the parent.
+   * @param dispose called instead of deleting the directory.
+   */
+  drop(dispose?: (directory: string) => Promise<void>): Promise<void>;
+}

@@ -1,0 +1,91 @@
+// The ports, caches and file pools shared by all logs of a broker.
+
+import type { Ports } from "@varve/runtime";
+import { OpenFiles } from "../../descriptors/open-files.ts";
+import { VerifiedRanges } from "../../descriptors/verified-ranges.ts";
+import { WriteFiles } from "../../descriptors/write-files.ts";
+import { IndexCache } from "../../layout/index-cache.ts";
+import { ProducerBudget } from "../../producers/producer-eviction.ts";
+import { TailPool } from "../../tail-cache/tail-pool.ts";
+
+/** Enough for the indexes of about forty default-sized segments. */
+export const indexCacheBytesMax = 33_554_432;
+
+/**
+ * Side files are written at this interval, which bounds the scan below the recovery point at
+ * startup.
+ */
+export const checkpointIntervalBytes = 8_388_608;
+
+/** Descriptors left to the runtime, the journal and the metadata store before segments get a share. */
+const reservedDescriptors = 64;
+
+export interface SegmentContext {
+  readonly ports: Pick<Ports, "disk" | "clock" | "compression" | "logger">;
+  readonly tail: TailPool;
+  readonly files: OpenFiles;
+  readonly writeFiles: WriteFiles;
+  readonly producerBudget: ProducerBudget;
+  readonly indexes: IndexCache;
+  /** Producer state expires after this long without a write. */
+  readonly producerExpiryMs: number;
+  readonly checkpointIntervalBytes: number;
+  /** Called with the directory of a log found to be corrupt. Set by the store. */
+  onCorruption: (directory: string) => void;
+  /** Awaited before the bytes of a failed append are truncated, which no journal frame records. Set by the store. */
+  beforeDiscard: () => Promise<void>;
+  /** Whether the broker has had at least `writeFiles.idleFilesMax` logs since it started. Set by the store. */
+  hasManyLogs: boolean;
+}
+
+/** @param options see `LogStoreOptions`; `checkpointIntervalBytes` is for tests. */
+export function createSegmentContext(
+  ports: SegmentContext["ports"],
+  options: {
+    readonly tailBytesMax: number;
+    readonly cacheScale?: number;
+    readonly openFilesMax: number;
+    readonly brokerProducersMax?: number;
+    readonly writeFilesMax?: number;
+    readonly promisedDescriptors?: number;
+    readonly producerExpiryMs: number;
+    readonly checkpointIntervalBytes?: number;
+  },
+): SegmentContext {
+  // Half for writing and an eighth for reading; the rest is for connections and briefly opened files.
+  const limit = ports.disk.descriptorLimit?.() ?? Number.POSITIVE_INFINITY;
+  const available = limit - reservedDescriptors - (options.promisedDescriptors ?? 0);
+  const share = (divisor: number) => Math.max(4, Math.floor(available / divisor));
+  const { cacheScale = 1 } = options;
+  const writeFiles = new WriteFiles(ports, options.writeFilesMax ?? share(2));
+  writeFiles.deferred.memoryBytesMax *= cacheScale;
+  return {
+    ports,
+    tail: new TailPool(options.tailBytesMax),
+    files: new OpenFiles(
+      ports.disk,
+      Math.min(options.openFilesMax, share(8)),
+      ports.disk.canMap ? new VerifiedRanges(ports.clock) : undefined,
+      writeFiles.deferred,
+    ),
+    writeFiles,
+    producerBudget: new ProducerBudget(options.brokerProducersMax),
+    indexes: new IndexCache(cacheScale * indexCacheBytesMax),
+    producerExpiryMs: options.producerExpiryMs,
+    checkpointIntervalBytes: options.checkpointIntervalBytes ?? checkpointIntervalBytes,
+    onCorruption: () => {},
+    beforeDiscard: async () => {},
+    hasManyLogs: false,
+  };
+}
+
+/**
+ * Closes the pooled handles that a failed open or close has left behind. On Windows they would keep
+ * the files from being quarantined or deleted. Never rejects.
+ * @param directory of one log; all logs if omitted.
+ */
+export async function releaseHandles({ files, writeFiles }: SegmentContext, directory?: string): Promise<void> {
+  const prefix = directory === undefined ? "" : `${directory}/`;
+  await writeFiles.closeIdle(prefix);
+  await files.close(prefix);
+}

@@ -1,0 +1,214 @@
+// The mutable state of one segmented log, shared by the operations in this directory.
+
+import { holdsKafkaTransactions, type Offset, type TopicConfig, type TopicId } from "@varve/model";
+import type { WriteFile } from "../../descriptors/write-files.ts";
+import { parseDirectoryName } from "../../directory/partition-directory.ts";
+import { EpochCache, type EpochStart } from "../../layout/epochs.ts";
+import type { LogPosition } from "../../layout/position.ts";
+import type { ProducerSnapshot } from "../../producers/producer-snapshot.ts";
+import { ProducerTable } from "../../producers/producers.ts";
+import { LogTail } from "../../tail-cache/tail.ts";
+import { CleanerState } from "./cleaner-state.ts";
+import type { SegmentContext } from "./context.ts";
+import { CorruptRanges } from "./corrupt-ranges.ts";
+import { ReadHints } from "./read-hints.ts";
+import type { ActiveSegment, ClosedSegment } from "./segment.ts";
+import { SwapLock } from "./swap-lock.ts";
+
+/** What the next sync must cover. */
+export interface Unsynced {
+  /** Batch bytes appended since the last sync started. */
+  contentBytes: number;
+  /** The active segment's file has changed. */
+  active: boolean;
+  /** Files of closed segments, still open for their last sync. */
+  sealed: WriteFile[];
+  /** Paths of rolled segments' indexes and end snapshots. */
+  sideFiles: string[];
+  epochs: boolean;
+  /** Files were created, renamed or deleted. */
+  directory: boolean;
+  /** Set until a new log's first sync. See `createSegmentedLog`. */
+  completeDirectory: (() => Promise<void>) | undefined;
+}
+
+/** Data past the log end, left by a crash, a failed append or an unfinished truncation. */
+export interface Residue {
+  /** Length of the active segment's file. */
+  readonly activeFileBytes: number;
+  /** Segments after the active one, in offset order. */
+  readonly segments: readonly { readonly base: Offset; readonly bytes: number }[];
+  /** True if this process left it, so that it holds nothing to recover. */
+  readonly isDiscardable: boolean;
+}
+
+/** The fields common to active and closed segments. */
+export type SegmentView = Pick<ClosedSegment, "base" | "path" | "bytes" | "end">;
+
+/** Retention changes the start of a log while appends change its end. */
+export type LogSide = "start" | "end";
+
+export class LogState {
+  readonly context: SegmentContext;
+  readonly directory: string;
+  readonly topicId: TopicId | undefined;
+  readonly holdsKafkaTransactions: boolean;
+  config: TopicConfig;
+  logStart: Offset;
+  /** In offset order. */
+  closed: ClosedSegment[] = [];
+  active: ActiveSegment;
+  /** The active segment's file. */
+  file: WriteFile;
+  closedBytes = 0;
+  readonly epochs: EpochCache = new EpochCache();
+  readonly producers: ProducerTable;
+  /** Set while a truncation has left `producers` out of step with the segments. */
+  isRestoringProducers = false;
+  readonly tail: LogTail;
+  readonly corruption: CorruptRanges = new CorruptRanges();
+  /**
+   * The first offset found missing when the log was opened, if any. Reads discover where the gap
+   * ends.
+   */
+  lostFrom: Offset | undefined;
+  /** Where a corrupt range begins that `producers` is known to have been restored without. */
+  staleProducersFrom: Offset | undefined;
+  readonly hints: ReadHints = new ReadHints();
+  /** Batches below this offset may have been handed out as mappings. See truncate-file.ts. */
+  mappedEnd = 0;
+  /** A truncation has replaced the active segment's file, and `file` is still the old one. */
+  isFileReplaced = false;
+  /** Offsets of the producer snapshots on disk, ascending. */
+  snapshots: number[] = [];
+  /** Bumped by truncation and segment deletion, so that concurrent reads retry. */
+  generation = 0;
+  unsynced: Unsynced = nothingUnsynced();
+  residue: Residue | undefined;
+  /** Set once a drop has closed the files. */
+  isClosed = false;
+  /** The ends of the log with a change in progress. */
+  readonly changing: Set<LogSide> = new Set();
+  /** The side files were last flushed when the active segment had this length. */
+  checkpointBytes = 0;
+  /** The running flush of side files. */
+  checkpointing: Promise<void> | undefined;
+  /** The latest sync; settles after all earlier ones. */
+  syncing: Promise<void> = Promise.resolve();
+  /** The positions that running syncs will return. A truncation lowers them. */
+  readonly syncResults: Set<{ position: LogPosition }> = new Set<{ position: LogPosition }>();
+  /** Indexes that are being rebuilt, by their segment's base. Allocated on first use. */
+  rebuilding: Map<Offset, Promise<{ readonly offsets: Uint8Array; readonly times: Uint8Array }>> | undefined;
+  /** Snapshots that are being rebuilt, by their offset. Allocated on first use. */
+  rebuildingSnapshots: Map<Offset, Promise<ProducerSnapshot>> | undefined;
+  /** The `version` that the side files of the last clean shutdown describe, if they were intact. */
+  closedVersion: string | undefined;
+  /**
+   * The range whose epochs come only from the checkpoint, which has no checksum. See
+   * epoch-audit.ts.
+   */
+  unverifiedEpochs: { readonly from: Offset; readonly to: Offset } | undefined;
+  /** The entries of the epoch checkpoint on disk; undefined if it is missing or its content is uncertain. */
+  storedEpochs: readonly EpochStart[] | undefined;
+  scrubFrom: Offset;
+  cleaner: CleanerState;
+  readonly swapLock: SwapLock = new SwapLock();
+
+  constructor(
+    context: SegmentContext,
+    directory: string,
+    config: TopicConfig,
+    logStart: Offset,
+    active: ActiveSegment,
+    file: WriteFile,
+  ) {
+    this.context = context;
+    this.directory = directory;
+    const id = parseDirectoryName(directory);
+    this.topicId = id?.topicId;
+    this.holdsKafkaTransactions = id !== undefined && holdsKafkaTransactions(id.topicId);
+    this.config = config;
+    this.logStart = logStart;
+    this.active = active;
+    this.file = file;
+    this.cleaner = new CleanerState(context, directory);
+    this.scrubFrom = logStart;
+    this.producers = new ProducerTable(
+      context.ports.compression,
+      this.holdsKafkaTransactions,
+      context.producerBudget,
+      id,
+    );
+    this.tail = new LogTail(context.tail);
+  }
+
+  get position(): LogPosition {
+    return { offset: this.active.end, segmentBase: this.active.base, bytes: this.active.bytes };
+  }
+
+  /** Changes whenever closing the log would write different side files. */
+  get version(): string {
+    const { generation, logStart, active, producers } = this;
+    const { base, bytes, offsets, times } = active;
+    const hasEvicted = producers.evicted.bounds(this.context.ports.clock.monotonicMs()) !== undefined;
+    return [generation, logStart, base, bytes, offsets.count, times.count, producers.size, hasEvicted].join();
+  }
+
+  /** Whether the log was a mirror, and so may hold the state of another cluster's producers. */
+  get isPromoted(): boolean {
+    return this.config["mirror.promoted.epoch"] > 0;
+  }
+
+  get isDirty(): boolean {
+    const { unsynced } = this;
+    return (
+      unsynced.active ||
+      unsynced.directory ||
+      unsynced.epochs ||
+      unsynced.sealed.length > 0 ||
+      unsynced.sideFiles.length > 0
+    );
+  }
+
+  get isCorrupt(): boolean {
+    return this.corruption.reaches(this.logStart) || (this.lostFrom !== undefined && this.lostFrom >= this.logStart);
+  }
+
+  /** All segments, in offset order. */
+  get segments(): readonly SegmentView[] {
+    return [...this.closed, this.active];
+  }
+
+  /** See `PartitionLog.lastStableOffset`. */
+  lastStableOffset(highWatermark: Offset): Offset {
+    return Math.min(
+      highWatermark,
+      Math.max(this.logStart, this.producers.transactions.stableBelow(highWatermark)),
+    ) as Offset;
+  }
+
+  /** The segment that holds `offset`, or would; undefined below the first. */
+  segmentOf(offset: number): SegmentView | undefined {
+    if (offset >= this.active.base) return this.active;
+    let low = 0;
+    let past = this.closed.length;
+    while (low < past) {
+      const middle = (low + past) >> 1;
+      if (this.closed[middle]!.base <= offset) low = middle + 1;
+      else past = middle;
+    }
+    return this.closed[low - 1];
+  }
+}
+
+export function nothingUnsynced(): Unsynced {
+  return {
+    contentBytes: 0,
+    active: false,
+    sealed: [],
+    sideFiles: [],
+    epochs: false,
+    directory: false,
+    completeDirectory: undefined,
+  };
+}
