@@ -3,7 +3,7 @@
 
 import type { BalancingApi, ControllerApi } from "@varve/api";
 import type { BrokerImage } from "@varve/metadata";
-import { featureLevels } from "@varve/model";
+import { featureLevels, rethrowInvariantError } from "@varve/model";
 import type { Clock, Entropy } from "@varve/runtime";
 import { allocateProducerIds } from "./decide/allocate-producer-ids.ts";
 import { createAcls, deleteAcls } from "./decide/alter-acls.ts";
@@ -96,7 +96,9 @@ export function controllerApi(
       loop.requireActive();
       const isRemoved = await quorum.removeMember(nodeId, signal);
       // Publish the voters before responding, so that brokers stop using the removed controller.
-      await loop.submit((image) => setControllers(image, quorum.voters), signal);
+      // The removal is committed, and a successor publishes them too. An error such as NOT_CONTROLLER
+      // would have the broker send the request again, and then report that there is no such node.
+      await loop.submit((image) => setControllers(image, quorum.voters), signal).catch(rethrowInvariantError);
       return isRemoved;
     },
     async createTopics(topics, validateOnly, signal) {
