@@ -33,11 +33,11 @@ const nodes: Script = async ({ product, insist }) => {
   await insist(`controller add ${id}@${added.name}:7071`);
   await product.awaitHealthy(site);
   await insist("cluster balance --yes --detach");
-  await insist("cluster balance --set-throttle 50MB", { orFails: /no plan|is running/ });
+  await insist("cluster balance --set-throttle 50MB", { orFails: /NO_REASSIGNMENT_IN_PROGRESS/ });
   await insist("cluster balance --status --wait");
   await insist(`cluster decommission ${id} --yes`);
   site.dropNode(added);
-  await insist(`cluster remove ${id}`, { orFails: /not registered|no node/ });
+  await insist(`cluster remove ${id}`, { orFails: /BROKER_ID_NOT_REGISTERED/ });
 };
 
 /** A second process starts with a node's id, by mistake. */

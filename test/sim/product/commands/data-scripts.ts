@@ -2,6 +2,8 @@
 
 import { allRecords, fillTopic, type Script } from "./script.ts";
 
+const noTopic = /UNKNOWN_TOPIC_OR_PARTITION/;
+
 const topics: Script = async (context) => {
   const { cli, name } = context;
   await fillTopic(context);
@@ -71,7 +73,7 @@ const backups: Script = async (context) => {
   await cli(`backup list --from ${store}`, { prints: new RegExp(id) });
   await cli(`backup verify ${id} --from ${store}`);
   await context.insist(`backup restore ${id} --from ${store} --topic ${name} --as ${name}.copy --yes`, {
-    orFails: /already exists/,
+    orFails: /TOPIC_ALREADY_EXISTS/,
   });
   await cli(`consume ${name}.copy`, { prints: allRecords });
   await cli(`backup remove ${id} --from ${store} --yes`);
@@ -83,11 +85,11 @@ const archives: Script = async (context) => {
   try {
     await fillTopic(context, " --config remote.storage.enable=true --config segment.ms=1000");
     await insist(`topic restore ${name} --dry-run`, { prints: /^ +0 +0 +3 /m });
-    await insist(`topic restore ${name} --as ${name}.copy`, { orFails: /already exists/ });
+    await insist(`topic restore ${name} --as ${name}.copy`, { orFails: /exists, and has no unfinished restore/ });
     await insist(`consume ${name}.copy`, { prints: allRecords });
   } finally {
     // A cluster with tiered topics cannot return.
-    for (const topic of [name, `${name}.copy`]) await insist(`topic remove ${topic} --yes`, { orFails: /no topic/ });
+    for (const topic of [name, `${name}.copy`]) await insist(`topic remove ${topic} --yes`, { orFails: noTopic });
   }
 };
 
@@ -101,12 +103,11 @@ const mirrors: Script = async (context) => {
     insist(`mirror create ${mirror} --from varve://${source.bootstrap.join()} --topics ${name}${login} --yes`, {
       site,
       file: superUser?.password ?? "",
-      orFails: /already exists/,
     });
-  const isGone = { site, orFails: /no mirror|no topic/ };
+  const isGone = { site, orFails: /there is no mirror/ };
   await create("removed");
   await insist("mirror remove removed --yes", isGone);
-  await insist(`topic remove ${name} --yes`, isGone);
+  await insist(`topic remove ${name} --yes`, { site, orFails: noTopic });
   await create("promoted");
   await insist("mirror pause promoted", { site });
   await insist("mirror resume promoted", { site });
@@ -114,7 +115,7 @@ const mirrors: Script = async (context) => {
   await insist("mirror promote promoted --yes", isGone);
   await insist(`consume ${name}`, { site, prints: allRecords });
   product.retire(site);
-  await insist(`topic remove ${name} --yes`, { orFails: /no topic/ });
+  await insist(`topic remove ${name} --yes`, { orFails: noTopic });
 };
 
 export const dataScripts: Readonly<Record<string, Script>> = {

@@ -8,7 +8,10 @@ export interface ScriptContext {
   readonly product: Product;
   /** Runs a command once. */
   readonly cli: Terminal;
-  /** Repeats a command until it succeeds, for a script that cannot start again. */
+  /**
+   * Repeats a command until it succeeds, for a script that cannot start again. It then runs the command once
+   * more, as after a lost response, so that every seed checks that a repeat succeeds or matches `orFails`.
+   */
   readonly insist: Terminal;
   /** The operator's client, for what a script needs besides commands. */
   readonly varve: Varve;

@@ -38,7 +38,11 @@ function commandsEvent(name: string, scriptCount: number): ProductEvent {
 
 async function runScript(product: Product, title: string, script: Script): Promise<void> {
   const cli = openTerminal(product);
-  const insist: Terminal = (line, options) => product.persist(`varve ${line}`, () => cli(line, options));
+  const insist: Terminal = async (line, options) => {
+    const out = await product.persist(`varve ${line}`, () => cli(line, options));
+    await product.persist(`repeating varve ${line}`, () => cli(line, options));
+    return out;
+  };
   const varve = await product.persist("connecting", () => product.connectAs(product.superUser, product.site));
   let attemptCount = 0;
   product.note(`the script ${title} begins`);
