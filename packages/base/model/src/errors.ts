@@ -14,6 +14,8 @@ export type ErrorReason =
   | "disk-full"
   /** The holder of an instance id has sent no heartbeat to this coordinator, so its session may yet time out. */
   | "holder-unconfirmed"
+  /** A dead letter came from a topic that its queue or group does not read. */
+  | "orphaned-letter"
   | "connection-quota"
   | "client-certificate"
   | "unknown-access-key"

@@ -44,7 +44,7 @@ export async function run(
 
 /** The error table would advise creating the dead letter's topic, which usually exists. */
 function adviseOnOrphan(error: unknown): never {
-  if (!(error instanceof ClusterError && error.message.includes("--skip-orphans"))) throw error;
+  if (!(error instanceof ClusterError && error.details?.reason === "orphaned-letter")) throw error;
   const help =
     "`varve group seek GROUP --topic TOPIC --to start --yes` or `varve queue create QUEUE TOPIC` starts a reader on a topic.";
   throw new CommandError(exitOf(error.code), error.message, { cause: error, help });

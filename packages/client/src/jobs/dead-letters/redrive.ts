@@ -295,5 +295,6 @@ function orphanError({ kind, groupId }: DeadLetterOwner, letter: ConsumerRecord)
   return new ClusterError(
     "UNKNOWN_TOPIC_OR_PARTITION",
     `${problem}; if the topic was recreated or restored, first ${remedy}; otherwise skipOrphans (--skip-orphans) passes over such dead letters`,
+    { details: { reason: "orphaned-letter" } },
   );
 }
