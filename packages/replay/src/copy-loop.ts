@@ -95,6 +95,8 @@ export class CopyLoop {
     await this.#replay.target.checkWritten?.(this.#options.sink.seal(), false);
     for (const warning of await compactionWarnings(this.#replay, this.#options.range, this.#options.counts))
       this.#warnings.add(warning);
+    for (const warning of (await this.#options.sink.finalWarnings?.(this.#options.range)) ?? [])
+      this.#warnings.add(warning);
     await this.#flush(true);
     return [...this.#warnings];
   }

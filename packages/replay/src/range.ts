@@ -29,6 +29,16 @@ export interface TopicRange {
   readonly resolvedAtMs?: number;
 }
 
+const listedPartitionsMax = 8;
+
+/** Says in a message where these ranges start. */
+export function listStarts(topic: string, ranges: readonly PartitionRange[]): string {
+  const listed = ranges
+    .slice(0, listedPartitionsMax)
+    .map(({ partition, from }) => `${topic}-${partition} from offset ${from}`);
+  return listed.join(", ") + (ranges.length > listed.length ? ` and ${ranges.length - listed.length} more` : "");
+}
+
 export function offsetCount(partitions: readonly PartitionRange[]): number {
   return partitions.reduce((sum, { from, until }) => sum + until - from, 0);
 }

@@ -3,11 +3,9 @@
 import { ClusterError } from "@varve/client";
 import type { ReplayCounts } from "./checkpoint.ts";
 import type { Context } from "./context.ts";
-import { logBounds, offsetCount, type PartitionRange, type TopicRange } from "./range.ts";
+import { listStarts, logBounds, offsetCount, type TopicRange } from "./range.ts";
 import type { Sibling } from "./state-path.ts";
 import { isCompacted, readConfig } from "./targets/topic.ts";
-
-const listedPartitionsMax = 8;
 
 export const orphanWarning: string =
   "The range or the filter has left out children of a flow's parent job. A queue dead-letters the copy of such a parent, " +
@@ -84,11 +82,4 @@ export async function compactionWarnings(
       );
   }
   return warnings;
-}
-
-function listStarts(topic: string, ranges: readonly PartitionRange[]): string {
-  const listed = ranges
-    .slice(0, listedPartitionsMax)
-    .map(({ partition, from }) => `${topic}-${partition} from offset ${from}`);
-  return listed.join(", ") + (ranges.length > listed.length ? ` and ${ranges.length - listed.length} more` : "");
 }

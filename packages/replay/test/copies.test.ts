@@ -163,6 +163,31 @@ test.each([
   }),
 );
 
+test.each([
+  { what: "names a copied job", cancelled: "j0", warnings: ["cancel jobs within it"] },
+  { what: "names a filtered job", cancelled: "j0", where: "offset > 0", warnings: [] },
+  { what: "names a later job", cancelled: "j9", warnings: [] },
+  { what: "is aborted", cancelled: "j0", aborts: true, warnings: [] },
+  { what: "names a job of an earlier run", cancelled: "j0", resumes: true, warnings: ["orders-0 from offset 8"] },
+])("a replay warns of a cancel after its range only if it counts: it $what", (row) =>
+  onStage(async ({ varve, replay, interrupt }) => {
+    const queue = varve.queue("orders");
+    for (let at = 0; at < 10; at += 1) await queue.add("job", at, { id: `j${at}` });
+    const cancel = varve.transaction(async (tx) => {
+      await queue.job(row.cancelled).cancel({ tx });
+      if (row.aborts) throw new Error("aborted");
+    });
+    await (row.aborts ? expect(cancel).rejects.toThrow("aborted") : cancel);
+    await queue.job("j0").status();
+    const spec = { until: { offset: 8 }, where: row.where };
+    if (row.resumes) await interrupt(spec);
+    const expected = row.warnings.map((text) => expect.stringContaining(text));
+    expect((await replay(spec)).warnings).toEqual(expected);
+    // A finished replay repeats its warnings.
+    expect((await replay(spec)).warnings).toEqual(expected);
+  }),
+);
+
 test("a replay at a rate merges the partitions by time", () =>
   onStage(async ({ cluster, create, replay }) => {
     const records = orders(60).map((record, at) => ({ ...record, timestamp: cluster.now() + at }));

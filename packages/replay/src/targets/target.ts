@@ -53,6 +53,8 @@ export interface Sink<State = unknown> {
   noteFiltered?(record: ConsumerRecord): void;
   /** How the records so far may act differently in the target than in the source. */
   readonly warnings?: ReadonlySet<string>;
+  /** Called once the whole range is written. @returns the warnings that depend on the records after it. */
+  finalWarnings?(range: TopicRange): Promise<readonly string[]>;
   /**
    * As `add`, for a reader's current record. A sink with this method keeps no view of any record that it is given.
    * @returns false if the record needs `add`.

@@ -19,7 +19,9 @@ import {
   type TopicCopy,
 } from "@varve/record";
 import type { Context } from "../context.ts";
+import type { TopicRange } from "../range.ts";
 import { BatchSender } from "./batch-sender.ts";
+import { CopiedJobs } from "./copied-jobs.ts";
 import { completeStep } from "./pending-batches.ts";
 import { rejected, type Sink, type Step } from "./target.ts";
 import type { TopicState } from "./topic-state.ts";
@@ -47,6 +49,7 @@ const smallBatchBytes = 8 * 1024;
  * The `add` that finishes the fourth leaves one more, open or finished.
  */
 const finishedBatchesMax = 4;
+const inspectedHeaders = [...placeBoundHeaders, queueHeaders.jobId];
 
 export class TopicSink implements Sink<TopicState> {
   readonly #context: Context;
@@ -55,6 +58,7 @@ export class TopicSink implements Sink<TopicState> {
   readonly #open = new Map<number, { readonly builder: BatchBuilder; readonly batches: Uint8Array[] }>();
   readonly #copy: TopicCopy;
   readonly #sender: BatchSender;
+  readonly #jobs: CopiedJobs;
   #bytes = 0;
   #wasFull = false;
   isFull = false;
@@ -65,6 +69,7 @@ export class TopicSink implements Sink<TopicState> {
     this.#state = state;
     this.#options = options;
     this.#copy = { from: options.sourceId, to: state.topicId };
+    this.#jobs = new CopiedJobs(state.hasJobIds === true);
     this.#sender = new BatchSender(context, ({ partition, batch }, baseOffset) => {
       state.partitions[partition]!.end = baseOffset + lastOffsetDeltaOf(batch, 0) + 1;
     });
@@ -92,7 +97,12 @@ export class TopicSink implements Sink<TopicState> {
     if (builder.sizeBytes > batchBytesMax && !this.#finish(partition, compression === "none" ? "zstd" : compression)) {
       throw rejected(record, `the record exceeds ${limitKey}=${batchBytesMax} of ${topic}, even compressed`);
     }
+    this.#jobs.note(record.partition, headers);
     this.#noteAdded(builder, batches);
+  }
+
+  finalWarnings(range: TopicRange): Promise<string[]> {
+    return this.#jobs.warnings(this.#context, range);
   }
 
   noteFiltered(record: ConsumerRecord): void {
@@ -120,6 +130,7 @@ export class TopicSink implements Sink<TopicState> {
     const codec = compression === "none" && own.sizeBytes > batchBytesMax ? "zstd" : compression;
     const fits = isAppended && this.#finish(partition, codec, own);
     own.releaseBuffer();
+    if (fits) for (const record of records) this.#jobs.note(record.partition, record.headers);
     this.#noteAdded(builder, batches);
     return fits;
   }
@@ -128,7 +139,11 @@ export class TopicSink implements Sink<TopicState> {
     const { needsKeys, batchBytesMax } = this.#options;
     const content = encodedContentAt(record.window, record.recordAt);
     if ((needsKeys && !record.hasKey) || content.length + framingBytesMax > batchBytesMax) return false;
-    if (record.headerCount > 0 && record.headers(placeBoundHeaders).length > 0) return false;
+    if (record.headerCount > 0) {
+      const headers = record.headers(inspectedHeaders);
+      if (headers.some(({ key }) => key !== queueHeaders.jobId)) return false;
+      this.#jobs.note(sourcePartition, headers);
+    }
     const partition = this.#partitionOf(sourcePartition, record);
     const { builder, batches } = this.#open.get(partition) ?? this.#begin(partition);
     this.#bytes -= builder.sizeBytes;
@@ -154,8 +169,9 @@ export class TopicSink implements Sink<TopicState> {
     this.#bytes = 0;
     this.#wasFull = this.isFull;
     this.isFull = false;
+    const partitions = this.#state.partitions.map((state) => ({ ...state }));
     return {
-      state: { ...this.#state, partitions: this.#state.partitions.map((state) => ({ ...state })), pending },
+      state: { ...this.#state, partitions, pending, hasJobIds: this.#jobs.hasAny || undefined },
       chunks,
       checksums: chunks.map((batch) => this.#checksumOf(batch)),
     };

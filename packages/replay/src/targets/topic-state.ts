@@ -18,6 +18,8 @@ export interface TopicState {
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly partitions: readonly PartitionState[];
+  /** Whether a job with an id has been copied. Older versions did not write it. */
+  readonly hasJobIds?: boolean | undefined;
   /** The partition of each chunk of the step. */
   readonly pending: readonly number[];
 }
