@@ -198,6 +198,24 @@ describe("group", () => {
     expect(await client.admin.groups.offsets(format)).toMatchObject([{ ...position, metadata }]);
   });
 
+  test.each(["text", "json"])("a %s export keeps a pattern's newer topics from being skipped", async (format) => {
+    const [group, topics] = [`by-${format}`, new RegExp(`${format}\\..*`)];
+    const readAll = async (id: string, from?: "earliest") =>
+      (await Array.fromAsync(client.consume(topics, { group: id, from, until: "end" })))
+        .map(({ topic }) => topic)
+        .sort();
+    await createTopic(`${format}.read`, 1);
+    expect(await readAll(group, "earliest")).toEqual([`${format}.read`]);
+    await createTopic(`${format}.before`, 1);
+    const { out } = await cli(`group export ${group} --format ${format}`);
+    await createTopic(`${format}.after`, 1);
+    const imported = await varve("group", "import", `${group}-copy`, file(out), "--yes");
+    expect(imported).toMatchObject({ code: 0, out: expect.stringContaining(`${format}.before`), err: "" });
+    expect(await readAll(`${group}-copy`)).toEqual([`${format}.after`, `${format}.before`]);
+    const plain = await varve("group", "import", `${group}-plain`, file(`${format}.read 0 1`), "--yes");
+    expect(plain.err).toContain("gets no topic pattern");
+  });
+
   test("lag counts no expired records, and all of an added partition", async () => {
     await createTopic("expiring", 8);
     await read("expiring -g late -n 2");

@@ -5,7 +5,7 @@ import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { parseOffsets } from "../src/commands/group/offsets-file.ts";
 
-const parse = (content: string | Buffer) => parseOffsets("f", Buffer.from(content));
+const parse = (content: string | Buffer) => parseOffsets("f", Buffer.from(content)).offsets;
 
 test.each([
   ["exported text", "orders 0 1200\norders 1 7\n"],
@@ -38,3 +38,8 @@ test.each([
 ])("rejects with: %s", (message, content) => {
   expect(() => parse(content)).toThrow(message);
 });
+
+test.each(['# subscription {"pattern":1,"unreadTopics":[]}', '# subscription {"pattern"'])(
+  "the corrupt line %s is rejected",
+  (line) => expect(() => parse(`orders 0 1\n${line}`)).toThrow(/the subscription must have|invalid JSON/),
+);

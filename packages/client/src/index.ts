@@ -135,6 +135,7 @@ export type {
   Subscription,
 } from "./log/group/group-options.ts";
 export { GroupAdmin } from "./log/group-admin/group-admin.ts";
+export type { GroupSubscription } from "./log/group-admin/group-progress.ts";
 export type { GroupLag, LagOptions, PartitionLag } from "./log/group-admin/lag.ts";
 export type { GroupOffset } from "./log/group-admin/queries.ts";
 export type { PartitionSeek, SeekOptions, SeekPlan } from "./log/group-admin/seek-plan.ts";

@@ -6,5 +6,6 @@ import { readOffsetsFile } from "./offsets-file.ts";
 import { runSeek } from "./run-seek.ts";
 
 export async function run(invocation: Invocation<ChangeFlags>): Promise<number> {
-  return runSeek(invocation, { offsets: await readOffsetsFile(invocation.args[1]!, invocation.signal) });
+  const { offsets, subscription } = await readOffsetsFile(invocation.args[1]!, invocation.signal);
+  return runSeek(invocation, { offsets }, { subscription });
 }

@@ -12,10 +12,16 @@ import { runSeek } from "./run-seek.ts";
 type Flags = ChangeFlags & typeof seekFlags;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
-  return runSeek(invocation, await targetOf(invocation), parsePartitions(invocation.flags.partition));
+  const { flags, signal, environment, say } = invocation;
+  const { to, shift, partition } = flags;
+  if (shift !== undefined || !to?.startsWith("file:"))
+    return runSeek(invocation, targetOf(invocation), { partitions: parsePartitions(partition) });
+  const path = parsePath("--to file:", to.slice("file:".length), { environment, say });
+  const { offsets, subscription } = await readOffsetsFile(path, signal);
+  return runSeek(invocation, { offsets }, { partitions: parsePartitions(partition), subscription });
 }
 
-async function targetOf({ flags: { to, shift }, signal, environment, say }: Invocation<Flags>): Promise<SeekTarget> {
+function targetOf({ flags: { to, shift } }: Invocation<Flags>): SeekTarget {
   if (shift !== undefined && to === undefined) {
     if (/^[+-]?\d{1,15}$/.test(shift)) return { shift: Number(shift) };
     throw new UsageError([`--shift is a number of offsets, as in -100 or +1, not ${JSON.stringify(shift)}`]);
@@ -24,9 +30,5 @@ async function targetOf({ flags: { to, shift }, signal, environment, say }: Invo
   if (/^[+-]\d+$/.test(to))
     throw new UsageError([`--to ${to} is ambiguous; use --shift ${to} for offsets, or a unit for a time, as in -2h`]);
   if (to.startsWith("group:")) return { group: to.slice("group:".length) };
-  if (to.startsWith("file:"))
-    return {
-      offsets: await readOffsetsFile(parsePath("--to file:", to.slice("file:".length), { environment, say }), signal),
-    };
   return parsePosition("--to", to, Date.now());
 }

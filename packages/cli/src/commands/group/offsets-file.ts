@@ -1,7 +1,7 @@
 // Reads offsets files: the text and JSON of `group export`, and CSV from Kafka's tools or a
 // spreadsheet.
 
-import type { SeekOffset } from "@varve/client";
+import type { GroupSubscription, SeekOffset } from "@varve/client";
 import { commitOffsetsMax } from "@varve/model";
 import { CommandError } from "../../failures/failure.ts";
 import { inputName, readInput } from "../../files/read-input.ts";
@@ -12,38 +12,64 @@ const fileBytesMax = 16_777_216;
 const columnNames = ["topic", "partition", "offset"];
 const help = "Nothing was changed. Each line is TOPIC PARTITION OFFSET, as `varve group export` writes it.";
 
+/** Starts the line on which `group export` saves a subscription. Older versions take it for a comment. */
+export const subscriptionComment = "# subscription ";
+
+export interface OffsetsFile {
+  readonly offsets: readonly SeekOffset[];
+  readonly subscription: GroupSubscription | undefined;
+}
+
 /** An entry before validation, and its place in the file. */
 type Entry = readonly [where: string, fields: Readonly<Record<string, unknown>>];
 
 /** @param path `-` reads standard input. @throws {CommandError} naming the first invalid entry. */
-export async function readOffsetsFile(path: string, signal: AbortSignal): Promise<readonly SeekOffset[]> {
+export async function readOffsetsFile(path: string, signal: AbortSignal): Promise<OffsetsFile> {
   const bytes = await readInput(path, fileBytesMax, signal);
   if (bytes === undefined) throw invalid(inputName(path), `an offsets file has at most ${fileBytesMax} bytes`);
   return parseOffsets(inputName(path), bytes);
 }
 
-export function parseOffsets(name: string, bytes: Uint8Array): readonly SeekOffset[] {
+export function parseOffsets(name: string, bytes: Uint8Array): OffsetsFile {
   const text = new TextDecoder(encodingOf(bytes)).decode(bytes);
   if (text.includes("\0")) throw invalid(name, "this is not a text file; is it compressed, or a workbook?");
   const offsets = new Map<string, SeekOffset>();
+  let subscription = commentedSubscription(name, text);
   for (const entry of /^\s*[[{]/.test(text) ? jsonEntries(name, text) : lineEntries(name, text)) {
     const offset = toOffset(entry);
+    if (entry[1].subscription !== undefined) subscription = toSubscription(entry[0], entry[1].subscription);
     const key = `${offset.topic}-${offset.partition}`;
     if (offsets.has(key)) throw invalid(entry[0], `${key} is listed twice`);
     if (offsets.set(key, offset).size > commitOffsetsMax)
       throw invalid(name, `an offsets file has at most ${commitOffsetsMax} entries`);
   }
   if (offsets.size === 0) throw invalid(name, "there are no offsets in it");
-  return [...offsets.values()];
+  return { offsets: [...offsets.values()], subscription };
 }
 
-function* jsonEntries(name: string, text: string): Iterable<Entry> {
-  let entries: unknown;
+function commentedSubscription(name: string, text: string): GroupSubscription | undefined {
+  const json = new RegExp(`^${subscriptionComment}(\\{.*)`, "m").exec(text)?.[1];
+  return json === undefined ? undefined : toSubscription(name, parseJson(name, json));
+}
+
+function toSubscription(where: string, value: unknown): GroupSubscription {
+  const { pattern, unreadTopics } = (value ?? {}) as Record<string, unknown>;
+  const isText = (each: unknown) => typeof each === "string";
+  if ((pattern === undefined || isText(pattern)) && Array.isArray(unreadTopics) && unreadTopics.every(isText))
+    return { pattern, unreadTopics };
+  throw invalid(where, 'the subscription must have a list of "unreadTopics", and may have a "pattern"');
+}
+
+function parseJson(name: string, text: string): unknown {
   try {
-    entries = JSON.parse(text);
+    return JSON.parse(text);
   } catch (error) {
     throw invalid(name, `invalid JSON: ${(error as SyntaxError).message}`);
   }
+}
+
+function* jsonEntries(name: string, text: string): Iterable<Entry> {
+  const entries = parseJson(name, text);
   if (!Array.isArray(entries)) throw invalid(name, 'expected an array of { "topic", "partition", "offset" }');
   for (const [at, fields] of entries.entries()) yield [`${name}, entry ${at + 1}`, fields ?? {}];
 }

@@ -1,27 +1,32 @@
 // Previews or applies a seek, for `group seek` and `group import`.
 
-import { ClusterError, type PartitionSeek, type SeekPlan, type SeekTarget } from "@varve/client";
+import { ClusterError, type PartitionSeek, type SeekOptions, type SeekPlan, type SeekTarget } from "@varve/client";
 import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";
 import { exitCodes } from "../../failures/exit-codes.ts";
-import { counted, table } from "../../terminal/table.ts";
+import { counted, printable, table } from "../../terminal/table.ts";
 import type { ChangeFlags } from "./flags.ts";
 
 export async function runSeek(
   invocation: Invocation<ChangeFlags>,
   to: SeekTarget,
-  partitions?: readonly number[],
+  scope: Pick<SeekOptions, "partitions" | "subscription">,
 ): Promise<number> {
   const { args, flags, output, say, signal } = invocation;
   const groupId = args[0]!;
   const applied = flags.yes && !flags["dry-run"];
-  const options = { topics: flags.topic.length === 0 ? undefined : flags.topic, partitions, signal };
+  const options = { topics: flags.topic.length === 0 ? undefined : flags.topic, ...scope, signal };
   const { history: _notShown, ...plan } = await withCluster(invocation, ({ admin: { groups } }) =>
     applied ? groups.seek(groupId, to, options) : groups.planSeek(groupId, to, options),
   );
+  const createsFromFile = plan.isNewGroup && typeof to === "object" && "offsets" in to;
+  const isWhole = scope.subscription !== undefined && options.topics === undefined && scope.partitions === undefined;
+  const warning = createsFromFile && !isWhole ? patternWarning(groupId) : undefined;
+  if (warning !== undefined && flags.format !== "json") say(printable(`varve: warning: ${warning}`));
   if (flags.format === "json") {
     output.json({
       ...plan,
+      ...(warning && { warnings: [...(plan.warnings ?? []), warning] }),
       applied,
       partitions: plan.partitions.map((item) => ({ ...item, committed: item.committed ?? null })),
     });
@@ -34,6 +39,14 @@ export async function runSeek(
   if (flags["dry-run"]) return exitCodes.ok.code;
   say("varve: nothing was changed; add --yes to commit these offsets");
   return exitCodes.conditionNotMet.code;
+}
+
+/** A file of version 0.4, or of another tool, does not say whether its group has a pattern. */
+function patternWarning(groupId: string): string {
+  return (
+    `group ${groupId} gets no topic pattern; if its members subscribe by one, they start in the other matching topics ` +
+    "at their `from` option, by default the end; to read those whole, list them with offset 0"
+  );
 }
 
 export function activeGroupError(groupId: string, memberCount: number): ClusterError {

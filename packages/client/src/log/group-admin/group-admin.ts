@@ -7,6 +7,7 @@ import type { CoordinatorCall } from "../../connection/brokers/coordinator-calls
 import type { ClientContext } from "../../connection/client-context.ts";
 import { describeTopics } from "../../connection/routing/partition-ranges.ts";
 import { type TopicRef, topicName, type WithTopicRefs, withTopicNames } from "../typed/topic.ts";
+import { type GroupSubscription, readProgress } from "./group-progress.ts";
 import { type GroupLag, groupLag, type LagOptions } from "./lag.ts";
 import { describeGroup, fetchOffsets, type GroupOffset, ignoreMissingGroup, listGroups } from "./queries.ts";
 import { planSeek, type SeekOptions, type SeekPlan } from "./seek-plan.ts";
@@ -43,6 +44,15 @@ export class GroupAdmin {
   ): Promise<readonly GroupOffset[]> {
     const offsets = await fetchOffsets(this.#context, groupId, options.signal);
     return offsets.filter(({ topic }) => options.topics?.some((named) => topicName(named) === topic) ?? true);
+  }
+
+  /**
+   * Returns what a group's offsets leave out. Save it with them, and pass it to the `seek` that restores them, or
+   * the group starts at its members' `from` option in the topics that have no offsets.
+   */
+  async subscription(groupId: string, options: CallOptions = {}): Promise<GroupSubscription> {
+    const { history, unreadTopics } = await readProgress(this.#context, groupId, options.signal);
+    return { pattern: history.topicPattern, unreadTopics: unreadTopics.map(({ name }) => name) };
   }
 
   /**

@@ -13,6 +13,14 @@ export interface GroupProgress extends ExportedOffsets {
   readonly unreadTopics: readonly TopicDescription[];
 }
 
+/** What decides, besides its offsets, which topics a group reads from their start. */
+export interface GroupSubscription {
+  /** The pattern to which the group has subscribed. It reads newer topics that match from their start. */
+  readonly pattern?: string | undefined;
+  /** The topics without offsets that it will read from their start: recreated ones, and newer ones that match. */
+  readonly unreadTopics: readonly string[];
+}
+
 /** An unknown group has no offsets and no topics. */
 export async function readProgress(
   context: ClientContext,

@@ -15,7 +15,7 @@ import {
   rangesOf,
 } from "../../connection/routing/partition-ranges.ts";
 import { addedPartitions, readCopiedGroup } from "./copied-group.ts";
-import { type GroupProgress, readProgress } from "./group-progress.ts";
+import { type GroupProgress, type GroupSubscription, readProgress } from "./group-progress.ts";
 import { describeGroup, ignoreMissingGroup } from "./queries.ts";
 import { repeatedCopyWarnings, skippedCopyWarnings } from "./redrive-warnings.ts";
 import { type SeekOffset, type SeekTarget, validateSeekTarget } from "./seek-target.ts";
@@ -28,6 +28,11 @@ export interface SeekOptions {
   readonly topics?: readonly string[] | undefined;
   /** Limits the seek to these partitions of each topic. */
   readonly partitions?: readonly number[] | undefined;
+  /**
+   * With `{ offsets }`: the saved `groups.subscription` of their group. The group then reads whatever the list lacks
+   * from its start, also topics that are created later and match. Ignored with `topics` or `partitions`.
+   */
+  readonly subscription?: GroupSubscription | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -83,12 +88,28 @@ export async function planSeek(
       throw new ClusterError("GROUP_ID_NOT_FOUND", `group ${groupId} does not exist; name a topic to create it`);
     throw new ClusterError("INVALID_CONFIG", `no topic of group ${groupId} is selected; name the topics to seek`);
   }
-  const all = partitionsOf(await describeTopics(context, topics, "throw", signal));
+  const isImport = typeof to === "object" && "offsets" in to && options.partitions === undefined;
+  const saved = isImport && options.topics === undefined ? options.subscription : undefined;
+  const unread = saved?.unreadTopics.filter((name) => !topics.includes(name)) ?? [];
+  const commits = byPartition(committed);
+  const all = partitionsOf([
+    ...(await describeTopics(context, topics, "throw", signal)),
+    // The group may have begun to read these since the export.
+    ...(await describeTopics(
+      context,
+      unread.filter((name) => !committed.some(({ topic }) => topic === name)),
+      "skip",
+      signal,
+    )),
+  ]);
   const copiesHistory = copied !== undefined && options.partitions === undefined;
-  const added = copiesHistory ? addedPartitions(all, copied) : [];
+  const added = copiesHistory
+    ? addedPartitions(all, copied)
+    : saved
+      ? all.filter((item) => !commits.has(keyOf(item)))
+      : [];
   const ranges = await rangesOf(context, select(all, listed && [...listed, ...added], options.partitions), signal);
   const targets = byPartition(listed ?? (await positionOffsets(context, to, ranges, signal)));
-  const commits = byPartition(committed);
   const overshot = ranges.filter((range) => (targets.get(keyOf(range))?.offset ?? 0) > range.end);
   const ends = byPartition(overshot.length === 0 ? [] : await positionOffsets(context, "latest", overshot, signal));
   const isShift = typeof to === "object" && "shift" in to;
@@ -112,7 +133,6 @@ export async function planSeek(
   rejectPastEnd(to, partitions);
   // A pipeline with state knows which redriven records it has counted.
   const rewound = group?.pipeline ? [] : partitions.filter(({ offset, committed }) => offset < (committed ?? offset));
-  const isImport = typeof to === "object" && "offsets" in to && options.partitions === undefined;
   const warnings = [
     ...(isImport
       ? unplacedWarnings(groupId, all, [...partitions, ...committed, ...addedPartitions(all, progress)])
@@ -121,7 +141,7 @@ export async function planSeek(
     ...(copied ? await skippedCopyWarnings(context, { groupId, sourceId: copied.groupId }, partitions, signal) : []),
   ];
   for (const warning of warnings) context.warn(warning, { group: groupId });
-  const history = copiesHistory ? copied.history : historyOfWholeTopics(all, partitions);
+  const history = copiesHistory ? copied.history : historyOfWholeTopics(all, partitions, saved?.pattern);
   return {
     groupId,
     isNewGroup: group === undefined,
@@ -160,16 +180,18 @@ function unplacedWarnings(
 /**
  * A seek of all of a topic's partitions counts as a subscription to it. Otherwise the group's first member would
  * start at its `from` option in the partitions that are added meanwhile, and skip their records.
+ * @param topicPattern does the same for the topics that are created meanwhile.
  */
 function historyOfWholeTopics(
   all: readonly IdentifiedPartition[],
   moved: readonly TopicPartition[],
+  topicPattern: string | undefined,
 ): GroupHistory | undefined {
   const isMoved = byPartition(moved);
   const topics = [...Map.groupBy(all, ({ topic }) => topic)]
     .filter(([, own]) => own.every((item) => isMoved.has(keyOf(item))))
     .map(([topicName, own]) => ({ topicId: own[0]!.topicId, topicName, firstAddedPartition: own.length }));
-  return topics.length === 0 ? undefined : { topics, topicPattern: undefined };
+  return topics.length === 0 && topicPattern === undefined ? undefined : { topics, topicPattern };
 }
 
 /** The offsets of a list or a shift; undefined for the other targets. */
