@@ -320,7 +320,7 @@ test("purge and empty report the jobs of a queue object's recreated topic as unc
     await client.admin.createTopic({ name: "renewed", partitions: 1 });
   };
   await recreate();
-  expect((await cli("queue purge renewed")).err).toEqual(has("has read no topic"));
+  expect((await cli("queue purge renewed")).err).toEqual(has("if they exist again: renewed"));
   expect((await cli("queue purge renewed --yes")).out).toEqual(has("the uncounted jobs of 1 partition"));
   await recreate();
   const out = "renewed: dropped the uncounted jobs, 0 dead letters and all records of renewed\n";

@@ -282,6 +282,9 @@ export interface QueueMember extends ClientIdentity {
   readonly topicNames: readonly string[];
 }
 
+/** In `QueueDescription.deletedTopics`, stands for topics whose names the coordinator does not know. */
+export const unknownTopicName = "";
+
 export interface QueueDescription {
   readonly groupId: string;
   readonly config: QueueConfig;
@@ -296,6 +299,8 @@ export interface QueueDescription {
     readonly topicName: string;
     readonly status: Outcome<QueuePartitionStatus>;
   }[];
+  /** The names of the deleted topics that the group has read, until it reads a topic with that name again. */
+  readonly deletedTopics: readonly string[];
 }
 
 export interface QueueHeartbeatRequest extends QueueMember {

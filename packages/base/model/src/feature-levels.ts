@@ -161,6 +161,8 @@ export const featureLevels = {
   cancelRecords: 8,
   /** The results, progress and logs of jobs are stored under keys that are used again. */
   noteSlots: 8,
+  /** A queue remembers the names of its deleted topics. */
+  deletedQueueTopics: 8,
   /** The schema registry packs the ids of erased schemas into pages. */
   erasedSchemaPages: 8,
   /** The catalog stores the limits that its tables declare. */

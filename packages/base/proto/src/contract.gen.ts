@@ -10103,6 +10103,11 @@ export interface DescribeQueueResponseInput {
    * Every partition of the topics that the group has read.
    */
   partitions?: readonly QueuePartitionInput[] | undefined;
+  /**
+   * The names of the deleted topics that the group has read, until it reads a topic with that name again.
+   * An empty name stands for topics whose names are unknown. From feature level 8.
+   */
+  deletedTopics?: readonly string[] | undefined;
 }
 
 export interface DescribeQueueResponse {
@@ -10116,6 +10121,11 @@ export interface DescribeQueueResponse {
    * Every partition of the topics that the group has read.
    */
   partitions: readonly QueuePartition[];
+  /**
+   * The names of the deleted topics that the group has read, until it reads a topic with that name again.
+   * An empty name stands for topics whose names are unknown. From feature level 8.
+   */
+  deletedTopics: readonly string[];
 }
 
 export interface FinishedJobInput {

@@ -45116,6 +45116,7 @@ function DescribeQueueResponse(p) {
 this.config = {};
 this.members = [];
 this.partitions = [];
+this.deletedTopics = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -45125,6 +45126,7 @@ DescribeQueueResponse.prototype.groupId = "";
 DescribeQueueResponse.prototype.config = $util.emptyObject;
 DescribeQueueResponse.prototype.members = $util.emptyArray;
 DescribeQueueResponse.prototype.partitions = $util.emptyArray;
+DescribeQueueResponse.prototype.deletedTopics = $util.emptyArray;
 DescribeQueueResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -45146,6 +45148,10 @@ $root.varve.v1.QueueMember.encode(m.members[i], w.uint32(26).fork(), q + 1).ldel
 if (m.partitions != null && m.partitions.length) {
 for (var i = 0; i < m.partitions.length; ++i)
 $root.varve.v1.QueuePartition.encode(m.partitions[i], w.uint32(34).fork(), q + 1).ldelim();
+}
+if (m.deletedTopics != null && m.deletedTopics.length) {
+for (var i = 0; i < m.deletedTopics.length; ++i)
+w.uint32(42).string(m.deletedTopics[i]);
 }
 return w;
 };
@@ -45203,6 +45209,12 @@ m.partitions = [];
 m.partitions.push($root.varve.v1.QueuePartition.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
+case 5: {
+if (!(m.deletedTopics && m.deletedTopics.length))
+m.deletedTopics = [];
+m.deletedTopics.push(r.string());
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -45221,6 +45233,7 @@ var d = {};
 if (o.arrays || o.defaults) {
 d.members = [];
 d.partitions = [];
+d.deletedTopics = [];
 }
 if (o.objects || o.defaults) {
 d.config = {};
@@ -45250,6 +45263,12 @@ if (m.partitions && m.partitions.length) {
 d.partitions = [];
 for (var j = 0; j < m.partitions.length; ++j) {
 d.partitions[j] = $root.varve.v1.QueuePartition.toObject(m.partitions[j], o, q + 1);
+}
+}
+if (m.deletedTopics && m.deletedTopics.length) {
+d.deletedTopics = [];
+for (var j = 0; j < m.deletedTopics.length; ++j) {
+d.deletedTopics[j] = m.deletedTopics[j];
 }
 }
 return d;

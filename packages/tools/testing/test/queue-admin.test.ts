@@ -158,8 +158,9 @@ test("after the queue topic is deleted, a queue runs every stored job again, unl
   expect(await work()).toEqual(["new"]);
 });
 
-test("after its topic was recreated, a queue's redrive and purge say how to start it there", async () => {
-  await using cluster = await startCluster({ brokers: 1, clock: "virtual", config });
+test("below level 8, a queue's redrive and purge say how to start it in its recreated topic", async () => {
+  const level7 = { ...config, "feature.level.max": 7 };
+  await using cluster = await startCluster({ brokers: 1, clock: "virtual", config: level7 });
   await startQueue(cluster);
   const warnings: string[] = [];
   const varve = await cluster.connect({ onWarning: (warning) => warnings.push(String(warning)) });
@@ -194,4 +195,41 @@ test.each<[string, (queues: QueueAdmin) => Promise<unknown>]>([
   await cluster.run(drop(admin.queues));
   const queue = await cluster.run(admin.queues.describe("q"));
   expect(queue).toMatchObject({ partitions: [{ status: { startOffset: 1 } }], counts: { depth: 0 } });
+});
+
+test.each([
+  ["a purge", (queues) => queues.purge("q")],
+  ["a purge by state", (queues) => queues.purge("q", { states: ["ready"] })],
+  ["emptying", (queues) => queues.empty("q", { force: true })],
+])("%s drops the jobs in one recreated topic of a queue that has several", async (_, drop) => {
+  await using cluster = await startCluster({ brokers: 1, clock: "virtual", config });
+  const varve = await cluster.connect();
+  const { admin } = varve;
+  const topics = ["kept", "renewed", "gone"];
+  const scenario = async () => {
+    for (const name of topics) await admin.createTopic({ name, partitions: 1 });
+    await admin.queues.create("q", { topics });
+    await admin.deleteTopics(["renewed", "gone"]);
+    await admin.createTopic({ name: "renewed", partitions: 1 });
+    for (const topic of ["kept", "renewed"]) await varve.send(topic, { value: "old" });
+    await drop(admin.queues);
+    const queue = await admin.queues.describe("q");
+    expect(queue).toMatchObject({ counts: { depth: 0 }, deletedTopics: ["gone"] });
+    expect(queue.partitions).toMatchObject(["kept", "renewed"].map((topic) => ({ topic, status: { startOffset: 1 } })));
+    await admin.queues.delete("q");
+    expect(await admin.queues.list()).toEqual([]);
+  };
+  await cluster.run(scenario());
+});
+
+test("a purge warns once its queue has more deleted topics than it remembers", async () => {
+  await using cluster = await startCluster({ brokers: 1, clock: "virtual", config });
+  const warnings: string[] = [];
+  const { admin } = await cluster.connect({ onWarning: (warning) => warnings.push(String(warning)) });
+  const topics = Array.from({ length: 18 }, (_, at) => `t${at}`);
+  await cluster.run(admin.createTopics(topics.map((name) => ({ name, partitions: 1 }))));
+  await cluster.run(admin.queues.create("q", { topics }));
+  await cluster.run(admin.deleteTopics(topics.slice(1)));
+  expect(await cluster.run(admin.queues.purge("q"))).toMatchObject([{ topic: "t0" }]);
+  expect(warnings).toEqual([expect.stringContaining("a deleted topic whose name it does not know")]);
 });

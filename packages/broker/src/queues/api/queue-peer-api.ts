@@ -78,9 +78,10 @@ export function queuePeerApi(
     takeQueuePermits: async (groupId, wanted, unused = noUnusedPermits) =>
       shardOf(groupId).takePermits(groupId, wanted, unused),
     async describeQueue(groupId, signal) {
-      const { config, members, topicIds } = await (await confirmed(shardOf(groupId), signal)).describe(groupId);
+      const shard = await confirmed(shardOf(groupId), signal);
+      const { config, members, topicIds, deletedTopics } = await shard.describe(groupId);
       const partitions = await queueStatuses(context, { groupId, topicIds }, signal);
-      return { groupId, config: withInherited(broker, config), members, partitions };
+      return { groupId, config: withInherited(broker, config), members, partitions, deletedTopics };
     },
     async deleteQueue(groupId, topicIds, ifOwner, signal) {
       const shard = await confirmed(shardOf(groupId), signal);

@@ -29,6 +29,17 @@ export async function countDropped(before: Description, describe: () => Promise<
   return { dropped, hasUncommitted };
 }
 
+/** For a plan, since a purge also covers the restored or recreated topics in which the queue has no state to count. */
+export function uncountedWarning({ groupId, partitions, deletedTopics = [] }: Description): string | undefined {
+  const names = deletedTopics.filter((name) => name !== "").join(", ");
+  if (names !== "")
+    return printable(
+      `varve: queue ${groupId} also drops the uncounted jobs of these deleted topics, if they exist again: ${names}`,
+    );
+  if (partitions.length > 0) return undefined;
+  return printable(`varve: queue ${groupId} has read no topic, so the jobs of a restored one are not counted`);
+}
+
 export function uncommittedWarning(groupId: string): string {
   return printable(
     `varve: warning: queue ${groupId} keeps the jobs of an open transaction, which run if it commits; see varve txn ls`,

@@ -4,7 +4,7 @@ import type { Invocation } from "../../definition/command.ts";
 import { counted, printable } from "../../terminal/table.ts";
 import type { changeFlags } from "../group/flags.ts";
 import { exitOfPlan, isApproved } from "../plan.ts";
-import { countDropped, uncommittedWarning } from "./dropped-jobs.ts";
+import { countDropped, uncommittedWarning, uncountedWarning } from "./dropped-jobs.ts";
 import type { emptyFlags, QueueFlags } from "./flags.ts";
 import { withQueue } from "./with-queue.ts";
 
@@ -17,8 +17,10 @@ export async function run(
     const before = await queues.describe(groupId, { signal });
     if (emptied) await queues.empty(groupId, { force: flags.force, signal });
     const describe = () => queues.describe(groupId, { signal });
-    // Emptying a queue object also covers a restored topic, in which the queue had no state.
-    const { partitions } = emptied && before.partitions.length === 0 ? await describe() : before;
+    // Emptying also covers restored topics, in which the queue had no state.
+    const warning = uncountedWarning(before);
+    if (!emptied && warning !== undefined) invocation.say(warning);
+    const { partitions } = emptied && warning !== undefined ? await describe() : before;
     const isUnread = partitions.length > before.partitions.length;
     return { ...before, partitions, isUnread, done: emptied ? await countDropped(before, describe) : undefined };
   });

@@ -5,7 +5,7 @@ import type { Invocation } from "../../definition/command.ts";
 import { counted, printable } from "../../terminal/table.ts";
 import type { changeFlags } from "../group/flags.ts";
 import { exitOfPlan, isApproved } from "../plan.ts";
-import { countDropped, uncommittedWarning } from "./dropped-jobs.ts";
+import { countDropped, uncommittedWarning, uncountedWarning } from "./dropped-jobs.ts";
 import { type QueueFlags, type scopeFlags, scopeOf, type stateFlags, statesOf } from "./flags.ts";
 import { withQueue } from "./with-queue.ts";
 
@@ -21,23 +21,21 @@ async function purgeAll(invocation: Invocation<Flags>): Promise<void> {
   const { args, flags, output, signal } = invocation;
   const scope = { ...scopeOf(flags), signal };
   const purged = isApproved(flags);
-  const { partitions, counts, done, unread } = await withQueue(invocation, async (queues, groupId) => {
+  const { partitions, counts, done, unread, warning } = await withQueue(invocation, async (queues, groupId) => {
     const before = await queues.describe(groupId, scope);
     const after = purged ? await queues.purge(groupId, scope) : [];
-    // The purge of a queue object also covers a restored topic, in which the queue had no state.
-    const unread = before.partitions.length === 0 ? after.length : 0;
+    // The purge also covers restored topics, in which the queue had no state.
+    const unread = Math.max(0, after.length - before.partitions.length);
     return {
       ...before,
       unread,
+      warning: purged ? undefined : uncountedWarning(before),
       done: purged ? await countDropped(before, () => queues.describe(groupId, scope)) : undefined,
     };
   });
   const { depth } = counts;
   if (done?.hasUncommitted) invocation.say(uncommittedWarning(args[0]!));
-  if (!purged && partitions.length === 0)
-    invocation.say(
-      printable(`varve: queue ${args[0]} has read no topic, so the jobs of a restored one are not counted`),
-    );
+  if (warning !== undefined) invocation.say(warning);
   const uncounted = unread + partitions.filter(({ status }) => status === undefined).length;
   const jobs = `${counted(done?.dropped ?? depth, "job")}${uncounted === 0 ? "" : ` and the uncounted jobs of ${counted(uncounted, "partition")}`}`;
   if (flags.format === "json") output.json({ groupId: args[0], purged, depth, partitions });

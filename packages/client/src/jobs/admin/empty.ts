@@ -7,7 +7,7 @@ import { deleteRecords } from "../../log/admin/delete-records.ts";
 import { queueOwner } from "../dead-letters/dead-letter-owner.ts";
 import { discard } from "../dead-letters/redrive.ts";
 import { deadLetterTopicKey, ownTopicKey } from "../queue-state/describe.ts";
-import { describeForPurge, purge, warnOfNoTopic } from "./purge.ts";
+import { describeForPurge, purge, warnOfUnknownTopics } from "./purge.ts";
 
 export interface EmptyOptions extends CallOptions {
   /** Empties the queue even if `varve.queue` did not create its topics. Their other readers lose the records too. */
@@ -26,8 +26,8 @@ export async function empty(context: ClientContext, groupId: string, { force, si
     await discard(context, queueOwner(queue), { ...noLetters, signal });
   for (const topic of new Set(queue.partitions.map((each) => each.topic)))
     await deleteRecords(context, topic, [{ partition: 0, before: offsetZero }], { signal });
-  if (queue.partitions.length === 0) warnOfNoTopic(context, groupId);
-  else await deleteJobs(context, groupId, signal);
+  warnOfUnknownTopics(context, queue);
+  if (queue.partitions.length > 0) await deleteJobs(context, groupId, signal);
   if (hasLetters) await discard(context, queueOwner(queue), { signal });
 }
 

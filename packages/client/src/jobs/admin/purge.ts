@@ -1,6 +1,6 @@
 // Drops a queue's unfinished jobs: all at once, or those in some states step by step.
 
-import type { JobState } from "@varve/api";
+import { type JobState, unknownTopicName } from "@varve/api";
 import type { Offset } from "@varve/model";
 import { inParallel } from "../../base/async/in-parallel.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -45,11 +45,11 @@ export async function purge(
   const describe = async () => partitionsIn(await describeQueue(context, groupId, signal), options);
   const queue = await describeForPurge(context, groupId, signal);
   const partitions = partitionsIn(queue, options);
-  if (partitions.length === 0) warnOfNoTopic(context, groupId);
+  warnOfUnknownTopics(context, queue);
   await startQueue(
     context,
     groupId,
-    partitions.filter(({ topic }) => topic === queue.unreadTopic),
+    partitions.filter(({ topic }) => queue.unreadTopics.includes(topic)),
     "earliest",
     signal,
   );
@@ -75,25 +75,32 @@ export async function purge(
 }
 
 /**
- * Describes a queue with all partitions whose jobs it will run. A queue object whose topic was restored or recreated
- * has no state there yet, and is then given `unreadTopic`.
+ * Describes a queue with all partitions whose jobs it will run. It has no state yet in the topics that were restored
+ * or recreated, which are `unreadTopics`.
  */
 export async function describeForPurge(
   context: ClientContext,
   groupId: string,
   signal: AbortSignal | undefined,
-): Promise<QueueState & { readonly unreadTopic?: string }> {
+): Promise<QueueState & { readonly unreadTopics: readonly string[] }> {
   const queue = await describeQueue(context, groupId, signal);
+  // A queue object's topic has the queue's name, so it is known at every feature level.
   const isQueueObject = (queue.config["share.policy"] ?? "workers") !== "workers";
-  if (!isQueueObject || queue.partitions.length > 0) return queue;
-  const own = partitionsOf(await describeTopics(context, [groupId], "skip", signal));
-  const partitions = own.map((partition) => ({ ...partition, status: undefined, error: undefined }));
-  return { ...queue, partitions, unreadTopic: groupId };
+  const own = isQueueObject && queue.partitions.length === 0 ? [groupId] : [];
+  const read = new Set(queue.partitions.map(({ topic }) => topic));
+  const names = [...own, ...(queue.deletedTopics ?? [])].filter((name) => name !== unknownTopicName && !read.has(name));
+  const unread = await describeTopics(context, names, "skip", signal);
+  const added = partitionsOf(unread).map((partition) => ({ ...partition, status: undefined, error: undefined }));
+  return { ...queue, partitions: [...queue.partitions, ...added], unreadTopics: unread.map(({ name }) => name) };
 }
 
-/** A queue of `work` knows its topics only by id, so it cannot tell which one its workers will ask for. */
-export function warnOfNoTopic(context: ClientContext, groupId: string): void {
-  context.warn(`queue ${groupId} reads no topic, so no job was dropped; ${startAdvice(groupId)}`, { group: groupId });
+/** Warns if the queue's workers may ask for a topic whose name the queue does not know. */
+export function warnOfUnknownTopics(context: ClientContext, { groupId, partitions, deletedTopics }: QueueState): void {
+  const warn = (problem: string) =>
+    context.warn(`queue ${groupId} ${problem}; ${startAdvice(groupId)}`, { group: groupId });
+  if (partitions.length === 0) warn("reads no topic, so no job was dropped");
+  else if (deletedTopics?.includes(unknownTopicName))
+    warn("has read a deleted topic whose name it does not know, so no job was dropped in a topic that replaces it");
 }
 
 function isHeldBack({ status }: QueuePartition): boolean {

@@ -27,6 +27,11 @@ export interface QueueState {
   readonly members: readonly QueueMember[];
   /** The partitions of the topics that the queue has read, sorted by topic and partition. */
   readonly partitions: readonly QueuePartition[];
+  /**
+   * The names of the deleted topics that the queue has read, if there are any. Its workers run the jobs of a topic
+   * that is restored or recreated under such a name. An empty name stands for topics whose names are unknown.
+   */
+  readonly deletedTopics?: readonly string[] | undefined;
 }
 
 /** Narrows a call to some of the queue's partitions. */
@@ -54,7 +59,9 @@ export async function describeQueue(
     error: status.kind === "failed" && status.failure.code !== "GROUP_ID_NOT_FOUND" ? status.failure : undefined,
   }));
   partitions.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
-  return { groupId, config: Object.fromEntries(queue.config), members: queue.members, partitions };
+  const { members, deletedTopics } = queue;
+  const config = Object.fromEntries(queue.config);
+  return { groupId, config, members, partitions, ...(deletedTopics.length > 0 && { deletedTopics }) };
 }
 
 /** Says how a queue skips the jobs of a topic in which it has no state. */

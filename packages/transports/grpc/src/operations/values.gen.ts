@@ -159,7 +159,7 @@ export interface QueueService {
   readonly describeQueueConfig: Rpc<ValueCodec<DescribeQueueConfigRequestInput, DescribeQueueConfigRequest, never>, ValueCodec<DescribeQueueConfigResponseInput, DescribeQueueConfigResponse, never>>;
   readonly alterQueueConfig: Rpc<ValueCodec<AlterQueueConfigRequestInput, AlterQueueConfigRequest, "unset">, ValueCodec<AlterQueueConfigResponseInput, AlterQueueConfigResponse, never>>;
   readonly listQueues: Rpc<ValueCodec<ListQueuesRequestInput, ListQueuesRequest, never>, ValueCodec<ListQueuesResponseInput, ListQueuesResponse, "queues">>;
-  readonly describeQueue: Rpc<ValueCodec<DescribeQueueRequestInput, DescribeQueueRequest, never>, ValueCodec<DescribeQueueResponseInput, DescribeQueueResponse, "members" | "partitions" | "topicNames" | "problems">>;
+  readonly describeQueue: Rpc<ValueCodec<DescribeQueueRequestInput, DescribeQueueRequest, never>, ValueCodec<DescribeQueueResponseInput, DescribeQueueResponse, "members" | "partitions" | "deletedTopics" | "topicNames" | "problems">>;
   readonly deleteQueue: Rpc<ValueCodec<DeleteQueueRequestInput, DeleteQueueRequest, "topicIds">, ValueCodec<DeleteQueueResponseInput, DeleteQueueResponse, never>>;
 }
 export function queueService(): QueueService {
@@ -425,7 +425,7 @@ export interface CoordinationService {
   readonly queueHeartbeat: Rpc<ValueCodec<QueueHeartbeatRequestInput, QueueHeartbeatRequest, "topicNames">, ValueCodec<QueueHeartbeatResponseInput, QueueHeartbeatResponse, "assignment" | "problems" | "partitions">>;
   readonly describeQueueConfig: Rpc<ValueCodec<DescribeQueueConfigRequestInput, DescribeQueueConfigRequest, never>, ValueCodec<DescribeQueueConfigResponseInput, DescribeQueueConfigResponse, never>>;
   readonly alterQueueConfig: Rpc<ValueCodec<AlterQueueConfigRequestInput, AlterQueueConfigRequest, "unset">, ValueCodec<AlterQueueConfigResponseInput, AlterQueueConfigResponse, never>>;
-  readonly describeQueue: Rpc<ValueCodec<DescribeQueueRequestInput, DescribeQueueRequest, never>, ValueCodec<DescribeQueueResponseInput, DescribeQueueResponse, "members" | "partitions" | "topicNames" | "problems">>;
+  readonly describeQueue: Rpc<ValueCodec<DescribeQueueRequestInput, DescribeQueueRequest, never>, ValueCodec<DescribeQueueResponseInput, DescribeQueueResponse, "members" | "partitions" | "deletedTopics" | "topicNames" | "problems">>;
   readonly deleteQueue: Rpc<ValueCodec<DeleteQueueRequestInput, DeleteQueueRequest, "topicIds">, ValueCodec<DeleteQueueResponseInput, DeleteQueueResponse, never>>;
   readonly writeMarkers: Rpc<ValueCodec<WriteMarkersRequestInput, WriteMarkersRequest, "markers" | "topicIds">, ValueCodec<WriteMarkersResponseInput, WriteMarkersResponse, "results">>;
   readonly queueStatus: Rpc<ValueCodec<QueueStatusRequestInput, QueueStatusRequest, "partitions">, ValueCodec<QueueStatusResponseInput, QueueStatusResponse, "results" | "problems">>;
@@ -5968,12 +5968,14 @@ export type DescribeQueueResponse = {
   readonly config: ReadonlyMap<string, string>;
   readonly members: readonly QueueMember[];
   readonly partitions: readonly QueuePartition[];
+  readonly deletedTopics: readonly string[];
 };
 export type DescribeQueueResponseInput = {
   readonly groupId?: string | undefined;
   readonly config?: ReadonlyMap<string, string> | undefined;
   readonly members?: readonly QueueMemberInput[] | undefined;
   readonly partitions?: readonly QueuePartitionInput[] | undefined;
+  readonly deletedTopics?: readonly string[] | undefined;
 };
 export function toDescribeQueueResponse(message: contract.DescribeQueueResponse, bounds: Bounds): DescribeQueueResponse {
 return {
@@ -5981,6 +5983,7 @@ return {
   config: toConfig(message.config),
   members: withinBound(message.members, "members", bounds.members).map((item) => toQueueMember(item, bounds)),
   partitions: withinBound(message.partitions, "partitions", bounds.partitions).map((item) => toQueuePartition(item, bounds)),
+  deletedTopics: withinBound(message.deletedTopics, "deleted_topics", bounds.deletedTopics),
 };
 }
 export function fromDescribeQueueResponse(value: DescribeQueueResponseInput): contract.DescribeQueueResponseInput {
@@ -5989,6 +5992,7 @@ return {
   config: value.config === undefined ? undefined : Object.fromEntries(value.config),
   members: value.members === undefined ? undefined : value.members.map((item) => fromQueueMember(item)),
   partitions: value.partitions === undefined ? undefined : value.partitions.map((item) => fromQueuePartition(item)),
+  deletedTopics: value.deletedTopics,
 };
 }
 

@@ -1,6 +1,6 @@
 // The permission that each queue operation needs. A share group is a `group` resource (KIP-932).
 
-import type { BrokerQueueApi, QueueDescription, QueueSummary } from "@varve/api";
+import { type BrokerQueueApi, type QueueDescription, type QueueSummary, unknownTopicName } from "@varve/api";
 import { type AclOperation, clusterResource, failureOf, type PartitionId, type QueueConfigKey } from "@varve/model";
 import { type Caller, throwIfFailed } from "../acl/caller.ts";
 import { auditOne, describeSettings } from "./batches.ts";
@@ -142,6 +142,7 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
           topicNames: member.topicNames.filter((name) => topics.isVisible(name)),
         })),
         partitions: queue.partitions.filter(({ topicName }) => topics.isVisible(topicName)).map(redacted),
+        deletedTopics: queue.deletedTopics.filter((name) => name === unknownTopicName || topics.isVisible(name)),
       };
     },
     async deleteQueue(groupId, topicIds, ifOwner, signal) {

@@ -1,19 +1,20 @@
 // The queue coordinator for one partition of the queue topic, during one leader epoch.
 
-import type {
-  QueueConfig,
-  QueueConfigChange,
-  QueueHeartbeatRequest,
-  QueueHeartbeatResponse,
-  QueueMember,
-  QueuePage,
-  QueuePermits,
-  QueueReader,
-  QueueStatePage,
-  QueueStateQuery,
-  QueueStateWrite,
-  UnusedPermits,
-  WrittenQueueState,
+import {
+  type QueueConfig,
+  type QueueConfigChange,
+  type QueueDescription,
+  type QueueHeartbeatRequest,
+  type QueueHeartbeatResponse,
+  type QueuePage,
+  type QueuePermits,
+  type QueueReader,
+  type QueueStatePage,
+  type QueueStateQuery,
+  type QueueStateWrite,
+  type UnusedPermits,
+  unknownTopicName,
+  type WrittenQueueState,
 } from "@varve/api";
 import { type MetadataImage, topicByName } from "@varve/metadata";
 import {
@@ -45,6 +46,7 @@ import {
   withKeyPause,
   writeState,
 } from "./decisions.ts";
+import { forgetDeleted, rememberDeleted } from "./deleted-topics.ts";
 import { Members } from "./members.ts";
 import { takePermits } from "./permits.ts";
 import { hasReservation, storedStartOf } from "./progress.ts";
@@ -84,15 +86,15 @@ export class QueueShard {
   readonly #options: QueueShardOptions;
   readonly #members = new Members();
   readonly #unread = new UnreadSpace();
-  /** The topics with queue state that `topicsChanged` must still check for deletion. */
-  readonly #unchecked: Set<TopicId>;
+  /** The topics with queue state that `topicsChanged` must still check for deletion, with their names. */
+  readonly #unchecked: Map<TopicId, string>;
   #checkedTopics: MetadataImage["topics"];
   #sweep: Timer | undefined;
 
   private constructor(replicated: ReplicatedState<ShardState, QueueRecord>, options: QueueShardOptions) {
     this.#replicated = replicated;
     this.#options = options;
-    this.#unchecked = new Set(replicated.state.readers.keys());
+    this.#unchecked = new Map(Array.from(replicated.state.readers.keys(), (topicId) => [topicId, unknownTopicName]));
     this.#checkedTopics = options.image().topics;
     this.ledger = new JobLedger(replicated, options);
     replicated.signal.addEventListener("abort", () => this.#sweep?.cancel());
@@ -241,14 +243,19 @@ export class QueueShard {
    * Returns a group's settings, members and topics.
    * @throws {ClusterError} GROUP_ID_NOT_FOUND
    */
-  describe(
-    groupId: string,
-  ): Promise<StoredQueue & { readonly config: QueueConfig; readonly members: readonly QueueMember[] }> {
+  describe(groupId: string): Promise<StoredQueue & Pick<QueueDescription, "config" | "members" | "deletedTopics">> {
     return this.#replicated.read((state) => {
       const group = state.groups.get(groupId);
       const members = this.#members.of(groupId);
       if (group === undefined && members.length === 0) throw groupNotFound(groupId);
-      return { groupId, config: configOf(state, groupId), members, topicIds: [...(group?.topics.keys() ?? [])] };
+      const topicIds = [...(group?.topics.keys() ?? [])];
+      return {
+        groupId,
+        config: configOf(state, groupId),
+        members,
+        topicIds,
+        deletedTopics: group?.deletedTopics ?? [],
+      };
     });
   }
 
@@ -285,6 +292,8 @@ export class QueueShard {
       if (records.length >= tombstonesPerStep) return { records, response: false, canSplit: true };
       if (topicIds === undefined && group.grants !== undefined)
         records.push({ kind: "permits", key: { groupId }, value: null });
+      if (topicIds === undefined && group.deletedTopics !== undefined)
+        records.push({ kind: "deleted", key: { groupId }, value: null });
       if (topicIds === undefined) records.push({ kind: "group", key: { groupId }, value: null });
       return { records, response: true, canSplit: true };
     };
@@ -297,10 +306,11 @@ export class QueueShard {
     const page = await this.#replicated.execute((state) => {
       const topic = this.#options.image().topics.get(query.id.topicId);
       if (topic === undefined) throw new ClusterError("UNKNOWN_TOPIC_ID", `no topic has the id ${query.id.topicId}`);
-      if (!this.#checkedTopics.has(topic.topicId)) this.#unchecked.add(topic.topicId);
+      if (!this.#checkedTopics.has(topic.topicId)) this.#unchecked.set(topic.topicId, topic.name);
       const decision = loadState(state, query, topic.partitions.size, this.#options.clock.wallMs());
       this.#requireMemory(query.groupId);
-      return decision;
+      if (state.groups.get(query.groupId)?.topics.has(topic.topicId)) return decision;
+      return { ...decision, records: [...decision.records, ...forgetDeleted(state, query.groupId, topic.name)] };
     });
     if (query.resume === undefined) await this.ledger.loaded({ groupId: query.groupId, ...query.id }, page.stateEpoch);
     return page;
@@ -330,14 +340,17 @@ export class QueueShard {
    * coordinator's log rejects the deletion, it is retried in the background.
    */
   topicsChanged(): void {
-    const { topics } = this.#options.image();
-    const { groups, readers } = this.#replicated.state;
+    const { topics, featureLevel } = this.#options.image();
+    const { state } = this.#replicated;
+    const { groups, readers } = state;
     for (const { kind, key } of topics.changesSince(this.#checkedTopics))
-      if (kind === "removed") this.#unchecked.add(key);
+      if (kind === "removed") this.#unchecked.set(key, this.#checkedTopics.get(key)!.name);
     this.#checkedTopics = topics;
     try {
-      for (const topicId of this.#unchecked) {
+      for (const [topicId, name] of this.#unchecked) {
         for (const groupId of topics.has(topicId) ? [] : [...(readers.get(topicId) ?? [])]) {
+          if (featureLevel >= featureLevels.deletedQueueTopics)
+            this.#replicated.accept(rememberDeleted(state, groupId, name));
           const records = topicTombstones(groupId, groups.get(groupId)!, [topicId]);
           this.#replicated.accept(records, true);
           this.#unread.forgetDeleted(this.#replicated.state);

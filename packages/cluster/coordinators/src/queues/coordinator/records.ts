@@ -43,6 +43,8 @@ interface Layouts {
   group: [GroupKey, { readonly config: readonly { readonly key: string; readonly value: string }[] }];
   /** The recent deliveries that count against a group's rate limit, oldest first. */
   permits: [GroupKey, { readonly grants: readonly PermitGrant[] }];
+  /** The names of the deleted topics that a group has read, oldest first. */
+  deleted: [GroupKey, { readonly names: readonly string[] }];
   topic: [TopicKey, { readonly firstAddedPartition: number }];
   partition: [PartitionKey, PartitionEpochs];
   block: [PartitionKey & { readonly index: number }, { readonly bytes: Uint8Array }];
@@ -89,6 +91,7 @@ export const queueCodec: RecordCodec<QueueRecord> = recordCodec<Layouts>("queue"
     key: keyStruct({ groupId: keyString }),
     value: struct({ grants: array(struct({ atMs: long, jobs: int32 })) }),
   },
+  deleted: { type: 1006, key: keyStruct({ groupId: keyString }), value: struct({ names: array(string) }) },
   entries: {
     type: 1010,
     key: keyStruct({ ...partitionFields, index: long }),

@@ -26,6 +26,7 @@ export interface StoredTopic {
 export interface StoredGroup {
   config: QueueConfig | undefined;
   grants?: readonly PermitGrant[] | undefined;
+  deletedTopics?: readonly string[] | undefined;
   readonly topics: Map<TopicId, StoredTopic>;
   /** The group's part of `ShardState.bytes`. */
   bytes: number;
@@ -94,8 +95,9 @@ function replay(state: ShardState, record: QueueRecord): void {
   if (record.kind === "group")
     group.config = record.value ? new Map(record.value.config.map(({ key, value }) => [key, value])) : undefined;
   else if (record.kind === "permits") group.grants = record.value?.grants;
+  else if (record.kind === "deleted") group.deletedTopics = record.value?.names;
   else replayInGroup(state, group, record);
-  const isUsed = group.config !== undefined || group.grants !== undefined || group.topics.size > 0;
+  const isUsed = (group.config ?? group.grants ?? group.deletedTopics) !== undefined || group.topics.size > 0;
   keepIf(isUsed, state.groups, record.key.groupId, group);
 }
 
