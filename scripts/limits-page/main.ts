@@ -218,7 +218,7 @@ ${header}
 | Time to ack a message | ${time(gateway.gatewayDeliveryMs)} | It fails, with the later ones for its partition |
 | Subscriptions of all protocols on a node † | ${size(gateway.subscriptionBytesMax)}, at 0.5 kB each, about as much per level, and 0.2 kB per character of a selector | An error for the subscription; ZeroMQ closes the connection |
 | MQTT sessions in the cluster | \`mqtt.sessions.bytes\` | Rejected |
-| Readers for absent MQTT sessions on a node | [By its memory](memory.md#what-gateways-derive), and 250,000 levels of filters | The sessions [take turns](mqtt.md#lost-messages) |
+| Readers for absent MQTT sessions on a node | [By its memory](memory.md#what-gateways-derive), and 250,000 levels of filters | The sessions [take turns](mqtt.md#sessions-that-wait-for-a-reader), and retention waits |
 | Retained MQTT messages in the cluster † | \`mqtt.retained.messages\`, \`mqtt.retained.bytes\` | Rejected |
 | Shared subscriptions that one user has created | ${count(queues.temporaryQueuesPerUserMax)}, each with about ${count(queues.queueIdentityLengthMax)} bytes of name and filter | Rejected |
 | ZeroMQ: frames per message; a prefix | ${count(zeromq.messageFramesMax)}; ${size(loneFrameMatchBytes)} | The connection is closed |

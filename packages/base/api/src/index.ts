@@ -37,6 +37,7 @@ export * from "./restore.ts";
 export * from "./schedules.ts";
 export * from "./schemas.ts";
 export * from "./security.ts";
+export * from "./session-holds.ts";
 export * from "./settings.ts";
 export * from "./temporary-queues.ts";
 export * from "./topic-claims.ts";

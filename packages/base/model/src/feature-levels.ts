@@ -173,6 +173,8 @@ export const featureLevels = {
   memoryRounds: 8,
   /** A consumer group stores the name of its dead-letter topic. */
   groupDeadLetters: 8,
+  /** The catalog has the holds by which retention waits for absent MQTT sessions. */
+  sessionHolds: 8,
 } as const;
 
 /** The run-time settings that a node does not know below a level. */

@@ -126,9 +126,8 @@ export const stateLimits = {
   },
   "mqtt-reader-bytes": {
     counts: "bytes of readers for absent MQTT sessions",
-    effect: "they take turns, and a session ends if retention deletes records before its turn has read them",
-    remedy:
-      "lower mqtt.session.expiry.max.ms, free memory, or add memory or MQTT nodes; until then, raise the topics' retention",
+    effect: "they take turns, and from feature level 8 the retention of their topics waits for each turn",
+    remedy: "lower mqtt.session.expiry.max.ms, free memory, or add memory or MQTT nodes",
   },
   "mqtt-retained-messages": {
     counts: "retained messages",

@@ -107,6 +107,7 @@ export function createQueues(
   broker.logs.gateCompaction((id, wanted) => context.retention.compactionLimit(id, wanted));
   broker.health.add(() => monitor.findings());
   broker.health.add(() => context.retention.delays.findings());
+  broker.health.add(() => context.retention.sessions.findings());
   broker.health.add(() => context.retention.backlogs.findings());
   return {
     rejectionOf: (partition, batch) =>

@@ -179,8 +179,10 @@ export class TierLeader {
     const { highWatermark } = this.#leadership;
     const wanted = await this.#retentionStart(highWatermark, highWatermark);
     const gate = expiryGateOf(this.#partition.id);
-    const byAge = Math.min(wanted, (await gate?.(wanted)) ?? wanted) as Offset;
-    await this.raiseStart(await this.#retentionStart(byAge, gate?.limitsSize ? byAge : wanted));
+    const keepFrom = (await gate?.(wanted)) ?? wanted;
+    const floor = (await gate?.floor?.(wanted)) ?? wanted;
+    const byAge = Math.min(floor, keepFrom) as Offset;
+    await this.raiseStart(await this.#retentionStart(byAge, gate?.limitsSize ? byAge : floor));
     this.#retentionDueMs = clock.monotonicMs() + broker.settings["log.retention.check.interval.ms"];
   }
 

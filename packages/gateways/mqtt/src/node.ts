@@ -10,6 +10,7 @@ import { type Retained, RetainedStore } from "./retained/index.ts";
 import { Checkpoints } from "./session/checkpoints.ts";
 import { SharedGroups, type SharedSubscriptions } from "./shared/index.ts";
 import { OfflineQueues } from "./store/offline-queues.ts";
+import { RetentionHold } from "./store/retention-hold.ts";
 import { SessionStore } from "./store/session-store.ts";
 import { Wills } from "./store/wills.ts";
 
@@ -54,8 +55,11 @@ export class MqttNode {
     this.shared = new SharedGroups(context);
     this.store = new SessionStore(context, (key) => this.#changed(key), this.#closed.signal);
     this.wills = new Wills(gateway, this.store, this.retained, this.#draining.signal);
-    this.#offline = new OfflineQueues(gateway, this.store, this.copiesPerIdentifier);
+    const hold = new RetentionHold(gateway, context.catalog, this.expiryMsMax);
+    this.#offline = new OfflineQueues(gateway, this.store, hold, this.copiesPerIdentifier);
     this.checkpoints = new Checkpoints(gateway, this.store, this.#offline, this.#draining.signal);
+    // A hold on retention may have outlasted its sessions.
+    this.checkpoints.start();
     this.skipped = metrics.counter({
       name: "varve_mqtt_skipped_total",
       help: "Messages that an MQTT subscriber did not get, by reason: too-large, not-a-topic or deleted.",

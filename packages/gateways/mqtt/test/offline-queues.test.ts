@@ -5,6 +5,7 @@ import type { LimitUse, MemorySource } from "@varve/runtime";
 import { allPermissions, gatewayNodePrincipal } from "@varve/security";
 import { expect, test } from "vitest";
 import { OfflineQueues } from "../src/store/offline-queues.ts";
+import type { RetentionHold } from "../src/store/retention-hold.ts";
 import type { SessionStore } from "../src/store/session-store.ts";
 import { emptyState, encodeSession, sessionKey } from "../src/store/stored-session.ts";
 
@@ -39,7 +40,7 @@ function setUp(filterCounts: readonly number[]) {
     },
     limits: { watch: (_, readLimit) => Object.assign(budget, { readLimit }) },
     routes: { topicsOf: () => [] },
-    topicOf: () => ({}),
+    topicOf: () => ({ topicId: "mqtt", partitionCount: 1, config: { "retention.ms": -1 } }),
     bus: {
       bounds: async () => ({ starts: cursorAt(0), ends: cursorAt(log.end) }),
       open({ clientId }: BusCaller) {
@@ -67,8 +68,22 @@ function setUp(filterCounts: readonly number[]) {
       return [key, { key, value, version: 1 }];
     }),
   );
-  const store = { mirror: entries, servingNodes: async () => [1], write: async () => ({ version: 1 }) };
-  const queues = new OfflineQueues(gateway as unknown as Gateway, store as unknown as SessionStore, true);
+  const mirror = Object.assign(entries, { isCurrent: true });
+  const store = { mirror, servingNodes: async () => [1], write: async () => ({ version: 1 }) };
+  /** The first offset that retention must keep, if any. */
+  const held = { offset: undefined as number | undefined };
+  const hold: Pick<RetentionHold, "find" | "replace"> = {
+    find: async (nodes) => ({ nodes, current: [], outdated: [], coversOwn: held.offset !== undefined }),
+    async replace(_, offsets) {
+      held.offset = offsets.get("mqtt")?.[0];
+    },
+  };
+  const queues = new OfflineQueues(
+    gateway as unknown as Gateway,
+    store as unknown as SessionStore,
+    hold as RetentionHold,
+    true,
+  );
   const { signal } = new AbortController();
   async function adopt() {
     for (const key of entries.keys()) queues.review(key);
@@ -79,7 +94,7 @@ function setUp(filterCounts: readonly number[]) {
     clock.nowMs += afterMs;
     await queues.pass([], signal);
   }
-  return { budget, log, followed, queues, adopt, pass, bytes: () => budget.source.use().heapBytes };
+  return { budget, log, mirror, held, followed, queues, adopt, pass, bytes: () => budget.source.use().heapBytes };
 }
 
 const fleet = Array<number>(40).fill(100);
@@ -154,4 +169,55 @@ test("a session that the budget cannot hold does not hold up the others, and fil
   expect([...followed]).toEqual(["1"]);
   const [{ used, max }] = budget.readLimit();
   expect(used).toBeGreaterThan(max);
+});
+
+test("the hold stays at the slowest stored cursor, and follows the turns", async () => {
+  const { log, held, adopt, pass } = setUp(fleet);
+  await adopt();
+  await pass(2_000);
+  expect(held.offset).toBe(0);
+  for (let count = 0; count < 3; count += 1) await pass(2_000);
+  expect(held.offset).toBe(100);
+  Object.assign(log, { end: 300, readTo: 300 });
+  for (let count = 0; count < 4; count += 1) await pass(2_000);
+  expect(held.offset).toBe(300);
+});
+
+test("sessions that all have a reader hold nothing, even while they lag", async () => {
+  const { log, held, adopt, pass } = setUp([1, 1]);
+  log.readTo = 0;
+  await adopt();
+  await pass(2_000);
+  expect(held.offset).toBeUndefined();
+});
+
+test("a restarted node keeps its hold until it knows all sessions and their readers have caught up", async () => {
+  const { log, mirror, held, queues, pass } = setUp([1, 1]);
+  held.offset = 0;
+  log.readTo = 0;
+  mirror.isCurrent = false;
+  await pass(2_000);
+  expect(held.offset).toBe(0);
+  mirror.isCurrent = true;
+  for (const key of mirror.keys()) queues.review(key);
+  await pass(2_000);
+  expect(held.offset).toBe(0);
+  log.readTo = 100;
+  await pass(2_000);
+  expect(held.offset).toBeUndefined();
+});
+
+test("a client that returns before its turn keeps its hold for a minute", async () => {
+  const { budget, mirror, held, queues, adopt, pass } = setUp([4_000]);
+  budget.spareBytes = { lasting: mebibyte, brief: 2 * mebibyte };
+  await adopt();
+  await pass(2_000);
+  for (const [key, entry] of mirror) {
+    Object.assign(entry, { owner: { nodeId: 2 } });
+    queues.review(key);
+  }
+  await pass(59_000);
+  expect(held.offset).toBe(0);
+  await pass(2_000);
+  expect(held.offset).toBeUndefined();
 });

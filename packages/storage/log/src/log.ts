@@ -272,6 +272,8 @@ export interface ExpiryGate {
   (wanted: Offset): Promise<Offset>;
   /** Whether that offset also limits deletion by size. */
   readonly limitsSize?: boolean;
+  /** Called if retention wants to delete. @returns the offset, at most `wanted`, from which neither age nor size may delete. */
+  readonly floor?: (wanted: Offset) => Promise<Offset>;
 }
 
 /**

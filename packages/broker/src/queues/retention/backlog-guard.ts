@@ -1,12 +1,12 @@
-// Bounds a log whose default size limit waits for a queue. No user chose that limit, so it must remove no
-// job. The log rejects writes instead, before it fills the disk.
+// Bounds a log whose default size limit waits for a queue or for absent MQTT sessions. No user chose that
+// limit, so it must remove no job and end no session. The log rejects writes instead, before it fills the disk.
 
-import type { QueueReader } from "@varve/api";
-import { commandAdvice, type Failure, failureOf } from "@varve/model";
+import { commandAdvice, type Failure, failureOf, type NodeId } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { sleep } from "@varve/runtime";
 import type { BrokerContext } from "../../context.ts";
 import type { LocalFinding } from "../../health-sources.ts";
+import { waitingSessionsText } from "./session-holds.ts";
 
 /** The multiple of a topic's default `retention.bytes` above which a log with unfinished jobs rejects writes. */
 const limitsMax = 2;
@@ -23,28 +23,52 @@ export function hasDefaultLimit({ config }: Partition): boolean {
   return config["retention.bytes"] >= 0 && config["retention.bytes"] === config["retention.bytes.default"];
 }
 
-/** Finds the queues that still need a log's oldest segment. Resolves to undefined if that cannot be determined. */
-type HoldersOf = (partition: Partition) => Promise<readonly QueueReader[] | undefined>;
+/** What still needs a log's oldest segment, as errors and health name it. */
+export interface Blocker extends Pick<LocalFinding, "kind" | "resources"> {
+  /** A plural. */
+  readonly subject: string;
+  readonly advice: string;
+}
+
+export function queueBlocker(groupId: string): Blocker {
+  return {
+    kind: "queue-blocks-writes",
+    resources: [{ type: "group", name: groupId }],
+    subject: `unfinished jobs of queue ${groupId}`,
+    advice: `start a worker, drop the jobs with ${commandAdvice("queue purge", groupId)}, or set another retention.bytes, which also removes unfinished jobs`,
+  };
+}
+
+export function sessionBlocker(nodeId: NodeId): Blocker {
+  return {
+    kind: "session-blocks-writes",
+    resources: [],
+    subject: waitingSessionsText(nodeId),
+    advice: `give node ${nodeId} more memory, start an MQTT node, or set another retention.bytes, which lets the log grow`,
+  };
+}
+
+/** Resolves to undefined if the blockers cannot be determined. */
+type BlockersOf = (partition: Partition) => Promise<readonly Blocker[] | undefined>;
 
 /**
  * Keeps a queue's backlog from filling the disk. A log is *normal*, *watched* once it is well above its
- * default size limit, and *rejecting writes* at `limitsMax` times that limit while a queue needs its
+ * default size limit, and *rejecting writes* at `limitsMax` times that limit while a `Blocker` needs its
  * oldest segment.
  */
 export class BacklogGuard {
   readonly #broker: BrokerContext;
-  readonly #holdersOf: HoldersOf;
+  readonly #blockersOf: BlockersOf;
   readonly #signal: AbortSignal;
   /**
-   * The partitions whose logs have grown well beyond their default `retention.bytes`. Each maps to the
-   * id of a group whose unfinished jobs keep retention from shrinking the log, or to undefined if none
-   * is known.
+   * The partitions whose logs have grown well beyond their default `retention.bytes`. Each maps to what
+   * keeps retention from shrinking the log, or to undefined if nothing is known to.
    */
-  readonly #watched = new Map<Partition, string | undefined>();
+  readonly #watched = new Map<Partition, Blocker | undefined>();
 
-  constructor(broker: BrokerContext, holdersOf: HoldersOf, signal: AbortSignal) {
+  constructor(broker: BrokerContext, blockersOf: BlockersOf, signal: AbortSignal) {
     this.#broker = broker;
-    this.#holdersOf = holdersOf;
+    this.#blockersOf = blockersOf;
     this.#signal = signal;
   }
 
@@ -69,23 +93,20 @@ export class BacklogGuard {
   rejectionOf(partition: Partition): Failure | undefined {
     if (!exceeds(partition, limitsMax)) return undefined;
     this.watch(partition);
-    const groupId = this.#watched.get(partition);
-    if (groupId === undefined) return undefined;
-    return { code: "POLICY_VIOLATION", message: `${causeOf(partition, groupId)}; ${adviceFor(groupId)}` };
+    const blocker = this.#watched.get(partition);
+    if (blocker === undefined) return undefined;
+    return { code: "POLICY_VIOLATION", message: `${causeOf(partition, blocker)}; ${blocker.advice}` };
   }
 
   *findings(): Iterable<LocalFinding> {
-    for (const [partition, groupId] of this.#watched) {
-      if (groupId === undefined || partition.role !== "leader" || !exceeds(partition, limitsMax)) continue;
+    for (const [partition, blocker] of this.#watched) {
+      if (blocker === undefined || partition.role !== "leader" || !exceeds(partition, limitsMax)) continue;
       yield {
-        kind: "queue-blocks-writes",
+        kind: blocker.kind,
         severity: "warning",
-        what: causeOf(partition, groupId),
-        next: adviceFor(groupId),
-        resources: [
-          { type: "group", name: groupId },
-          { type: "topic", name: partition.topicName },
-        ],
+        what: causeOf(partition, blocker),
+        next: blocker.advice,
+        resources: [...blocker.resources, { type: "topic", name: partition.topicName }],
       };
     }
   }
@@ -93,8 +114,8 @@ export class BacklogGuard {
   async #review(partition: Partition): Promise<void> {
     const { clock, partitions } = this.#broker;
     while (partitions.get(partition.id) === partition && exceeds(partition, watchedLimits)) {
-      const holders = await this.#holdersOf(partition);
-      if (holders !== undefined) this.#watched.set(partition, holders[0]?.groupId);
+      const blockers = await this.#blockersOf(partition);
+      if (blockers !== undefined) this.#watched.set(partition, blockers[0]);
       await sleep(clock, reviewIntervalMs, this.#signal);
     }
   }
@@ -104,10 +125,6 @@ function exceeds(partition: Partition, limits: number): boolean {
   return hasDefaultLimit(partition) && partition.log.byteLength > limits * partition.config["retention.bytes"];
 }
 
-function causeOf({ topicName, id, config }: Partition, groupId: string): string {
-  return `${topicName}-${id.partition} rejects writes: unfinished jobs of queue ${groupId} keep it above ${limitsMax} times its default retention.bytes=${config["retention.bytes"]}`;
-}
-
-function adviceFor(groupId: string): string {
-  return `start a worker, drop the jobs with ${commandAdvice("queue purge", groupId)}, or set another retention.bytes, which also removes unfinished jobs`;
+function causeOf({ topicName, id, config }: Partition, { subject }: Blocker): string {
+  return `${topicName}-${id.partition} rejects writes: ${subject} keep it above ${limitsMax} times its default retention.bytes=${config["retention.bytes"]}`;
 }

@@ -1,6 +1,7 @@
 // Keeps retention by age, and a size limit or compaction that a topic has only by default, from removing
 // unfinished jobs. Before a leader removes records, it asks every queue coordinator how far its
-// groups have come. Followers remove only what their leader has removed.
+// groups have come. Followers remove only what their leader has removed. The gates also apply the holds of
+// absent MQTT sessions.
 
 import type { CatalogApi, QueueReader } from "@varve/api";
 import type { ExpiryGate } from "@varve/log";
@@ -12,8 +13,9 @@ import { deletionTimeMs } from "@varve/runtime";
 import type { BrokerContext } from "../../context.ts";
 import { isInternal } from "../../coordinators/internal-topic.ts";
 import type { QueueRouter } from "../routing/queue-router.ts";
-import { BacklogGuard, hasDefaultLimit } from "./backlog-guard.ts";
+import { BacklogGuard, type Blocker, hasDefaultLimit, queueBlocker, sessionBlocker } from "./backlog-guard.ts";
 import { DelayHolds } from "./delay-holds.ts";
+import { SessionHolds, type SessionLimit } from "./session-holds.ts";
 
 /** A group whose unfinished jobs keep records that the topic's retention or compaction would otherwise remove. */
 export interface RetentionHold {
@@ -53,6 +55,7 @@ const retryAfterMs = 10_000;
  */
 export class RetentionGates {
   readonly delays: DelayHolds;
+  readonly sessions: SessionHolds;
   readonly backlogs: BacklogGuard;
   readonly #broker: BrokerContext;
   readonly #router: QueueRouter;
@@ -65,7 +68,8 @@ export class RetentionGates {
 
   constructor(broker: BrokerContext, router: QueueRouter, catalog: CatalogApi, signal: AbortSignal) {
     this.delays = new DelayHolds(broker, catalog);
-    this.backlogs = new BacklogGuard(broker, (partition) => this.#holdersOf(partition), signal);
+    this.sessions = new SessionHolds(broker, catalog, signal);
+    this.backlogs = new BacklogGuard(broker, (partition) => this.#blockersOf(partition), signal);
     this.#broker = broker;
     this.#router = router;
     this.#signal = signal;
@@ -109,10 +113,13 @@ export class RetentionGates {
     ) {
       this.backlogs.watch(partition);
       const limitsSize = this.protectsFromSize(partition);
-      return Object.assign((wanted: Offset) => this.#limit(this.#expiries, partition, wanted), { limitsSize });
+      const gate = (wanted: Offset) => this.#limit(this.#expiries, partition, wanted);
+      if (!this.sessions.mayExist) return Object.assign(gate, { limitsSize });
+      return Object.assign(gate, { limitsSize, floor: (wanted: Offset) => this.#floor(partition, wanted) });
     }
     this.#expiries.delete(partition);
     this.delays.forget(partition);
+    this.sessions.noteOverdue(partition, undefined);
     return undefined;
   }
 
@@ -185,10 +192,30 @@ export class RetentionGates {
       : (behind.reduce((least: number, { startOffset }) => Math.min(least, startOffset), wanted) as Offset);
   }
 
-  async #holdersOf(partition: Partition): Promise<readonly QueueReader[] | undefined> {
+  /**
+   * Waiting sessions also hold back a size limit that a user has set, since they would have outlasted it with
+   * enough memory. A follower applies such a limit by itself, so it respects the holds too.
+   */
+  async #floor(partition: Partition, wanted: Offset): Promise<Offset> {
+    const limit = await this.#sessionLimit(partition, wanted);
+    this.sessions.noteOverdue(partition, limit && wanted);
+    return limit?.offset ?? wanted;
+  }
+
+  /** Under `retention.strict`, waiting sessions hold back only the default size limit, as queues do. */
+  async #sessionLimit(partition: Partition, wanted: Offset): Promise<SessionLimit | undefined> {
+    const limit = await this.sessions.limitOf(partition, wanted);
+    if (limit === undefined || this.protects(partition)) return limit;
+    const offset = Math.max(limit.offset, await this.#expiredEnd(partition, wanted)) as Offset;
+    return offset < wanted ? { ...limit, offset } : undefined;
+  }
+
+  async #blockersOf(partition: Partition): Promise<readonly Blocker[] | undefined> {
     const { end } = partition.log.oldestSegment;
     const readers = await this.#readersOf(partition, end, true);
-    return readers?.filter(({ startOffset }) => startOffset < end);
+    const queues = readers?.filter(({ startOffset }) => startOffset < end).map(({ groupId }) => queueBlocker(groupId));
+    const nodeId = (await this.#sessionLimit(partition, end))?.nodeId;
+    return nodeId === undefined ? queues : [...(queues ?? []), sessionBlocker(nodeId)];
   }
 
   /**

@@ -1,6 +1,6 @@
 // Follows the log for one session that is offline, and notes the positions of the messages that match.
 
-import type { CatalogEntry } from "@varve/api";
+import type { CatalogEntry, HeldOffsets } from "@varve/api";
 import {
   type BusCursor,
   type BusMessage,
@@ -24,6 +24,7 @@ import {
   type StoredDelivery,
   type StoredSession,
 } from "./stored-session.ts";
+import { unreadOffsets } from "./unread-offsets.ts";
 import { offlineCaller } from "./wills.ts";
 
 /** With this many stored, the cursor stays, and the log holds the rest of the queue. */
@@ -72,6 +73,11 @@ export function followableOf(entry: CatalogEntry, session: StoredSession): Follo
   return { entry, session, subscriptions, levels, bytes };
 }
 
+/** The topics that a session's reader reads. */
+export function topicsOf({ routes }: Gateway, { subscriptions }: Followable): string[] {
+  return [...new Set(["mqtt", ...subscriptions.flatMap(([filter]) => routes.topicsOf("mqtt", filter))])];
+}
+
 export class OfflineQueue implements BusSubscriber<Match> {
   readonly isStandIn = true;
   readonly levels: number;
@@ -86,19 +92,26 @@ export class OfflineQueue implements BusSubscriber<Match> {
   readonly key: string;
   /** Monotonic. */
   readonly startedAtMs: number;
+  /** Monotonic. When it last stored its progress, or else started. */
+  storedAtMs: number;
   readonly #session: StoredSession;
+  readonly #topics: readonly string[];
   readonly #reader: BusReader<Match>;
   readonly #host: QueueHost;
   readonly #deliveries: Map<number, StoredDelivery>;
   #lastPacketId: number;
   #storedCursor: BusCursor;
-  #storedAtMs: number;
   #storedCount: number;
+  /** Whether it has found `queuedMax` messages and stored its last progress. */
+  #isComplete = false;
   #isClosed = false;
 
-  constructor(host: QueueHost, { entry: { key, version }, session, subscriptions, levels, bytes }: Followable) {
+  constructor(host: QueueHost, followable: Followable) {
     const { gateway } = host;
+    const { entry, session, subscriptions, levels, bytes } = followable;
+    const { key, version } = entry;
     this.key = key;
+    this.#topics = topicsOf(gateway, followable);
     this.#host = host;
     this.levels = levels;
     this.bytes = bytes;
@@ -109,7 +122,7 @@ export class OfflineQueue implements BusSubscriber<Match> {
     this.#storedCursor = session.cursor;
     this.#storedCount = session.deliveries.length;
     this.startedAtMs = gateway.ports.clock.monotonicMs();
-    this.#storedAtMs = this.startedAtMs;
+    this.storedAtMs = this.startedAtMs;
     const caller = offlineCaller(gateway, session.principal, clientIdOfKey(key));
     this.#reader = gateway.bus.open(caller, this, { from: session.cursor });
     for (const [filter, subscription] of subscriptions) this.#reader.add(filter, subscription, subscription.start);
@@ -136,13 +149,20 @@ export class OfflineQueue implements BusSubscriber<Match> {
     return this.#isClosed || this.#deliveries.size >= queuedMax || hasReached(this.#reader.cursor(), ends);
   }
 
+  /** Where a later reader would continue. Empty if the session will not be read for any further. */
+  unread(): HeldOffsets {
+    if (this.#isClosed || this.#isComplete) return new Map();
+    const deliveries = [...this.#deliveries.values()];
+    return unreadOffsets(this.#host.gateway, this.#topics, { cursor: this.#storedCursor, deliveries });
+  }
+
   /** The stored cursor stays before the gap, so the session ends when its client returns. */
   skipped(): void {
     this.close();
   }
 
-  /** Stores its progress if that saves enough work, or any at all if `isLast`. One call at a time. */
-  async save(store: SessionStore, nowMs: number, logStarts: BusCursor, isLast: boolean): Promise<void> {
+  /** Stores its progress if that saves enough work, or any at all if `isUrgent`. One call at a time. */
+  async save(store: SessionStore, nowMs: number, logStarts: BusCursor, isUrgent: boolean): Promise<void> {
     const deliveries = [...this.#deliveries.values()];
     // The log has the messages, so positions only save time. Without them, the cursor stops at the first one.
     const omitted = store.mirror.isHalfEmpty ? [] : deliveries.splice(this.#storedCount);
@@ -150,15 +170,20 @@ export class OfflineQueue implements BusSubscriber<Match> {
       this.#reader.cursor(),
       omitted.map(({ source }) => source as RecordPosition),
     );
-    const ageMs = isLast ? Number.POSITIVE_INFINITY : nowMs - this.#storedAtMs;
-    if (this.#isClosed || !isWorthStoring(this.#storedCursor, cursor, ageMs, logStarts)) return;
+    const isFull = this.#deliveries.size >= queuedMax;
+    const ageMs = isUrgent || isFull ? Number.POSITIVE_INFINITY : nowMs - this.storedAtMs;
+    if (this.#isClosed || !isWorthStoring(this.#storedCursor, cursor, ageMs, logStarts)) {
+      this.#isComplete = isFull;
+      return;
+    }
     const session = { ...this.#session, cursor, deliveries, lastPacketId: this.#lastPacketId };
     const result = await store.write(offlineChange(this.key, session, this.version)).catch(failureOf);
     this.isSaved = "version" in result;
     if (!("version" in result)) return;
     this.version = result.version;
     this.#storedCursor = cursor;
-    this.#storedAtMs = nowMs;
+    this.storedAtMs = nowMs;
+    this.#isComplete = isFull;
     this.#storedCount = deliveries.length;
   }
 

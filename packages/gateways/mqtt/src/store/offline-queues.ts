@@ -1,28 +1,39 @@
 // Follows the log for sessions that stay offline, and stores their cursors now and then with the
 // positions of the messages that matched. A client that returns after weeks then reads only those.
-// A session ends once retention passes its stored cursor, so if not all fit into memory, they take turns.
+// A session ends once retention passes its stored cursor. So if not all fit into memory, they take turns,
+// and the node holds retention back until each has had its turn.
 
-import type { CatalogEntry } from "@varve/api";
+import type { CatalogEntry, HeldOffsets } from "@varve/api";
 import type { BusCursor, Gateway } from "@varve/gateway";
 import { failureOf, type NodeId } from "@varve/model";
 import { forEachInSlices, type LimitUse, TimeSlicer, turn } from "@varve/runtime";
 import { anyTopic } from "../codec/index.ts";
 import { withDeadline } from "../deadline.ts";
 import { isWorthStoring } from "../session/matching.ts";
-import { type Followable, followableOf, OfflineQueue, type QueueHost, queuedMax } from "./offline-queue.ts";
+import { type Followable, followableOf, OfflineQueue, type QueueHost, queuedMax, topicsOf } from "./offline-queue.ts";
 import { followedLevelsMax, ReaderSpace, type Size } from "./reader-space.ts";
+import type { RetentionHold } from "./retention-hold.ts";
 import type { SessionStore } from "./session-store.ts";
 import { decodeSession, hashOf } from "./stored-session.ts";
+import { lowerTo, tighterOf, type UnreadFloor, unreadOffsets } from "./unread-offsets.ts";
 
 /** A turn ends once its reader has caught up, or else after this long. */
 const turnMsMax = 60_000;
 const writesMax = 100;
+/** A client that returns before its turn has to scan the log itself. Its hold stays for this long. */
+const returnedHoldMs = 60_000;
 
 /** The bounds of the logs at a monotonic time. */
 interface LogBounds {
   readonly starts: BusCursor;
   readonly ends: BusCursor;
   readonly atMs: number;
+  /** False if the lookup of a topic failed, so that it is left out. */
+  readonly isComplete: boolean;
+  /** Progress must be stored after this long, or the hold would delay retention by age. */
+  readonly staleMs: number;
+  /** Of the sessions whose turns ended at these ends. */
+  readonly unread: UnreadFloor;
 }
 
 /** What one of this node's sessions needs for a reader, as of a version of its entry. */
@@ -30,11 +41,14 @@ interface Need extends Size {
   readonly version: number;
   /** The ends that its last turn reached and stored, if it did. */
   readonly reached?: LogBounds | undefined;
+  /** Shared with sessions that are due for a turn no later than this one. */
+  readonly unread: HeldOffsets;
 }
 
 export class OfflineQueues {
   readonly #gateway: Gateway;
   readonly #store: SessionStore;
+  readonly #hold: RetentionHold;
   /** Entries without an owner that are not known to need nothing, in the order of their turns. */
   readonly #offline = new Map<string, Need | undefined>();
   /** The sum of the needs. */
@@ -45,14 +59,23 @@ export class OfflineQueues {
   readonly #host: QueueHost;
   readonly #space: ReaderSpace;
   #isCrowded = false;
-  /** From the last pass, if it looked them up. A reader of a busy log may never reach the newest ends. */
-  #lastBounds: LogBounds | undefined;
+  /** From the last two passes, if they looked them up; newest first. A reader of a busy log may never reach the newest. */
+  #recentBounds: readonly LogBounds[] = [];
+  /** Of the sessions that have been adopted, or have lost an unfinished turn, since the last pass began. */
+  #newlyDue: UnreadFloor = new Map();
+  /** Of the held sessions whose clients have returned, by the monotonic second at which their hold ends. */
+  readonly #returned = new Map<number, UnreadFloor>();
+  /** Whether the last pass held retention back. */
+  #isHolding = false;
+  /** Whether the catalog may have a hold, which a later pass must remove. */
+  #mayFindHolds = true;
 
-  constructor(gateway: Gateway, store: SessionStore, copiesPerIdentifier: boolean) {
+  constructor(gateway: Gateway, store: SessionStore, hold: RetentionHold, copiesPerIdentifier: boolean) {
     const { memory, limits, ports } = gateway;
     const space = new ReaderSpace(memory, ports.clock);
     this.#gateway = gateway;
     this.#store = store;
+    this.#hold = hold;
     this.#space = space;
     // The only queue must be able to finish its turn, however large it is.
     this.#host = { gateway, copiesPerIdentifier, grow: (bytes) => space.grow(bytes) || this.#queues.size === 1 };
@@ -65,19 +88,21 @@ export class OfflineQueues {
   }
 
   get isIdle(): boolean {
-    return this.#offline.size === 0;
+    return this.#offline.size === 0 && !this.#mayFindHolds;
   }
 
   /** Whether a turn is waiting to start or to end, so that the next pass should come soon. */
   get isCrowded(): boolean {
-    return this.#isCrowded && !this.isIdle;
+    return this.#isCrowded && this.#offline.size > 0;
   }
 
   /** Call it when a key's entry has changed. */
   review(key: string): void {
     const entry = this.#store.mirror.get(key);
+    if (entry?.owner !== undefined) this.#holdForReturn(key);
     if (entry === undefined || entry.owner !== undefined) return this.#forget(key);
     if (this.#offline.has(key)) return;
+    this.#mayFindHolds = true;
     this.#recent.set(key, false);
     this.#offline.set(key, undefined);
   }
@@ -94,17 +119,46 @@ export class OfflineQueues {
     await this.#visitSessions(this.#recent, visit, signal);
   }
 
-  /** Spreads the adopted sessions over the MQTT nodes, stores their progress, and gives turns to those that wait. */
+  /**
+   * Spreads the adopted sessions over the MQTT nodes, stores their progress, gives turns to those that wait,
+   * and updates this node's hold on retention.
+   */
   async pass(logStarts: BusCursor, signal: AbortSignal): Promise<void> {
     const nodes = await this.#servingNodes(signal);
+    const found = await this.#hold.find(nodes, signal).catch((error) => void failureOf(error));
+    // A hold that was computed from part of the sessions would release the others.
+    const holds = this.#store.mirror.isCurrent ? found : undefined;
+    await this.#giveTurns(nodes, logStarts, found?.coversOwn ?? false, signal);
+    if (holds === undefined) return;
+    const unread = await this.#findUnread(holds.coversOwn, signal);
+    this.#isHolding = unread.size > 0;
+    await this.#hold.replace(holds, unread, signal);
+    this.#mayFindHolds = this.#offline.size + unread.size + holds.current.length + holds.outdated.length > 0;
+  }
+
+  close(): void {
+    for (const key of this.#queues.keys()) this.#stop(key);
+  }
+
+  /** @param isHeld whether a stored hold may cover sessions of this node. */
+  async #giveTurns(
+    nodes: readonly NodeId[],
+    logStarts: BusCursor,
+    isHeld: boolean,
+    signal: AbortSignal,
+  ): Promise<void> {
+    this.#newlyDue = new Map();
     const waiting = new Map<string, Need>();
     const visit = (key: string) => {
+      // After a restart every session is recent, and the next hold must cover those that the stored one does.
+      if (isHeld) this.#recent.delete(key);
       const need = this.#recent.has(key) ? undefined : this.#update(key, nodes);
       if (need !== undefined && !this.#queues.has(key)) waiting.set(key, need);
     };
     await this.#visitSessions(this.#offline.keys(), visit, signal);
     this.#space.regain();
-    const bounds = waiting.size > 0 || this.#space.isExceeded ? await this.#lookUpBounds(signal) : undefined;
+    const needsBounds = waiting.size > 0 || this.#space.isExceeded || (isHeld && this.#queues.size > 0);
+    const bounds = needsBounds ? await this.#lookUpBounds(signal) : undefined;
     const due: string[] = [];
     const wanted = { bytes: 0, levels: 0 };
     const sort = ([key, need]: [string, Need]) => {
@@ -117,7 +171,7 @@ export class OfflineQueues {
     };
     await this.#visitSessions(waiting, sort, signal);
     await this.#saveAll(logStarts, bounds, wanted, signal);
-    this.#lastBounds = bounds;
+    this.#recentBounds = bounds === undefined ? [] : [bounds, ...this.#recentBounds.slice(0, 1)];
     this.#isCrowded = false;
     await this.#visitSessions(due, (key) => this.#startTurn(key), signal);
     const startIfFree = ([key, need]: [string, Need]) => !this.#isCrowded && this.#space.fits(need) && this.#start(key);
@@ -125,8 +179,55 @@ export class OfflineQueues {
     this.#isCrowded ||= this.#space.isExceeded;
   }
 
-  close(): void {
-    for (const key of this.#queues.keys()) this.#stop(key);
+  /**
+   * What retention must keep for this node's sessions. While any of them waits, so may each of the others at any
+   * moment. Otherwise a stored hold remains only for the readers that have yet to catch up.
+   */
+  async #findUnread(isHeld: boolean, signal: AbortSignal): Promise<HeldOffsets> {
+    const floors = new Set<HeldOffsets>();
+    const noteWaiting = ([key, need]: [string, Need | undefined]) => {
+      if (need !== undefined && !this.#queues.has(key)) floors.add(need.unread);
+    };
+    const unread: UnreadFloor = new Map();
+    await this.#visitSessions(this.#offline, noteWaiting, signal);
+    const coversAll = floors.size > 0;
+    // A turn that ends meanwhile moves its session to the end of the map, so the loop still sees it.
+    const note = ([key, need]: [string, Need | undefined]) => {
+      const queue = this.#queues.get(key);
+      if (queue === undefined) return noteWaiting([key, need]);
+      if (coversAll || !this.#hasCaughtUp(queue)) lowerTo(unread, this.#unreadOf(key));
+    };
+    if (coversAll || isHeld) await this.#visitSessions(this.#offline, note, signal);
+    for (const [second, floor] of this.#returned) {
+      if (second * 1_000 > this.#gateway.ports.clock.monotonicMs()) floors.add(floor);
+      else this.#returned.delete(second);
+    }
+    for (const floor of floors) lowerTo(unread, floor);
+    return unread;
+  }
+
+  /** A reader that has only just started may not have entered its topics yet. */
+  #hasCaughtUp(queue: OfflineQueue): boolean {
+    const isPlaced = queue.startedAtMs < (this.#recentBounds[0]?.atMs ?? 0);
+    const hasReached = ({ isComplete, ends }: LogBounds) => isComplete && queue.hasFinished(ends);
+    return isPlaced && queue.isSaved && this.#recentBounds.some(hasReached);
+  }
+
+  /**
+   * For one of this node's sessions. A new reader starts at the stored cursor, which stays behind if the session
+   * has lost messages or has found one. What its last turn has shown then still applies.
+   */
+  #unreadOf(key: string): HeldOffsets {
+    const { unread } = this.#offline.get(key)!;
+    const queue = this.#queues.get(key);
+    return queue === undefined ? unread : tighterOf(queue.unread(), unread);
+  }
+
+  #holdForReturn(key: string): void {
+    if (this.#offline.get(key) === undefined || (this.#queues.has(key) && !this.#isHolding)) return;
+    const second = Math.ceil((this.#gateway.ports.clock.monotonicMs() + returnedHoldMs) / 1_000);
+    if (!this.#returned.has(second)) this.#returned.set(second, new Map());
+    lowerTo(this.#returned.get(second)!, this.#unreadOf(key));
   }
 
   /** Reads the clock after each session, since one can have thousands of filters. */
@@ -165,7 +266,7 @@ export class OfflineQueues {
   ): Promise<void> {
     const { clock } = this.#gateway.ports;
     const excess = this.#space.excessWith(wanted);
-    const goals = bounds === undefined ? [] : [bounds, this.#lastBounds ?? bounds];
+    const goals = bounds === undefined ? [] : [bounds, ...this.#recentBounds.slice(0, 1)];
     const save = async (queue: OfflineQueue) => {
       const nowMs = clock.monotonicMs();
       const isInTheWay = excess.bytes > 0 || excess.levels > 0;
@@ -175,7 +276,8 @@ export class OfflineQueues {
         excess.bytes -= queue.bytes;
         excess.levels -= queue.levels;
       }
-      await queue.save(this.#store, nowMs, logStarts, isLast);
+      const isStale = bounds !== undefined && nowMs - queue.storedAtMs >= bounds.staleMs;
+      await queue.save(this.#store, nowMs, logStarts, isLast || isStale);
       if (isLast && this.#queues.get(queue.key) === queue)
         this.#endTurn(queue.key, queue.isSaved ? reached : undefined);
     };
@@ -198,8 +300,10 @@ export class OfflineQueues {
 
   #endTurn(key: string, reached: LogBounds | undefined): void {
     const { version, bytes, levels } = this.#queues.get(key)!;
+    const unread = reached?.unread ?? this.#newlyDue;
+    lowerTo(unread, this.#unreadOf(key));
     this.#forget(key);
-    this.#setNeed(key, { version, bytes, levels, reached });
+    this.#setNeed(key, { version, bytes, levels, reached, unread });
     this.#isCrowded = true;
   }
 
@@ -214,10 +318,10 @@ export class OfflineQueues {
       (name) => topicOf(name) !== undefined,
     );
     const atMs = ports.clock.monotonicMs();
-    return {
-      atMs,
-      ...(await withDeadline(ports.clock, "looking up offsets", signal, (within) => bus.bounds(names, within))),
-    };
+    const retentions = names.map((name) => topicOf(name)!.config["retention.ms"]).filter((ms) => ms >= 0);
+    const staleMs = Math.min(...retentions) / 2;
+    const found = await withDeadline(ports.clock, "looking up offsets", signal, (within) => bus.bounds(names, within));
+    return { ...found, atMs, isComplete: found.ends.length === names.length, staleMs, unread: new Map() };
   }
 
   /** Stops the session's queue if it is out of date. @returns what the session needs, if this node has to follow it. */
@@ -229,9 +333,15 @@ export class OfflineQueues {
     this.#stop(key);
     const followable = isOwn ? readFollowable(entry) : undefined;
     if (isOwn && followable === undefined) return void this.#forget(key);
-    const need = followable && { version: entry.version, bytes: followable.bytes, levels: followable.levels };
+    const need = followable && this.#needOf(followable);
     this.#setNeed(key, need);
     return need;
+  }
+
+  #needOf(followable: Followable): Need {
+    const { entry, session, bytes, levels } = followable;
+    lowerTo(this.#newlyDue, unreadOffsets(this.#gateway, topicsOf(this.#gateway, followable), session));
+    return { version: entry.version, bytes, levels, unread: this.#newlyDue };
   }
 
   #setNeed(key: string, need: Need | undefined): void {
@@ -268,8 +378,10 @@ export class OfflineQueues {
 }
 
 /** Whether the logs have moved so far since a session's last turn that it needs another. */
-function isDue({ reached }: Need, { starts, ends, atMs }: LogBounds): boolean {
-  return reached === undefined || isWorthStoring(reached.ends, ends, atMs - reached.atMs, starts);
+function isDue({ reached }: Need, { starts, ends, atMs, staleMs }: LogBounds): boolean {
+  if (reached === undefined) return true;
+  const ageMs = atMs - reached.atMs;
+  return isWorthStoring(reached.ends, ends, ageMs >= staleMs ? Number.POSITIVE_INFINITY : ageMs, starts);
 }
 
 /** Undefined if there is nothing to follow, or if a newer release has stored the session. */

@@ -16,6 +16,7 @@ export class SessionMirror {
   readonly #reserved = new Map<string, number>();
   readonly #bytesMax: number;
   #bytes = 0;
+  #follower: TableFollower | undefined;
 
   /** @param bytesMax the setting `mqtt.sessions.bytes`. */
   constructor(bytesMax: number) {
@@ -31,6 +32,11 @@ export class SessionMirror {
 
   get size(): number {
     return this.#entries.size;
+  }
+
+  /** False while the copy may lack sessions that have long been stored, as after a start. */
+  get isCurrent(): boolean {
+    return this.#follower?.isCurrent ?? false;
   }
 
   get(key: string): CatalogEntry | undefined {
@@ -109,7 +115,8 @@ export class SessionMirror {
       },
       interrupted: ({ message: cause }) => logger.warn("cannot follow MQTT sessions; retrying", { cause }),
     };
-    return new TableFollower({ clock, catalog, table: sessionTable, signal }).follow(copy, retryMs);
+    this.#follower = new TableFollower({ clock, catalog, table: sessionTable, signal });
+    return this.#follower.follow(copy, retryMs);
   }
 
   #apply({ key, entry }: CatalogUpdate): void {

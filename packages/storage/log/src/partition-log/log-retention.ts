@@ -46,9 +46,10 @@ export class LogRetention {
     const wanted = gate && (await changes.atStart(() => segments.retentionStart(nowMs, highWatermark())));
     // The gate may ask other brokers, so no lock is held meanwhile.
     const keepFrom = await gate?.(wanted ?? segments.logStart);
+    const floor = gate?.floor && (wanted === undefined ? segments.logStart : await gate.floor(wanted));
     const deleted = await changes.atStart(async () => {
-      const limit =
-        gate?.limitsSize && keepFrom !== undefined && keepFrom < highWatermark() ? keepFrom : highWatermark();
+      const limits = [highWatermark(), floor, gate?.limitsSize ? keepFrom : undefined];
+      const limit = Math.min(...limits.filter((offset) => offset !== undefined)) as Offset;
       const start = await segments.retentionStart(nowMs, limit, keepFrom);
       if (start !== undefined) await this.#raiseStart(start);
       // Also retries deletions that failed earlier.

@@ -1,0 +1,142 @@
+// Keeps retention from deleting records that an absent MQTT session has not been read for, because its node
+// has no memory for a reader. The MQTT nodes store their holds in the catalog.
+
+import { type CatalogApi, listSessionHolds, type SessionHold } from "@varve/api";
+import { topicByName } from "@varve/metadata";
+import {
+  catalogTopicName,
+  commandAdvice,
+  type Failure,
+  failureOf,
+  featureLevels,
+  type NodeId,
+  type Offset,
+  offsetZero,
+  parseRoute,
+} from "@varve/model";
+import type { Partition } from "@varve/partition";
+import { attempt } from "../../calls/attempt.ts";
+import type { BrokerContext } from "../../context.ts";
+import type { LocalFinding } from "../../health-sources.ts";
+
+/** MQTT's own topic. Every subscription reads it, so no session awaits a record while it does not exist. */
+const mqttTopicName = "mqtt";
+/** One read of the holds serves all partitions for this long. */
+const freshMs = 1_000;
+/** The retention of every topic waits for the read, so an outage of the catalog must delay it only briefly. */
+const readTimeoutMs = 2_000;
+const retryAfterMs = 10_000;
+
+/** The first offset that a partition must keep. */
+export interface SessionLimit {
+  readonly offset: Offset;
+  /** The node whose sessions wait. Undefined if the holds cannot be read. */
+  readonly nodeId: NodeId | undefined;
+}
+
+/** Completes "keeps records for". */
+export function waitingSessionsText(nodeId: NodeId): string {
+  return `absent MQTT sessions that node ${nodeId} has yet to read for`;
+}
+
+export function waitingSessionsAdvice(nodeId: NodeId, topicName: string): string {
+  const strict = commandAdvice("topic alter", topicName, "--set", "retention.strict=true");
+  return `give node ${nodeId} more memory, or start an MQTT node; ${strict} lets a retention that you have set end those sessions`;
+}
+
+export class SessionHolds {
+  readonly #broker: BrokerContext;
+  readonly #catalog: CatalogApi;
+  readonly #signal: AbortSignal;
+  /** From the last read that succeeded. */
+  #holds: readonly SessionHold[] = [];
+  /** Of the last read. */
+  #failure: Failure | undefined;
+  #reading: Promise<void> | undefined;
+  #nextReadAtMs = Number.NEGATIVE_INFINITY;
+  /** The partitions whose last retention check was held back, each with the log start that it wanted. */
+  readonly #overdue = new Map<Partition, Offset>();
+
+  constructor(broker: BrokerContext, catalog: CatalogApi, signal: AbortSignal) {
+    this.#broker = broker;
+    this.#catalog = catalog;
+    this.#signal = signal;
+  }
+
+  get mayExist(): boolean {
+    const { image } = this.#broker.metadata;
+    const hasTopics = [mqttTopicName, catalogTopicName].every((name) => topicByName(image, name) !== undefined);
+    return hasTopics && image.featureLevel >= featureLevels.sessionHolds;
+  }
+
+  /** The lowest hold on the partition, if it is below `wanted`. Never rejects. */
+  async limitOf(partition: Partition, wanted: Offset): Promise<SessionLimit | undefined> {
+    if (!this.mayExist || wanted <= partition.history.logStart) return undefined;
+    if (this.#broker.clock.monotonicMs() >= this.#nextReadAtMs) {
+      this.#reading ??= this.#read();
+      // During an outage, neither retention nor health waits for the next attempt.
+      if (this.#failure === undefined) await this.#reading;
+    }
+    const { topicName, id } = partition;
+    if (this.#failure !== undefined && this.#isMqttTopic(topicName)) return { offset: offsetZero, nodeId: undefined };
+    let lowest: SessionLimit | undefined;
+    for (const { nodeId, offsets } of this.#holds) {
+      if (!offsets.has(topicName)) continue;
+      const offset = (offsets.get(topicName)![id.partition] ?? 0) as Offset;
+      if (offset < (lowest?.offset ?? wanted)) lowest = { offset, nodeId };
+    }
+    return lowest;
+  }
+
+  /** Notes for health that a hold has kept retention from reaching `wanted`, or with undefined, that none has. */
+  noteOverdue(partition: Partition, wanted: Offset | undefined): void {
+    if (wanted === undefined || partition.role !== "leader") this.#overdue.delete(partition);
+    else this.#overdue.set(partition, wanted);
+  }
+
+  async findings(): Promise<LocalFinding[]> {
+    const findings: LocalFinding[] = [];
+    for (const [partition, wanted] of [...this.#overdue]) {
+      const { topicName, id, log, role } = partition;
+      const limit = role === "leader" ? await this.limitOf(partition, wanted) : undefined;
+      if (limit === undefined) {
+        this.#overdue.delete(partition);
+        continue;
+      }
+      const { nodeId } = limit;
+      const keeps = `${topicName}-${id.partition} (${log.byteLength} bytes) keeps records beyond its retention`;
+      findings.push({
+        kind: "session-retention-overdue",
+        severity: "warning",
+        what:
+          nodeId === undefined
+            ? `${keeps}, since it cannot learn which of them absent MQTT sessions need: ${this.#failure?.message}`
+            : `${keeps} for ${waitingSessionsText(nodeId)}`,
+        next:
+          nodeId === undefined
+            ? `retention resumes when ${catalogTopicName} is available`
+            : waitingSessionsAdvice(nodeId, topicName),
+        resources: [{ type: "topic", name: topicName }],
+      });
+    }
+    return findings;
+  }
+
+  async #read(): Promise<void> {
+    const { clock } = this.#broker;
+    try {
+      const list = (signal: AbortSignal) => listSessionHolds(this.#catalog, signal);
+      this.#holds = await attempt(clock, readTimeoutMs, this.#signal, list);
+      this.#failure = undefined;
+    } catch (error) {
+      this.#failure = failureOf(error);
+    }
+    this.#nextReadAtMs = clock.monotonicMs() + (this.#failure === undefined ? freshMs : retryAfterMs);
+    this.#reading = undefined;
+  }
+
+  #isMqttTopic(name: string): boolean {
+    const routes = this.#broker.settings["gateway.routes"].map(parseRoute);
+    return name === mqttTopicName || routes.some((route) => typeof route !== "string" && route.topic === name);
+  }
+}

@@ -1,0 +1,94 @@
+// Stores this node's hold on retention, and removes the holds that other nodes have left behind.
+
+import {
+  type Catalog,
+  type CatalogChange,
+  encodeSessionHold,
+  type HeldOffsets,
+  listSessionHolds,
+  type StoredSessionHold,
+  sessionHoldTable,
+} from "@varve/api";
+import type { Gateway } from "@varve/gateway";
+import { featureLevels, type NodeId } from "@varve/model";
+import { withDeadline } from "../deadline.ts";
+
+/** An unchanged hold is written again after this long, to extend its expiry. */
+const renewalMs = 3_600_000;
+
+/** The holds in the catalog, as one node sees them while the sessions are spread over `nodes`. */
+export interface FoundHolds {
+  readonly nodes: readonly NodeId[];
+  /** The holds that were made for `nodes`. */
+  readonly current: readonly StoredSessionHold[];
+  /** The holds that were made for other sets of nodes. They may cover any session. */
+  readonly outdated: readonly StoredSessionHold[];
+  /** Whether a hold may cover sessions of this node. */
+  readonly coversOwn: boolean;
+}
+
+/**
+ * Sessions move between nodes whenever one starts or stops. So a hold names the set of nodes that it was
+ * made for, and stays until every node of a newer set has stored a hold for its new share, if only an empty one.
+ */
+export class RetentionHold {
+  readonly #gateway: Gateway;
+  readonly #catalog: Catalog;
+  readonly #expiryMsMax: number;
+
+  /** @param expiryMsMax the longest that a session lasts without a connection. No hold needs to last longer. */
+  constructor(gateway: Gateway, catalog: Catalog, expiryMsMax: number) {
+    this.#gateway = gateway;
+    this.#catalog = catalog;
+    this.#expiryMsMax = expiryMsMax;
+  }
+
+  /** @throws {ClusterError} if the catalog is unavailable. */
+  async find(nodes: readonly NodeId[], signal: AbortSignal): Promise<FoundHolds> {
+    const { nodeId, ports } = this.#gateway;
+    const list = (within: AbortSignal) => listSessionHolds(this.#catalog, within);
+    const all = this.#isSupported ? await withDeadline(ports.clock, "reading holds", signal, list) : [];
+    const current = all.filter((hold) => hold.nodes.join() === nodes.join());
+    const outdated = all.filter((hold) => !current.includes(hold));
+    const coversOwn = outdated.length > 0 || current.some((hold) => hold.nodeId === nodeId);
+    return { nodes, current, outdated, coversOwn };
+  }
+
+  /**
+   * Changes nothing if an affected hold has changed since `find`.
+   * @param offsets must cover this node's whole share of the sessions.
+   * @throws {ClusterError} if the catalog is unavailable; the signal's reason.
+   */
+  async replace({ nodes, current, outdated }: FoundHolds, offsets: HeldOffsets, signal: AbortSignal): Promise<void> {
+    const { nodeId, ports } = this.#gateway;
+    if (!this.#isSupported || !nodes.includes(nodeId)) return;
+    const outdatedVersion = Math.max(0, ...outdated.map(({ entry }) => entry.version));
+    // A set of nodes can recur, and a hold from its earlier time does not cover what has happened since.
+    const hasTakenOver = (node: NodeId) =>
+      current.some((hold) => hold.nodeId === node && hold.entry.version > outdatedVersion);
+    const isHandedOver = nodes.every((node) => node === nodeId || hasTakenOver(node));
+    const changes = isHandedOver ? outdated.map(deletionOf) : [];
+    const own = current.find((hold) => hold.nodeId === nodeId);
+    if (offsets.size > 0 || (outdated.length > 0 && !isHandedOver)) {
+      const neededUntilMs = Math.ceil(ports.clock.wallMs()) + this.#expiryMsMax;
+      const isUpToDate =
+        own !== undefined &&
+        hasTakenOver(nodeId) &&
+        own.entry.expiresAtMs! >= neededUntilMs &&
+        JSON.stringify([...own.offsets]) === JSON.stringify([...offsets]);
+      const put = { ...encodeSessionHold({ nodeId, nodes, offsets }), expiresAtMs: neededUntilMs + renewalMs };
+      if (!isUpToDate) changes.push({ kind: "put", ...put, ifVersion: own?.entry.version ?? 0 });
+    } else if (own !== undefined) changes.push(deletionOf(own));
+    if (changes.length === 0) return;
+    const write = (within: AbortSignal) => this.#catalog.write(sessionHoldTable, changes, within);
+    await withDeadline(ports.clock, "storing a hold", signal, write);
+  }
+
+  get #isSupported(): boolean {
+    return this.#catalog.featureLevel >= featureLevels.sessionHolds;
+  }
+}
+
+function deletionOf({ entry }: StoredSessionHold): CatalogChange {
+  return { kind: "delete", key: entry.key, ifVersion: entry.version };
+}
