@@ -11,7 +11,7 @@ const idOf = (partition: number): PartitionId => ({ topicId: "shards" as TopicId
 
 /** Broker 2 leads partition 0, and broker 1 all others. Each succeeds the other. */
 function rig() {
-  const state = { nowMs: 0, firstLeader: 2 };
+  const state = { nowMs: 0, firstLeader: 2, isPeerRegistered: true };
   const budget = new MemoryBudget({
     nodeId: 1 as NodeId,
     role: "broker",
@@ -22,6 +22,7 @@ function rig() {
       return { leader: leader as NodeId, successor: (3 - leader) as NodeId };
     },
     roleOf: () => "broker",
+    mayReturn: () => state.isPeerRegistered,
     onRejection() {},
   });
   return {
@@ -173,6 +174,36 @@ test("a successor without a recent report is presumed as full as this broker", (
   state.nowMs += 60_000;
   budget.assess();
   expect(closedToNew()).toEqual(["groups"]);
+});
+
+test("a smaller node that is down limits the copied state, until state is freed or the node is removed", () => {
+  const { hold, receive, closedToNew, state, budget } = rig();
+  const metadata = { heapBytes: 100 };
+  hold("metadata", metadata);
+  receive(0, { heapBudgetBytes: 300, resident: [{ owner: "metadata", heapBytes: 200, bufferBytes: 0 }] });
+  state.nowMs += 3_600_000;
+  metadata.heapBytes = 190;
+  expect(closedToNew()).toEqual([]);
+  metadata.heapBytes = 200;
+  expect(budget.gate("metadata").rejectionOfNew("x")?.message).toMatch(
+    /broker 2 is down, and on its return would use 100% .* start node 2 with a larger heap .* `varve cluster decommission 2`/,
+  );
+  metadata.heapBytes = 150;
+  expect(closedToNew()).toEqual([]);
+  metadata.heapBytes = 200;
+  state.isPeerRegistered = false;
+  expect(closedToNew()).toEqual([]);
+});
+
+test("a node that went down full of connections stops nothing", () => {
+  const { hold, receive, closedToNew, state, budget } = rig();
+  hold("metadata", { heapBytes: 100 });
+  const resident = (owner: string, heapBytes: number) => ({ owner, heapBytes, bufferBytes: 0 });
+  receive(0, { resident: [resident("metadata", 100), resident("gateways", 1_000)] });
+  expect(closedToNew()).toEqual(["metadata"]);
+  state.nowMs += 60_000;
+  budget.assess();
+  expect(closedToNew()).toEqual([]);
 });
 
 test("the report of many partitions is small, and keeps their sum", () => {

@@ -111,3 +111,16 @@ test("a broker asks the controllers for their findings only on a client's reques
   await stage.run(peers.close());
   expect(forPeer.filter(({ brokerId }) => brokerId === controllerId)).toEqual([]);
 });
+
+test("a small broker that is down still stops the metadata that it could not load", async () => {
+  await shrink(small, 5_000_000);
+  stage.kill(small);
+  await world.runFor(35_000);
+  const create = (name: string, partitions: number) =>
+    stage.run(admin.createTopic({ name, partitions, replicationFactor: 2 }));
+  await create("narrow", 1);
+  await expect(create("wide", 1_000)).rejects.toMatchObject({
+    code: "POLICY_VIOLATION",
+    message: expect.stringContaining(`broker ${small} is down`),
+  });
+});

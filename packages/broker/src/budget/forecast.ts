@@ -10,11 +10,16 @@ export type NodeRole = "broker" | "controller";
 /** The owners of state that every node may copy. */
 export const copiedOwners: readonly string[] = ["metadata", "catalog"];
 
+/** The owners of state that a broker loads with its own logs. */
+const logOwners: readonly string[] = ["segments", "producers"];
+
 /** One node's state against one of its two budgets. */
 export interface Forecast {
   readonly nodeId: NodeId;
   /** Set for a peer whose role may differ from that of the local node. */
   readonly role?: NodeRole;
+  /** The node no longer reports, and the forecast is of what it would load on its return. */
+  readonly isAbsent?: true;
   /** The broker whose failure the forecast assumes, if any. */
   readonly failedId: NodeId | undefined;
   readonly bound: "heap" | "total";
@@ -26,6 +31,11 @@ export interface Forecast {
   readonly owners: ReadonlyMap<string, number>;
   /** The owners whose growth on the local broker adds to this forecast. Undefined means all. */
   readonly localOwners: ReadonlySet<string> | undefined;
+}
+
+/** A peer's report, with the local node's resident state at the time when it arrived. */
+export interface PeerReport extends MemoryReport {
+  readonly localResident: readonly OwnedMemory[];
 }
 
 export interface Succession {
@@ -91,7 +101,7 @@ export function forecasts(
  */
 export function copyForecasts(
   local: MemoryReport,
-  peers: ReadonlyMap<NodeId, MemoryReport & { readonly localResident: readonly OwnedMemory[] }>,
+  peers: ReadonlyMap<NodeId, PeerReport>,
   succession: (id: PartitionId) => Succession,
   roleOf: (nodeId: NodeId) => NodeRole,
 ): Forecast[] {
@@ -118,17 +128,33 @@ export function copyForecasts(
   return all.sort((one, other) => fillRatio(other) - fillRatio(one));
 }
 
+/**
+ * What a node that no longer reports would load on its return. It has no connections and leads nothing, and its
+ * copies have grown or shrunk by as much as the local ones. A broker may have gateways whose tables were still empty.
+ */
+export function absentForecasts(local: MemoryReport, peer: PeerReport, role: NodeRole): Forecast[] {
+  const localOwners = new Set(role === "broker" ? copiedOwners : ["metadata"]);
+  const copies = Array.from(localOwners, (owner) =>
+    ownedBy(owner, (sum) => sum(peer.resident) + sum(local.resident) - sum(peer.localResident)),
+  );
+  const stored = peer.resident.filter(({ owner }) => logOwners.includes(owner));
+  const cases = measure(peer, [...copies, ...stored], undefined, []);
+  return cases.map((forecast) => ({ ...forecast, role, localOwners, isAbsent: true }));
+}
+
 function growthOf(
   owners: Iterable<string>,
   before: readonly OwnedMemory[],
   now: readonly OwnedMemory[],
 ): OwnedMemory[] {
-  return Array.from(owners, (owner) => {
-    const sum = (entries: readonly OwnedMemory[], key: "heapBytes" | "bufferBytes") =>
-      entries.reduce((total, entry) => total + (entry.owner === owner ? entry[key] : 0), 0);
-    const growth = (key: "heapBytes" | "bufferBytes") => Math.max(0, sum(now, key) - sum(before, key));
-    return { owner, heapBytes: growth("heapBytes"), bufferBytes: growth("bufferBytes") };
-  });
+  return Array.from(owners, (owner) => ownedBy(owner, (sum) => sum(now) - sum(before)));
+}
+
+/** Computes an owner's heap and buffers, neither below 0, from its sums in several lists. */
+function ownedBy(owner: string, compute: (sum: (entries: readonly OwnedMemory[]) => number) => number): OwnedMemory {
+  const bytes = (key: "heapBytes" | "bufferBytes") =>
+    compute((entries) => entries.reduce((total, entry) => total + (entry.owner === owner ? entry[key] : 0), 0));
+  return { owner, heapBytes: Math.max(0, bytes("heapBytes")), bufferBytes: Math.max(0, bytes("bufferBytes")) };
 }
 
 function reportReaders(succession: (id: PartitionId) => Succession) {

@@ -16,6 +16,7 @@ import {
   type StateMemory,
 } from "@varve/runtime";
 import {
+  absentForecasts,
   bytesOf,
   copiedOwners,
   copyForecasts,
@@ -23,6 +24,7 @@ import {
   fillRatio,
   forecasts,
   type NodeRole,
+  type PeerReport,
   type Succession,
 } from "./forecast.ts";
 import {
@@ -51,6 +53,8 @@ export interface MemoryBudgetOptions {
   readonly capacity: MeasureCapacity | undefined;
   readonly succession: (id: PartitionId) => Succession;
   readonly roleOf: (peerId: NodeId) => NodeRole;
+  /** Whether a peer that has stopped reporting may return, and would then load the copied state. */
+  readonly mayReturn: (peerId: NodeId) => boolean;
   readonly onRejection: (owner: MemoryOwner) => void;
 }
 
@@ -61,21 +65,20 @@ export interface Assessment {
   readonly report: MemoryReport;
   /** Fullest first. */
   readonly forecasts: readonly Forecast[];
-  /** See `copyForecasts`. */
+  /** See `copyForecasts` and `absentForecasts`. Fullest first. */
   readonly copies: readonly Forecast[];
   /** The fullest forecast for this broker's own budget. */
   readonly own: Forecast;
 }
 
-interface ReceivedReport extends MemoryReport {
+interface ReceivedReport extends PeerReport {
   readonly atMs: number;
-  /** This broker's own resident state when the report arrived. */
-  readonly localResident: MemoryReport["resident"];
 }
 
 export class MemoryBudget implements StateMemory {
   readonly #options: MemoryBudgetOptions;
   readonly #sources: { readonly owner: MemoryOwner; readonly source: MemorySource }[] = [];
+  /** The last report of each peer, however old. */
   readonly #peers = new Map<NodeId, ReceivedReport>();
   readonly #requests: RequestMemory;
   #latest: Assessment | undefined;
@@ -144,14 +147,22 @@ export class MemoryBudget implements StateMemory {
 
   /** Takes time in proportion to the led partitions that have state. */
   assess(): Assessment {
-    const { nodeId, clock, capacity, succession, roleOf } = this.#options;
-    for (const [peerId, { atMs }] of this.#peers)
-      if (clock.monotonicMs() - atMs > reportAgeMsMax) this.#peers.delete(peerId);
+    const { nodeId, clock, capacity, succession, roleOf, mayReturn } = this.#options;
+    const present = new Map<NodeId, PeerReport>();
+    const absent: PeerReport[] = [];
+    for (const [peerId, peer] of this.#peers) {
+      if (clock.monotonicMs() - peer.atMs <= reportAgeMsMax) present.set(peerId, peer);
+      else if (mayReturn(peerId)) absent.push(peer);
+      else this.#peers.delete(peerId);
+    }
     const use = this.use();
     const { heapBytes, totalBytes } = capacity?.(use) ?? unlimited;
     const report = { nodeId, heapBudgetBytes: heapBytes, totalBudgetBytes: totalBytes, ...this.#entries() };
-    const all = forecasts(report, this.#peers, succession);
-    const copies = copyForecasts(report, this.#peers, succession, roleOf);
+    const all = forecasts(report, present, succession);
+    const copies = [
+      ...copyForecasts(report, present, succession, roleOf),
+      ...absent.flatMap((peer) => absentForecasts(report, peer, roleOf(peer.nodeId))),
+    ].sort((one, other) => fillRatio(other) - fillRatio(one));
     const closed = [all[0]!, ...copies].filter((forecast) => fillRatio(forecast) >= closedRatio);
     if (closed.length === 0) this.#dependencies.clear();
     const isClosed = (owner: MemoryOwner) => closed.some((one) => one === all[0] || one.localOwners!.has(owner));

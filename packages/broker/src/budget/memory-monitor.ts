@@ -55,7 +55,7 @@ export class MemoryMonitor {
   #round = { age: assessmentsPerRound, usedBytes: 0, budgetBytes: 0 };
 
   constructor(options: MemoryMonitorOptions) {
-    const { metadata, metrics } = options;
+    const { metadata, metrics, controllerIds } = options;
     const rejections = metrics.counter({
       name: "varve_memory_rejections_total",
       help: "Additions of state that the memory budget rejected, by owner.",
@@ -65,6 +65,10 @@ export class MemoryMonitor {
       ...options,
       succession: (id) => successionOf(metadata.image, id),
       roleOf: (peerId) => (metadata.image.brokers.has(peerId) ? "broker" : "controller"),
+      // Below this level, a healthy node may have no reason to report.
+      mayReturn: (peerId) =>
+        metadata.image.featureLevel >= featureLevels.memoryRounds &&
+        (metadata.image.brokers.has(peerId) || (controllerIds?.().includes(peerId) ?? false)),
       onRejection: (owner) => rejections.add(1, { owner }),
     });
     this.#options = options;
@@ -163,7 +167,9 @@ export class MemoryMonitor {
     const changedBytes = Math.abs(usedBytes - last.usedBytes) + Math.abs(budgetBytes - last.budgetBytes);
     last.age += 1;
     if (last.age < assessmentsPerRound && changedBytes < changeBytesMax)
-      return copies.filter((copy) => fillRatio(copy) >= limitWarningRatio).map(({ nodeId }) => nodeId);
+      return copies
+        .filter((copy) => !copy.isAbsent && fillRatio(copy) >= limitWarningRatio)
+        .map(({ nodeId }) => nodeId);
     this.#round = { age: 0, usedBytes, budgetBytes };
     return [...brokers.keys(), ...controllerIds()].filter((nodeId) => !brokers.get(nodeId)?.isFenced);
   }

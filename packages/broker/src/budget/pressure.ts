@@ -83,11 +83,16 @@ export function forecastText(forecast: Forecast, localRole: NodeRole): string {
   const reserve =
     failedId === undefined ? "" : `, counting ${sizeText(inheritedBytes)} that it inherits if broker ${failedId} fails`;
   const owner = largestOwner(forecast);
-  return `${role} ${nodeId} uses ${percent}% of its memory budget of ${sizeText(budgetBytes)}${reserve}; the largest owner is ${owner}, with ${sizeText(owners.get(owner) ?? 0)}`;
+  const uses = forecast.isAbsent ? "is down, and on its return would use" : "uses";
+  return `${role} ${nodeId} ${uses} ${percent}% of its memory budget of ${sizeText(budgetBytes)}${reserve}; the largest owner is ${owner}, with ${sizeText(owners.get(owner) ?? 0)}`;
 }
 
 export function remedyText(forecast: Forecast, localRole: NodeRole): string {
   const more = forecast.bound === "heap" ? "a larger heap with NODE_OPTIONS=--max-old-space-size=MIB" : "more memory";
   const remedy = remedies[largestOwner(forecast) as MemoryOwner] ?? "delete unused state";
+  if (forecast.isAbsent) {
+    const removal = `varve cluster ${forecast.role === "broker" ? "decommission" : "remove"} ${forecast.nodeId}`;
+    return `${remedy}; or start node ${forecast.nodeId} with ${more}; or remove it with \`${removal}\``;
+  }
   return `${remedy}; or give the ${forecast.role ?? localRole}s ${more}`;
 }
