@@ -12,6 +12,7 @@ export const longTests: RegExp = matching([
   "packages/gateways/mqtt/test/scenarios/backlog",
   "packages/gateways/mqtt/test/scenarios/disk-limits",
   "packages/gateways/mqtt/test/scenarios/retained",
+  "packages/gateways/mqtt/test/scenarios/waiting-sessions",
   "packages/gateways/sqs/test/scenarios/sns",
   "packages/gateways/sqs/test/scenarios/sns-outbox",
   "packages/mirror/test/scenarios/catching-up",
