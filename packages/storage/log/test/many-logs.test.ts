@@ -3,7 +3,8 @@
 import { sleep } from "@varve/runtime";
 import { busyClock, type MachinePorts } from "@varve/sim";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { evictionCandidatesMax, unusedFilesMax, WriteFile } from "../src/descriptors/write-files.ts";
+import { WriteFile } from "../src/descriptors/write-file.ts";
+import { evictionCandidatesMax, unusedFilesMax } from "../src/descriptors/write-files.ts";
 import { CommitBuffer } from "../src/journal/commit-buffer.ts";
 import { JournalPartition } from "../src/journal/journal-partition.ts";
 import { defaultTuning } from "../src/journal-tuning.ts";

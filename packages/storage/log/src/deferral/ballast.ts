@@ -1,8 +1,8 @@
 // Keeps the ballast file a little larger than the deferred work, which may never exceed it.
 // Rules: docs/formats/journal.md, "The ballast file".
 
-import type { SegmentContext } from "../segments/state/context.ts";
-import { growBallast, isShortage, removeBallast, shrinkBallast } from "./ballast-file.ts";
+import type { Clock, Disk } from "@varve/runtime";
+import { growBallast, isShortage, shrinkBallast } from "./ballast-file.ts";
 import { type DeferredWrites, deferredFileBytesMax, emptyLogBytes } from "./deferred-writes.ts";
 
 /** The slack is the ballast beyond the deferred work. It covers a burst of appends while the file grows. */
@@ -13,7 +13,10 @@ const slackBytesMax = 134_217_728;
 const retryMs = 1_000;
 
 export interface BallastOptions {
-  readonly context: SegmentContext;
+  readonly ports: { readonly disk: Disk; readonly clock: Clock };
+  readonly writes: DeferredWrites;
+  /** Whether the store has many logs, and has not stopped. */
+  readonly mayResize: () => boolean;
   readonly freeBytesMin: number;
   /** Counts the logs, with those that are being created. */
   readonly logCount: () => number;
@@ -27,11 +30,10 @@ export class Ballast {
   #awaitedBytes = 0;
   #resizing: Promise<void> | undefined;
   #retryAtMs = Number.NEGATIVE_INFINITY;
-  #isStopped = false;
 
   constructor(options: BallastOptions) {
     this.#options = options;
-    this.#deferred = options.context.writeFiles.deferred;
+    this.#deferred = options.writes;
     this.#deferred.diskBytesMax = 0;
     this.#deferred.onDemandChange = () => void this.adjust();
   }
@@ -57,11 +59,11 @@ export class Ballast {
 
   /** Resizes the file if its slack is off by more than half. @returns the running resize, if any. */
   adjust(): Promise<void> | undefined {
-    const { context, onFailure } = this.#options;
-    if (this.#resizing !== undefined || this.#isStopped || !context.hasManyLogs) return this.#resizing;
+    const { ports, mayResize, onFailure } = this.#options;
+    if (this.#resizing !== undefined || !mayResize()) return this.#resizing;
     const excessBytes = this.#deferred.diskBytesMax - this.#targetBytes;
     if (Math.abs(excessBytes) <= this.#slackBytes / 2) return undefined;
-    if (context.ports.clock.monotonicMs() < this.#retryAtMs) return undefined;
+    if (ports.clock.monotonicMs() < this.#retryAtMs) return undefined;
     this.#resizing = (excessBytes < 0 ? this.#grow() : this.#shrink())
       .catch((error: unknown) => {
         this.#backOff();
@@ -74,17 +76,9 @@ export class Ballast {
     return this.#resizing;
   }
 
-  /** Keeps the file at its size from now on. Resolves when its I/O has finished. */
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    await this.#resizing;
-  }
-
-  /** Deletes the file. Call once every log is closed. */
-  async remove(): Promise<void> {
-    const { context } = this.#options;
-    await this.stop();
-    if (context.hasManyLogs) await removeBallast(context.ports.disk);
+  /** The running resize, if any. */
+  get resizing(): Promise<void> | undefined {
+    return this.#resizing;
   }
 
   get #slackBytes(): number {
@@ -96,22 +90,22 @@ export class Ballast {
   }
 
   async #grow(): Promise<void> {
-    const { context, freeBytesMin } = this.#options;
-    const { freeBytes } = await context.ports.disk.space();
+    const { ports, mayResize, freeBytesMin } = this.#options;
+    const { freeBytes } = await ports.disk.space();
     const [fromBytes, toBytes] = [this.#deferred.diskBytesMax, this.#targetBytes];
-    if (toBytes <= fromBytes || this.#isStopped) return;
+    if (toBytes <= fromBytes || !mayResize()) return;
     // A running broker writes its deferred work beside the ballast, and that must not get appends rejected.
     if (freeBytes - (toBytes - fromBytes) < toBytes + 2 * freeBytesMin) return this.#backOff();
-    await growBallast(context.ports, fromBytes, toBytes);
+    await growBallast(ports, fromBytes, toBytes);
     this.#deferred.diskBytesMax = toBytes;
   }
 
   #shrink(): Promise<void> {
     this.#deferred.diskBytesMax = this.#targetBytes;
-    return shrinkBallast(this.#options.context.ports.disk, this.#deferred.diskBytesMax);
+    return shrinkBallast(this.#options.ports.disk, this.#deferred.diskBytesMax);
   }
 
   #backOff(): void {
-    this.#retryAtMs = this.#options.context.ports.clock.monotonicMs() + retryMs;
+    this.#retryAtMs = this.#options.ports.clock.monotonicMs() + retryMs;
   }
 }

@@ -1,5 +1,5 @@
-// Keeps small appends in memory while their segment has no descriptor. The journal makes them durable,
-// so a write to an idle log opens no file. Rules: docs/formats/journal.md, "Many logs".
+// Holds the deferred work: the appends that segment files lack, and the logs whose files do not exist yet.
+// deferral.ts decides what is added.
 
 import { invariant } from "@varve/model";
 
@@ -27,13 +27,17 @@ export class DeferredWrites {
   /** The deferred end of each segment, by path. */
   readonly #ranges = new Map<string, DeferredRange>();
   #memoryBytes = 0;
-  memoryBytesMax: number = deferredBytesMax;
+  readonly #memoryBytesMax: number;
   /** The paths of the new logs' segments that are not created yet. */
   readonly missing: Set<string> = new Set();
   /** The bound on `diskBytes`, which is the size of the ballast file. Recovery has none, since it acks nothing. */
   diskBytesMax: number = Number.POSITIVE_INFINITY;
   /** Called when an append asks for capacity, and when deferred work ends. */
   onDemandChange: () => void = () => {};
+
+  constructor(memoryBytesMax: number) {
+    this.#memoryBytesMax = memoryBytesMax;
+  }
 
   /** About how much disk space the deferred creations and appends will take. */
   get diskBytes(): number {
@@ -47,7 +51,7 @@ export class DeferredWrites {
   hasCapacity(path: string, bytes: number): boolean {
     const range = this.#ranges.get(path);
     const deferredBytes = range === undefined ? 0 : range.end - range.position;
-    if (deferredBytes + bytes > deferredFileBytesMax || this.#memoryBytes + bytes > this.memoryBytesMax) return false;
+    if (deferredBytes + bytes > deferredFileBytesMax || this.#memoryBytes + bytes > this.#memoryBytesMax) return false;
     this.onDemandChange();
     return this.coversAppend(bytes);
   }

@@ -5,7 +5,6 @@ import { ClusterError, type Failure, InvariantError, type Offset, partitionKey, 
 import { checkKeys, lastOffsetDeltaOf, stampBatch, stampLogAppendTime } from "@varve/record";
 import { DiskError } from "@varve/runtime";
 import { isCompacted } from "../compaction/plan.ts";
-import { deferredFileBytesMax } from "../deferral/deferred-writes.ts";
 import type { JournalPartition } from "../journal/journal-partition.ts";
 import type { AppendResult, WriteClass } from "../log.ts";
 import type { SegmentedLog } from "../segmented-log/segmented-log.ts";
@@ -51,11 +50,9 @@ export class LogAppender {
     if (this.#segments.mustRoll(batchBytes, this.#options.clock.wallMs()))
       return ignoreClusterError(this.#changes.atEnd(() => this.#roller.roll()));
     const ready = this.#options.journal.checkCapacity(this.#partition, batchBytes);
-    if (ready !== true || this.#segments.isWritable) return ready;
-    if (this.#partition.writesFrames && this.#segments.canDefer(batchBytes)) return true;
-    const isDeferrable = this.#partition.writesFrames && batchBytes <= deferredFileBytesMax;
-    const growth = isDeferrable ? this.#options.ballastGrowth() : undefined;
-    return growth ?? ignoreClusterError(this.#changes.handleDiskErrors(() => this.#segments.makeWritable()));
+    if (ready !== true) return ready;
+    const writable = this.#segments.checkWritable(batchBytes, this.#partition.writesFrames);
+    return writable === true || ignoreClusterError(this.#changes.handleDiskErrors(() => writable));
   }
 
   appendAsLeader(batch: Uint8Array, leaderEpoch: number, nowMs: number, writeClass: WriteClass): AppendResult {

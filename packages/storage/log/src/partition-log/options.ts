@@ -19,8 +19,6 @@ export interface OpenedLog {
 /** One instance serves all logs of a store. */
 export interface JournaledLogOptions {
   readonly journal: Journal;
-  /** See `Ballast.awaitedGrowth`. */
-  readonly ballastGrowth: () => Promise<void> | undefined;
   readonly clock: Clock;
   readonly compression: Compression;
   /** Disk space that a repair must leave free. */

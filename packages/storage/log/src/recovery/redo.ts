@@ -61,7 +61,8 @@ export class RedoWriter {
 
 /** Appends a copy, because the log keeps the bytes. */
 async function append(segments: SegmentedLog, batches: Uint8Array): Promise<void> {
-  while (!segments.isWritable && !segments.canDefer(batches.length)) await segments.makeWritable();
+  const check = () => segments.checkWritable(batches.length, true);
+  for (let writable = check(); writable !== true; writable = check()) await writable;
   segments.appendStamped(batches.slice());
 }
 

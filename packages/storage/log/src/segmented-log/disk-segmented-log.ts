@@ -92,9 +92,6 @@ class DiskSegmentedLog implements SegmentedLog {
   get sealedFiles(): number {
     return this.#state.unsynced.sealed.length;
   }
-  get isWritable(): boolean {
-    return this.#state.file.isOpen;
-  }
   get hasResidue(): boolean {
     return this.#state.residue !== undefined;
   }
@@ -124,17 +121,17 @@ class DiskSegmentedLog implements SegmentedLog {
     this.#state.config = config;
   }
 
-  canDefer(bytes: number): boolean {
-    return this.#state.file.canDefer(bytes);
+  checkWritable(bytes: number, isJournaled: boolean): true | Promise<void> {
+    const { file, context } = this.#state;
+    if (file.isOpen) return true;
+    // Reopening a file whose sync has failed reports that failure.
+    const mayDefer = isJournaled && !file.hasFailed;
+    return (mayDefer && context.deferral.admitAppend(file.path, bytes)) || file.reopen();
   }
 
   async rewriteLength(): Promise<void> {
     const { unsynced, file, active } = this.#state;
     if (unsynced.active) await file.truncate(active.bytes);
-  }
-
-  makeWritable(): Promise<void> {
-    return this.#state.file.reopen();
   }
 
   mustRoll(batchBytes: number, nowMs: number): boolean {

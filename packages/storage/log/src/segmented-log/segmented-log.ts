@@ -44,12 +44,12 @@ export interface SegmentedLog {
   readonly dirtyBytes: number;
   /** Rolled segments that stay open until the next `sync`. */
   readonly sealedFiles: number;
-  /** Whether the active segment holds a descriptor, which `appendStamped` requires unless `canDefer`. */
-  readonly isWritable: boolean;
-  /** Whether `appendStamped` can keep this many bytes in memory until the next sync. A process crash loses them. */
-  canDefer(bytes: number): boolean;
-  /** Makes `isWritable` true until at least the next turn of the event loop. @throws {DiskError} */
-  makeWritable(): Promise<void>;
+  /**
+   * Whether `appendStamped` can take this many bytes now, into the active segment's file or as a deferred append.
+   * @param isJournaled whether the journal has the bytes or will get them. Only then may the append be deferred.
+   * @returns true, or a promise after which to ask again. The promise may reject with a `DiskError`.
+   */
+  checkWritable(bytes: number, isJournaled: boolean): true | Promise<void>;
   /** Whether bytes past the log end must be adopted or truncated before the next append. */
   readonly hasResidue: boolean;
   /** Segments lie wholly below `logStart`, and `deleteBelowStart` would delete them. */

@@ -58,7 +58,7 @@ async function open(ports: LogPorts, options: LogStoreOptions, lock: DiskLock, s
   const directories = await listPartitionDirectories(ports, hasPeers);
   const starts = await readLogStarts(disk, compression);
   signal.throwIfAborted();
-  context.hasManyLogs = directories.found.length >= context.writeFiles.idleFilesMax;
+  context.deferral.noteLogCount(directories.found.length);
   const isSettled = directories.hasSettledMarker && (await takeSettledMarker(disk, points.generation));
   if (directories.hasBallast) await removeBallast(disk);
   const { configOf } = options;

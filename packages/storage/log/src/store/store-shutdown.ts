@@ -2,7 +2,6 @@
 
 import type { Failure } from "@varve/model";
 import type { DiskError } from "@varve/runtime";
-import type { Ballast } from "../deferral/ballast.ts";
 import { writeCleanMarker } from "../directory/clean-marker.ts";
 import { settleUnlessFatal } from "../io/disk-errors.ts";
 import { logsAtOnce } from "../io/map-concurrently.ts";
@@ -26,7 +25,6 @@ export interface StoreShutdownOptions {
   readonly changing: ReadonlyMap<string, Promise<unknown>>;
   readonly journal: Journal;
   readonly space: SpaceMonitor;
-  readonly ballast: Ballast;
   readonly maintenance: Maintenance;
   readonly creator: LogCreator;
   readonly checkpoints: CheckpointWriter;
@@ -46,7 +44,7 @@ export class StoreShutdown {
   }
 
   async cleanly(): Promise<void> {
-    const { opened, store, journal, space, ballast, creator, checkpoints } = this.#options;
+    const { opened, store, journal, space, creator, checkpoints } = this.#options;
     const { ports, generation } = opened;
     // A transient disk error could block shutdown indefinitely, so retry only once.
     const stuck = new Promise<never>((_, reject) => {
@@ -58,7 +56,7 @@ export class StoreShutdown {
     await creator.clear();
     const logs = [...this.#options.logs.values()];
     await closeAll(logs, logsAtOnce(ports.disk, logs.length));
-    await ballast.remove();
+    await opened.context.deferral.finish();
     await journal.close();
     const lastLsn = journal.nextLsn - 1;
     for (const { partition } of logs)
@@ -74,14 +72,14 @@ export class StoreShutdown {
    * owner.
    */
   async uncleanly(cause: DiskError): Promise<void> {
-    const { opened, changing, journal, ballast, maintenance, checkpoints } = this.#options;
+    const { opened, changing, journal, maintenance, checkpoints } = this.#options;
     // No acked data is lost; the next startup just has to run recovery.
     opened.ports.logger.warn("closed without a clean-shutdown marker; the next startup will run recovery", {
       error: cause,
     });
     const failure: Failure = { code: "BROKER_NOT_AVAILABLE", message: "the broker is shutting down" };
     const abandoned = this.abandon(failure);
-    await Promise.allSettled([abandoned, ballast.stop(), maintenance.close(), ...changing.values()]);
+    await Promise.allSettled([abandoned, opened.context.deferral.stop(), maintenance.close(), ...changing.values()]);
     const logs = [...this.#options.logs.values()];
     // Includes logs whose creation has only just finished.
     for (const log of logs) log.takeOffline(failure);
@@ -91,9 +89,9 @@ export class StoreShutdown {
 
   /** Takes all logs offline and rejects waiters. Resolves when the journal's I/O has finished. */
   abandon(failure: Failure): Promise<void> {
-    const { logs, journal, space, ballast } = this.#options;
+    const { opened, logs, journal, space } = this.#options;
     const ended = journal.fail();
-    void ballast.stop();
+    void opened.context.deferral.stop();
     space.close();
     for (const log of logs.values()) log.takeOffline(failure);
     return ended;

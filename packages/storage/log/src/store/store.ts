@@ -10,8 +10,8 @@ import {
   type TopicId,
 } from "@varve/model";
 import { DiskError, sleep } from "@varve/runtime";
+import type { Deferral } from "../deferral/deferral.ts";
 import { emptyLogBytes } from "../deferral/deferred-writes.ts";
-import { ManyLogs } from "../deferral/many-logs.ts";
 import { raiseFormat } from "../directory/identity.ts";
 import { markDirectoryIncomplete } from "../directory/partition-directory.ts";
 import { isTransient } from "../io/disk-errors.ts";
@@ -48,7 +48,7 @@ export class JournaledLogStore implements LogStore {
   readonly #changing = new Map<string, Promise<unknown>>();
   readonly #journal: Journal;
   readonly #space: SpaceMonitor;
-  readonly #manyLogs: ManyLogs;
+  readonly #deferral: Deferral;
   readonly #maintenance: Maintenance;
   readonly #creator: LogCreator;
   readonly #checkpoints: CheckpointWriter;
@@ -71,6 +71,7 @@ export class JournaledLogStore implements LogStore {
     this.#mayLackUnsynced = opened.mayLackUnsynced;
     this.#opened = opened;
     this.#journal = journal;
+    this.#deferral = opened.context.deferral;
     this.#creator = new LogCreator(ports.disk, opened.context, journal, opened.incomplete);
     this.#isFormatRaised = opened.isFormatRaised;
     this.#lostLogs = opened.recovery.lost;
@@ -79,13 +80,18 @@ export class JournaledLogStore implements LogStore {
     this.#space = new SpaceMonitor({
       ...ports,
       freeBytesMin: options.diskFreeBytesMin,
-      owedBytes: () => opened.context.writeFiles.deferred.diskBytes,
+      owedBytes: () => this.#deferral.writes.diskBytes,
       onRetry: () => this.#resumeWrites(),
       onFailure,
     });
-    const logCount = () => this.#logs.size + this.#changing.size;
-    const isStoreOpen = () => this.#state === "open";
-    this.#manyLogs = new ManyLogs({ opened, space: this.#space, logCount, isStoreOpen, onFailure });
+    this.#deferral.serve({
+      generation: opened.generation,
+      freeBytesMin: options.diskFreeBytesMin,
+      hasSpaceFor: (files) => this.#space.rejection === undefined && this.#space.freeFiles > files,
+      logCount: () => this.#logs.size + this.#changing.size,
+      isStoreOpen: () => this.#state === "open",
+      onFailure,
+    });
     this.#logOptions = {
       journal,
       clock: ports.clock,
@@ -93,7 +99,6 @@ export class JournaledLogStore implements LogStore {
       // As for compaction, half of the reserve is available.
       repairFreeBytesMin: options.diskFreeBytesMin / 2,
       rejection: (writeClass) => this.#space.rejectionOf(writeClass),
-      ballastGrowth: () => this.#manyLogs.ballast.awaitedGrowth,
       onAppended: (bytes, writeClass) => this.#space.appended(bytes, writeClass),
       onOversized: (id, excessBytes) => this.#maintenance.retainEarly(this.#logs.get(partitionKey(id)), excessBytes),
       onTransientError: (error) => this.#space.onTransientError(error),
@@ -123,7 +128,6 @@ export class JournaledLogStore implements LogStore {
       changing: this.#changing,
       journal,
       space: this.#space,
-      ballast: this.#manyLogs.ballast,
       maintenance: this.#maintenance,
       creator: this.#creator,
       checkpoints: this.#checkpoints,
@@ -199,7 +203,7 @@ export class JournaledLogStore implements LogStore {
 
   /** Starts background work, once the data directory is ready for appends. */
   async startBackgroundTasks(): Promise<void> {
-    await this.#manyLogs.start(this.#logs.values());
+    await this.#deferral.start([...this.#logs.values()].some(({ segments }) => segments.isDirty));
     if (this.#failure !== undefined) throw this.#failure;
     await this.#space.check();
     this.#journal.startBackgroundTasks();
@@ -307,8 +311,8 @@ export class JournaledLogStore implements LogStore {
   }
 
   raiseFormat(featureLevel = 0): Promise<void> {
-    this.#manyLogs.noteFeatureLevel(featureLevel);
-    this.#manyLogs.noteLogCount(this.#logs.size);
+    this.#deferral.noteFeatureLevel(featureLevel);
+    this.#deferral.noteLogCount(this.#logs.size);
     this.#raisingFormat ??= raiseFormat(this.#opened.ports.disk, this.identity).then(
       () => {
         this.#isFormatRaised = true;
@@ -334,7 +338,7 @@ export class JournaledLogStore implements LogStore {
       else this.#fail(cause);
     }
     await this.#raisingFormat?.catch(() => {});
-    await this.#manyLogs.close();
+    await this.#deferral.close();
     if (this.#failure !== undefined) throw this.#failure;
     this.#state = "closed";
     await this.#opened.lock.release();
@@ -349,18 +353,17 @@ export class JournaledLogStore implements LogStore {
   ): Promise<PartitionLog> {
     const rejection = this.#space.rejectionOf(writeClass);
     if (rejection !== undefined) throw new ClusterError(rejection.code, rejection.message);
-    this.#manyLogs.noteLogCount(this.#logs.size + this.#changing.size);
+    this.#deferral.noteLogCount(this.#logs.size + this.#changing.size);
     // Releases that open format 1 restore no directories, and no release restores a lost log's.
     const isRestorable = this.#isFormatRaised && !this.#lostKeys.has(key);
-    const { ballast } = this.#manyLogs;
-    const prefersDeferral = this.#manyLogs.prefersDeferral(config);
-    if (prefersDeferral && isRestorable && !ballast.coversNewLog) await ballast.growForNewLog();
-    const mayDefer = prefersDeferral && ballast.coversNewLog;
+    const preparing = isRestorable ? this.#deferral.prepareCreation(config) : undefined;
+    if (preparing !== undefined) await preparing;
+    const mayDefer = this.#deferral.admitsCreation(config);
     if (mayDefer || this.#space.rejection !== undefined) this.#space.appended(emptyLogBytes, writeClass);
     return this.#creator.create({ id, key, topicName, config, isRestorable, mayDefer }, (segments, incarnation) => {
       const log = this.#add(id, segments, config, incarnation);
       if (segments.isDirty) this.#journal.syncLater(log.partition);
-      this.#manyLogs.noteLogCount(this.#logs.size);
+      this.#deferral.noteLogCount(this.#logs.size);
       return log;
     });
   }

@@ -38,7 +38,7 @@ export async function closeLog(state: LogState): Promise<void> {
  */
 function prefersRescan({ context, active, checkpointBytes, generation, producers }: LogState): boolean {
   const scanBytes = active.bytes - (generation === 0 ? checkpointBytes : 0);
-  return context.hasManyLogs && scanBytes <= rescannedBytesMax && producers.transactions.ended === undefined;
+  return context.deferral.hasManyLogs && scanBytes <= rescannedBytesMax && producers.transactions.ended === undefined;
 }
 
 /** See `SegmentedLog.drop`. */

@@ -59,7 +59,7 @@ export async function openLog(
   const nowMs = context.ports.clock.wallMs();
   const path = segmentPath(directory, endSegment.base, "log");
   const file =
-    context.hasManyLogs && endSegment.found !== undefined
+    context.deferral.hasManyLogs && endSegment.found !== undefined
       ? context.writeFiles.openLater(path, endSegment.found.bytes)
       : await context.writeFiles.open(path, openOrCreate);
   const state = new LogState(

@@ -1,6 +1,8 @@
 // The ports, caches and file pools shared by all logs of a broker.
 
 import type { Ports } from "@varve/runtime";
+import { Deferral } from "../../deferral/deferral.ts";
+import { DeferredWrites, deferredBytesMax } from "../../deferral/deferred-writes.ts";
 import { OpenFiles } from "../../descriptors/open-files.ts";
 import { VerifiedRanges } from "../../descriptors/verified-ranges.ts";
 import { WriteFiles } from "../../descriptors/write-files.ts";
@@ -25,6 +27,7 @@ export interface SegmentContext {
   readonly tail: TailPool;
   readonly files: OpenFiles;
   readonly writeFiles: WriteFiles;
+  readonly deferral: Deferral;
   readonly producerBudget: ProducerBudget;
   readonly indexes: IndexCache;
   /** Producer state expires after this long without a write. */
@@ -32,10 +35,6 @@ export interface SegmentContext {
   readonly checkpointIntervalBytes: number;
   /** Called with the directory of a log found to be corrupt. Set by the store. */
   onCorruption: (directory: string) => void;
-  /** Awaited before the bytes of a failed append are truncated, which no journal frame records. Set by the store. */
-  beforeDiscard: () => Promise<void>;
-  /** Whether the broker has had at least `writeFiles.idleFilesMax` logs since it started. Set by the store. */
-  hasManyLogs: boolean;
 }
 
 /** @param options see `LogStoreOptions`; `checkpointIntervalBytes` is for tests. */
@@ -57,8 +56,8 @@ export function createSegmentContext(
   const available = limit - reservedDescriptors - (options.promisedDescriptors ?? 0);
   const share = (divisor: number) => Math.max(4, Math.floor(available / divisor));
   const { cacheScale = 1 } = options;
-  const writeFiles = new WriteFiles(ports, options.writeFilesMax ?? share(2));
-  writeFiles.deferred.memoryBytesMax *= cacheScale;
+  const deferred = new DeferredWrites(cacheScale * deferredBytesMax);
+  const writeFiles = new WriteFiles(ports, options.writeFilesMax ?? share(2), deferred);
   return {
     ports,
     tail: new TailPool(options.tailBytesMax),
@@ -66,16 +65,15 @@ export function createSegmentContext(
       ports.disk,
       Math.min(options.openFilesMax, share(8)),
       ports.disk.canMap ? new VerifiedRanges(ports.clock) : undefined,
-      writeFiles.deferred,
+      deferred,
     ),
     writeFiles,
+    deferral: new Deferral(ports, deferred, writeFiles.idleFilesMax),
     producerBudget: new ProducerBudget(options.brokerProducersMax),
     indexes: new IndexCache(cacheScale * indexCacheBytesMax),
     producerExpiryMs: options.producerExpiryMs,
     checkpointIntervalBytes: options.checkpointIntervalBytes ?? checkpointIntervalBytes,
     onCorruption: () => {},
-    beforeDiscard: async () => {},
-    hasManyLogs: false,
   };
 }
 

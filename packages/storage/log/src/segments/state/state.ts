@@ -1,7 +1,7 @@
 // The mutable state of one segmented log, shared by the operations in this directory.
 
 import { holdsKafkaTransactions, type Offset, type TopicConfig, type TopicId } from "@varve/model";
-import type { WriteFile } from "../../descriptors/write-files.ts";
+import type { WriteFile } from "../../descriptors/write-file.ts";
 import { parseDirectoryName } from "../../directory/partition-directory.ts";
 import { EpochCache, type EpochStart } from "../../layout/epochs.ts";
 import type { LogPosition } from "../../layout/position.ts";

@@ -29,7 +29,7 @@ export async function writeEpochs(state: LogState, epochs: readonly EpochStart[]
  * is malformed. Recovery then rebuilds the epochs from the batches, all of which a log that never rolled still has.
  */
 function mayExtendInPlace({ context, active, storedEpochs }: LogState, epochs: readonly EpochStart[]): boolean {
-  if (!context.hasManyLogs || storedEpochs === undefined) return false;
+  if (!context.deferral.hasManyLogs || storedEpochs === undefined) return false;
   if (active.base > 0 || active.bytes > rebuiltLogBytesMax) return false;
   const keepsLinesInPlace = String(epochs.length).length === String(storedEpochs.length).length;
   return keepsLinesInPlace && sameEpochs(storedEpochs, epochs.slice(0, storedEpochs.length));

@@ -4,7 +4,7 @@
 import { type Offset, readInt32, readInt64, toOffset } from "@varve/model";
 import { baseOffsetOf, lastOffsetOf, maxTimestampOf } from "@varve/record";
 import { DiskError } from "@varve/runtime";
-import type { WriteFile } from "../../descriptors/write-files.ts";
+import type { WriteFile } from "../../descriptors/write-file.ts";
 import { openOrCreate, unlinkIfExists } from "../../io/files.ts";
 import { unlessUnreadable } from "../../io/partial-read.ts";
 import { segmentPath } from "../../layout/names.ts";
@@ -159,7 +159,7 @@ async function truncateTo(state: LogState, point: TruncationPoint): Promise<void
 
 async function removeResidue(state: LogState): Promise<void> {
   if (state.residue === undefined) return;
-  if (state.residue.isDiscardable) await state.context.beforeDiscard();
+  if (state.residue.isDiscardable) await state.context.deferral.beforeUnjournaledTruncation();
   await truncateFiles(state, (offset) => offset > state.active.end);
   markDirty(state, state.active.bytes);
 }

@@ -1,0 +1,233 @@
+// A segment's file for writing, which gives up its descriptor on request and reopens on demand.
+//
+// A file with unsynced writes is synced before its descriptor is closed, and a failure of that sync
+// fails every later call: the kernel may not report the write-back error to a new descriptor.
+
+import { invariant } from "@varve/model";
+import { type Clock, type Disk, DiskError, type DiskFile } from "@varve/runtime";
+import { contentOf, type DeferredWrites } from "../deferral/deferred-writes.ts";
+
+/** The members of `WriteFiles` that a file uses. */
+export interface DescriptorPool {
+  readonly ports: { readonly disk: Disk; readonly clock: Clock };
+  readonly deferred: DeferredWrites;
+  acquire(open: () => Promise<DiskFile>): Promise<DiskFile>;
+  opened(file: WriteFile): void;
+  release(file?: WriteFile): void;
+  trim(): void;
+  evictOne(): Promise<void> | undefined;
+}
+
+/** A file goes from `uncreated` or `released` to `open` when a call needs it, and back to `released` when it is evicted. */
+export type FileState =
+  /** The file's creation is deferred, as are its appends. Each attempt to create it calls `makeDirectory` first. */
+  | { readonly kind: "uncreated"; readonly makeDirectory: () => Promise<void> }
+  /** The file has `size` bytes and no descriptor, so its appends are deferred. `eviction` syncs and closes the last one. */
+  | { readonly kind: "released"; readonly size: number; readonly eviction?: Promise<void> }
+  /** The file has a descriptor and all its appends. */
+  | { readonly kind: "open"; readonly handle: DiskFile };
+
+/** A `DiskFile` whose asynchronous calls reopen it as needed. Unless it is open, `writeSync` defers the append. */
+export class WriteFile implements DiskFile {
+  readonly path: string;
+  readonly #pool: DescriptorPool;
+  #state: FileState;
+  /** Set when `close` begins. Running calls still finish, and may open the file meanwhile. */
+  #isClosed = false;
+  #reopening: Promise<void> | undefined;
+  readonly #calls = new Set<Promise<unknown>>();
+  /** Appends that `reopen` has woken, and that get one turn of the event loop to write. */
+  #reservations = 0;
+  #changes = 0;
+  /** `#changes` at the last `takeWasUsed`. */
+  #seenChanges = -1;
+  /** Undefined before the first sync: a previous process may have left unsynced pages. */
+  #syncedChanges: number | undefined;
+  #failure: unknown;
+
+  constructor(pool: DescriptorPool, path: string, state: FileState) {
+    this.path = path;
+    this.#pool = pool;
+    this.#state = state;
+  }
+
+  get size(): number {
+    const state = this.#state;
+    if (state.kind === "open") return state.handle.size;
+    return this.#pool.deferred.get(this.path)?.end ?? (state.kind === "released" ? state.size : 0);
+  }
+
+  get exists(): boolean {
+    return this.#state.kind !== "uncreated";
+  }
+
+  /** Whether the file's creation or some of its appends are waiting for `flush`. */
+  get isDeferred(): boolean {
+    return !this.exists || this.#pool.deferred.get(this.path) !== undefined;
+  }
+
+  /** Whether a sync or an eviction has failed. The file can then not be synced or reopened. */
+  get hasFailed(): boolean {
+    return this.#failure !== undefined;
+  }
+
+  /** Creates the file and writes its deferred appends, as every other asynchronous call but `close` does first. */
+  flush(): Promise<void> {
+    return this.#use(async () => {});
+  }
+
+  get isOpen(): boolean {
+    return this.#state.kind === "open";
+  }
+
+  get isIdle(): boolean {
+    return this.#calls.size === 0 && this.#reservations === 0 && !this.#isClosed;
+  }
+
+  get isDirty(): boolean {
+    return this.#changes > (this.#syncedChanges ?? 0);
+  }
+
+  /** Whether the file was created or written since the previous call. */
+  takeWasUsed(): boolean {
+    const wasUsed = this.#seenChanges !== this.#changes;
+    this.#seenChanges = this.#changes;
+    return wasUsed;
+  }
+
+  /** Once this resolves, `isOpen` holds until the next turn of the event loop. */
+  reopen(): Promise<void> {
+    return this.#use(async () => {
+      this.#reservations += 1;
+      this.#pool.ports.clock.defer(() => {
+        this.#reservations -= 1;
+        this.#pool.trim();
+      });
+    });
+  }
+
+  /** Requires `isOpen`. 0 if no other process can write to the file. */
+  modifiedMs(): number {
+    return this.#handle.modifiedMs?.() ?? 0;
+  }
+
+  writeSync(bytes: Uint8Array, position: number): void {
+    invariant(!this.#isClosed, "a segment was written after it was closed");
+    if (!this.isOpen) return this.#pool.deferred.add(this.path, bytes, position);
+    this.#changes += 1;
+    this.#handle.writeSync(bytes, position);
+  }
+
+  write(bytes: Uint8Array, position: number): Promise<void> {
+    return this.#use(() => this.#handle.write(bytes, position).finally(() => this.#changes++));
+  }
+
+  truncate(length: number): Promise<void> {
+    return this.#use(() => this.#handle.truncate(length).finally(() => this.#changes++));
+  }
+
+  read(into: Uint8Array, position: number): Promise<number> {
+    return this.#use(() => this.#handle.read(into, position));
+  }
+
+  sync(): Promise<void> {
+    const isSynced = !this.isOpen && this.#failure === undefined && this.#syncedChanges === this.#changes;
+    return isSynced && !this.isDeferred ? Promise.resolve() : this.#use(() => this.#sync());
+  }
+
+  /** Discards any deferred appends. */
+  async close(): Promise<void> {
+    invariant(!this.#isClosed, `${this.path}: closed twice`);
+    this.#isClosed = true;
+    await Promise.allSettled([this.#eviction, ...this.#calls]);
+    this.#pool.deferred.delete(this.path);
+    if (!this.isOpen) return;
+    const handle = this.#handle;
+    this.#state = { kind: "released", size: handle.size };
+    await handle.close().finally(() => this.#pool.release(this));
+  }
+
+  /** Gives up the descriptor of an idle file. Never rejects: the next call reports a failure. */
+  evict(): Promise<void> {
+    const handle = this.#handle;
+    const eviction = (this.isDirty ? this.#sync() : Promise.resolve())
+      .finally(() => handle.close())
+      .catch((error: unknown) => {
+        this.#failure ??= error;
+      });
+    this.#state = { kind: "released", size: handle.size, eviction };
+    return eviction;
+  }
+
+  get #handle(): DiskFile {
+    invariant(this.#state.kind === "open", "a segment's file was used without its descriptor");
+    return this.#state.handle;
+  }
+
+  get #eviction(): Promise<void> | undefined {
+    return this.#state.kind === "released" ? this.#state.eviction : undefined;
+  }
+
+  async #sync(): Promise<void> {
+    if (this.#failure !== undefined) throw this.#failure;
+    const changes = this.#changes;
+    try {
+      await this.#handle.sync();
+    } catch (error) {
+      this.#failure ??= error;
+      throw error;
+    }
+    this.#syncedChanges = Math.max(changes, this.#syncedChanges ?? 0);
+  }
+
+  async #use<Value>(call: () => Promise<Value>): Promise<Value> {
+    invariant(!this.#isClosed, `${this.path}: used after it was closed`);
+    if (!this.isOpen) {
+      this.#reopening ??= this.#reopen().finally(() => {
+        this.#reopening = undefined;
+      });
+    }
+    const running = this.#reopening?.then(call) ?? call();
+    this.#calls.add(running);
+    try {
+      return await running;
+    } finally {
+      this.#calls.delete(running);
+      this.#pool.trim();
+    }
+  }
+
+  async #reopen(): Promise<void> {
+    await this.#eviction;
+    if (this.#failure !== undefined) throw this.#failure;
+    if (this.#state.kind === "uncreated") await this.#state.makeDirectory();
+    const open = () => this.#pool.ports.disk.open(this.path, this.exists ? "write" : "create");
+    const handle = await this.#pool.acquire(() =>
+      open().catch(async (error: unknown) => {
+        if (!(error instanceof DiskError) || error.kind !== "too-many-files") throw error;
+        // Connections have taken more than their share: make do with fewer files.
+        await this.#pool.evictOne();
+        return open();
+      }),
+    );
+    try {
+      this.#writeDeferred(handle);
+    } catch (error) {
+      // The appends stay deferred, and the next attempt overwrites any part that was written.
+      this.#state = { kind: "released", size: handle.size };
+      await handle.close().finally(() => this.#pool.release());
+      throw error;
+    }
+    this.#state = { kind: "open", handle };
+    this.#pool.opened(this);
+  }
+
+  #writeDeferred(handle: DiskFile): void {
+    const range = this.#pool.deferred.get(this.path);
+    if (range !== undefined) {
+      this.#changes += 1;
+      handle.writeSync(contentOf(range), range.position);
+    }
+    this.#pool.deferred.delete(this.path);
+  }
+}
