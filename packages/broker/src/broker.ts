@@ -58,6 +58,7 @@ import { ResourceMonitor } from "./observations/resource-monitor.ts";
 import { StallMonitor } from "./observations/stall-monitor.ts";
 import { Partitions } from "./partitions.ts";
 import { createQueues } from "./queues/queues.ts";
+import { watchJobHeaders } from "./queues/records/job-header-ends.ts";
 import { Repairs } from "./repair/repairs.ts";
 import { Replication, replicationBytesMax } from "./replication/replication.ts";
 import { leftoverThrottleFindings } from "./replication/throttle-findings.ts";
@@ -198,6 +199,7 @@ export function createBroker(
     tiering: { assign: (partition, state) => tiering.assign(partition, state), forget: (id) => tiering.forget(id) },
     settings: options.settings,
     logger,
+    onLead: watchJobHeaders,
     removed,
   });
   const deadlines = new RequestDeadlines(clock);

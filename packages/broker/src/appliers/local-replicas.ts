@@ -40,6 +40,8 @@ export interface LocalReplicasOptions {
   readonly configOf: (topic: TopicImage) => TopicConfig;
   /** Called for each new partition, to assign its role. */
   readonly onCreated: (partition: Partition) => void;
+  /** See `Partition.onLead`. */
+  readonly onLead?: Partition["onLead"];
   /** Called with deleted topics whose local logs are gone, if the controller awaits confirmation. */
   readonly removed: (topicIds: readonly TopicId[]) => void;
 }
@@ -175,6 +177,7 @@ export class LocalReplicas {
     const newest = image().topics.get(id.topicId);
     if (newest === undefined || !this.#isAssigned(id)) return this.#removals.add(id);
     const partition = new Partition(newest.name, log, configOf(newest), checkpoint?.restore(log));
+    partition.onLead = this.#options.onLead;
     partitions.add(partition);
     onCreated(partition);
   }

@@ -7,7 +7,7 @@ export { type FollowerState, Followership } from "./followership.ts";
 export { leastSecuredEnd } from "./high-watermark.ts";
 export type { LogHistory } from "./history.ts";
 export type { IsrProposal, IsrResponse } from "./isr-state.ts";
-export { type LeaderState, Leadership, lagChecks } from "./leadership.ts";
+export { type LeaderState, Leadership, type LeadershipListener, lagChecks } from "./leadership.ts";
 export { type AppendAdmission, type LeaderLookup, Partition, waitingAppendsMax } from "./partition.ts";
 export { type CopyRates, CopyThrottle, type OutpacedCopies } from "./replication/copy-throttle.ts";
 export { FollowerStream } from "./replication/follower-stream.ts";

@@ -4,8 +4,8 @@
 import type { AppendResult, PartitionLog, ReplicaCleaning, WriteClass } from "@varve/log";
 import { effectiveMinInSync, withoutDemoted } from "@varve/metadata";
 import type { Failure, NodeId, Offset, TopicConfig } from "@varve/model";
-import { InvariantError, invariant, offsetZero, partitionKey, queueHeaders } from "@varve/model";
-import { baseOffsetOf, surelyLacksHeaders } from "@varve/record";
+import { InvariantError, invariant, offsetZero, partitionKey } from "@varve/model";
+import { baseOffsetOf } from "@varve/record";
 import { type CommitCallback, type CommitWait, CommitWaiters } from "./commit-waiters.ts";
 import { DeletionWaiters } from "./deletion-waiters.ts";
 import { type FollowerEnds, type FollowerReport, isStuck } from "./follower-report.ts";
@@ -29,9 +29,9 @@ export interface LeaderState {
   readonly inSyncReplicas: readonly NodeId[];
 }
 
-/** Receives leader events, so that replication can push them to a follower. */
+/** Receives a leader's events. Replication listens in order to push them to a follower. */
 export interface LeadershipListener {
-  /** A batch was appended at [baseOffset, end). It is borrowed. */
+  /** One batch, or several copied ones, were appended at [baseOffset, end). The bytes are valid only during the call. */
   appended(batch: Uint8Array, baseOffset: Offset, end: Offset): void;
   /** The high watermark, the log start or `cleaning` has changed. */
   watermarksMoved(): void;
@@ -42,25 +42,10 @@ export interface LeadershipListener {
 /** How many times to call `checkLag` per `replica.lag.time.max.ms`. */
 export const lagChecks = 4;
 
-/** The headers that a queue must find before it reaches their records. */
-const lookAheadHeaders = [queueHeaders.priority, queueHeaders.expiresAt, queueHeaders.cancel];
-const cancelHeaders = [queueHeaders.cancel];
-const delayHeaders = [queueHeaders.deliverAt];
-const notedHeaders = [...lookAheadHeaders, ...delayHeaders];
-
 export class Leadership {
   readonly leaderEpoch: number;
   /** The log end at the start of the epoch. All records committed in earlier epochs lie below it. */
   readonly epochStart: Offset;
-  /**
-   * No record at or above this offset has a job's priority or expiry or cancels a job, so no queue needs to search there. It is noted
-   * while the batches are in memory anyway. Otherwise every backlog would be read twice.
-   */
-  lookAheadEnd: number;
-  /** No record at or above this offset cancels a job. */
-  cancelsEnd: number;
-  /** No record at or above this offset has a job's delivery time. */
-  delaysEnd: number;
   /** Followers to which clients were redirected. They learn of each new high watermark at once. */
   readonly followersWithReaders: Set<NodeId> = new Set();
   readonly #log: PartitionLog;
@@ -100,9 +85,6 @@ export class Leadership {
     this.#state = state;
     this.leaderEpoch = state.leaderEpoch;
     this.epochStart = log.logEnd;
-    this.lookAheadEnd = log.logEnd;
-    this.cancelsEnd = log.logEnd;
-    this.delaysEnd = log.logEnd;
     this.#fsyncRequiredEnd = log.logEnd;
     this.#announcedLogStart = log.logStart;
     this.#config = config;
@@ -196,11 +178,6 @@ export class Leadership {
       throw new InvariantError(`an append in epoch ${this.leaderEpoch} after the leadership ended`);
     const result = this.#log.appendAsLeader(batch, this.leaderEpoch, nowMs, writeClass);
     if (result.kind !== "appended") return result;
-    if (!surelyLacksHeaders(batch, notedHeaders)) {
-      if (!surelyLacksHeaders(batch, lookAheadHeaders)) this.lookAheadEnd = result.lastOffset + 1;
-      if (!surelyLacksHeaders(batch, cancelHeaders)) this.cancelsEnd = result.lastOffset + 1;
-      if (!surelyLacksHeaders(batch, delayHeaders)) this.delaysEnd = result.lastOffset + 1;
-    }
     for (const listener of this.#listeners)
       listener.appended(batch, result.baseOffset, (result.lastOffset + 1) as Offset);
     if (this.#config.durability === "replicated") this.#advanceHighWatermark();
@@ -211,9 +188,6 @@ export class Leadership {
   appendCopies(batches: Uint8Array): void {
     invariant(this.#resigned === undefined, "an append of copies after the leadership ended");
     this.#log.appendAsFollower(batches);
-    this.lookAheadEnd = this.#log.logEnd;
-    this.cancelsEnd = this.#log.logEnd;
-    this.delaysEnd = this.#log.logEnd;
     const baseOffset = baseOffsetOf(batches, 0) as Offset;
     for (const listener of this.#listeners) listener.appended(batches, baseOffset, this.#log.logEnd);
   }

@@ -67,6 +67,8 @@ export class Partition {
   readonly log: PartitionLog;
   /** What clients read. The broker replaces it whenever it starts to lead a tiered partition. */
   history: LogHistory;
+  /** Called with each new leadership, before its first append. */
+  onLead: ((leadership: Leadership) => void) | undefined;
   #config: TopicConfig;
   #batchBounds: ProduceBounds;
   readonly #replica: Replica;
@@ -324,6 +326,7 @@ export class Partition {
     const leadership = new Leadership(this.log, role.state, this.#config, this.#replica.highWatermark, () =>
       this.#wakeReaders(),
     );
+    this.onLead?.(leadership);
     this.#role = { kind: "leader", leadership };
     this.#wakeReaders();
   }

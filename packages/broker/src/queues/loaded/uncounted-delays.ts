@@ -8,6 +8,7 @@ import { recordCountOf, surelyLacksHeaders } from "@varve/record";
 import { sleep } from "@varve/runtime";
 import { someRecord } from "../capacity/produced-records.ts";
 import type { QueueContext } from "../queue-context.ts";
+import { jobHeaderEndsOf } from "../records/job-header-ends.ts";
 import type { LoadedQueue } from "./loaded-queue.ts";
 
 /** What a leader has accepted since it was elected, or since one of the partition's queues was unloaded. */
@@ -43,7 +44,8 @@ export class UncountedDelays {
   /** The retriable error for a batch with delayed jobs that must wait until the partition's queues are counted. */
   rejectionOf(partition: Partition, batch: Uint8Array): Failure | undefined {
     const led = partition.led(undefined);
-    if (led.kind === "failed" || led.leadership.delaysEnd <= led.leadership.epochStart) return undefined;
+    if (led.kind === "failed" || jobHeaderEndsOf(led.leadership).delaysEnd <= led.leadership.epochStart)
+      return undefined;
     const { leadership } = led;
     let credit = this.#credits.get(leadership);
     if (credit?.state === "counted" || this.#context.router.topic === undefined) return undefined;

@@ -6,6 +6,7 @@ import { featureLevels, type JobTag } from "@varve/model";
 import type { RecordHeader } from "@varve/record";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import { isCancel } from "../records/cancel-records.ts";
+import { jobHeaderEndsOf } from "../records/job-header-ends.ts";
 import { scanHeaders } from "./header-scan.ts";
 
 /**
@@ -51,7 +52,8 @@ export class BacklogScanner {
    */
   get hasUnread(): boolean {
     const readOffset = this.#readOffset();
-    const { lastStableOffset, lookAheadEnd } = this.#place.leadership;
+    const { lastStableOffset } = this.#place.leadership;
+    const { lookAheadEnd } = jobHeaderEndsOf(this.#place.leadership);
     const end = Math.min(lastStableOffset, lookAheadEnd, readOffset + queueLimits.trackedJobsMax);
     const isEnabled = this.#context.broker.metadata.image.featureLevel >= featureLevels.jobs;
     return isEnabled && Math.max(this.#position, readOffset) < end;

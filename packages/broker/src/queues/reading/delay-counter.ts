@@ -4,6 +4,7 @@
 import { type JobQueue, queueLimits, toJob, type UnreadCost, UnreadDelays } from "@varve/coordinators";
 import { compileJobFilter, featureLevels, tagOfJobFilter } from "@varve/model";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
+import { jobHeaderEndsOf } from "../records/job-header-ends.ts";
 import { type HeaderVisitor, scanHeaders } from "./header-scan.ts";
 
 /** The count is not stored, so each leader starts again from the queue's read position. */
@@ -29,7 +30,8 @@ export class DelayCounter {
 
   /** Whether so many records are uncounted that `step` should be called. */
   get isBehind(): boolean {
-    const { highWatermark, delaysEnd, epochStart } = this.#place.leadership;
+    const { highWatermark, epochStart } = this.#place.leadership;
+    const { delaysEnd } = jobHeaderEndsOf(this.#place.leadership);
     const { readOffset } = this.#jobs.head;
     // A failover must not cost a read of a whole backlog in which nothing suggests delays.
     const isSuggested = this.#hasFoundAny || delaysEnd > epochStart;

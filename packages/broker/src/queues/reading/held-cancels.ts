@@ -7,6 +7,7 @@ import { isOpen } from "../jobs/unstable-jobs.ts";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import { headerOf, isCancel } from "../records/cancel-records.ts";
 import { type CommittedRecords, readUnabortedRecords } from "../records/committed-records.ts";
+import { jobHeaderEndsOf } from "../records/job-header-ends.ts";
 import type { RecordRun } from "../records/record-run.ts";
 
 /** The search pauses at this many cancels, until the queue has read some of them. */
@@ -79,7 +80,8 @@ export class HeldCancels {
   }
 
   get #hasUnsearched(): boolean {
-    const { cancelsEnd, highWatermark } = this.#place.leadership;
+    const { highWatermark } = this.#place.leadership;
+    const { cancelsEnd } = jobHeaderEndsOf(this.#place.leadership);
     if (this.#searchStart >= Math.min(cancelsEnd, highWatermark)) return false;
     let count = this.#committed.size;
     for (const offsets of this.#candidates.values()) count += offsets.length;

@@ -1,0 +1,60 @@
+// Notes, for each leadership, how far its log may have the job headers that a queue must find ahead of its reads.
+// The batches are checked as they are appended, while they are in memory. Otherwise every backlog would be read twice.
+
+import { invariant, type Offset, queueHeaders } from "@varve/model";
+import type { Leadership, LeadershipListener } from "@varve/partition";
+import { batchSize, surelyLacksHeaders } from "@varve/record";
+
+export interface JobHeaderEnds {
+  /** No record at or above this offset has a job's priority or expiry, or cancels a job. */
+  readonly lookAheadEnd: number;
+  /** No record at or above this offset cancels a job. */
+  readonly cancelsEnd: number;
+  /** No record at or above this offset has a job's delivery time. */
+  readonly delaysEnd: number;
+}
+
+const lookAheadHeaders = [queueHeaders.priority, queueHeaders.expiresAt, queueHeaders.cancel];
+const cancelHeaders = [queueHeaders.cancel];
+const delayHeaders = [queueHeaders.deliverAt];
+const notedHeaders = [...lookAheadHeaders, ...delayHeaders];
+
+const endsByLeadership = new WeakMap<Leadership, JobHeaderEnds>();
+
+/** Call before the leadership's first append. Any record of an earlier epoch is presumed to have the headers. */
+export function watchJobHeaders(leadership: Leadership): void {
+  const watcher = new HeaderWatcher(leadership.epochStart);
+  endsByLeadership.set(leadership, watcher);
+  leadership.listen(watcher);
+}
+
+export function jobHeaderEndsOf(leadership: Leadership): JobHeaderEnds {
+  const ends = endsByLeadership.get(leadership);
+  invariant(ends !== undefined, "a queue reads a partition whose job headers are not watched");
+  return ends;
+}
+
+class HeaderWatcher implements JobHeaderEnds, LeadershipListener {
+  lookAheadEnd: number;
+  cancelsEnd: number;
+  delaysEnd: number;
+
+  constructor(epochStart: Offset) {
+    this.lookAheadEnd = epochStart;
+    this.cancelsEnd = epochStart;
+    this.delaysEnd = epochStart;
+  }
+
+  appended(batches: Uint8Array, _baseOffset: Offset, end: Offset): void {
+    // A mirror or a restore appends several batches at once, which are presumed to have the headers.
+    const isSeveral = batchSize(batches, 0) < batches.length;
+    if (!isSeveral && surelyLacksHeaders(batches, notedHeaders)) return;
+    if (isSeveral || !surelyLacksHeaders(batches, lookAheadHeaders)) this.lookAheadEnd = end;
+    if (isSeveral || !surelyLacksHeaders(batches, cancelHeaders)) this.cancelsEnd = end;
+    if (isSeveral || !surelyLacksHeaders(batches, delayHeaders)) this.delaysEnd = end;
+  }
+
+  watermarksMoved(): void {}
+
+  ended(): void {}
+}
