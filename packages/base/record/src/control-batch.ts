@@ -8,7 +8,7 @@ import { ClusterError, type Compression, readInt16, readInt32, writeInt16, write
 import { BatchBuilder } from "./batch-builder.ts";
 import { attributesOf, baseOffsetOf, isControl, stampBatch, stampChecksum } from "./header.ts";
 import { attributesAt, batchHeaderBytes, controlBit, none } from "./layout.ts";
-import { type LogRecord, readRecords } from "./record-reader.ts";
+import { type LogRecord, readRecords } from "./read-records.ts";
 
 /** Indexed by the type field of a control record's key. */
 export const controlTypes = [

@@ -61,15 +61,9 @@ export {
   checkRecords,
   type ProduceBounds,
 } from "./produced-batch.ts";
+export { type LogRecord, readRecords } from "./read-records.ts";
 export { idempotencyKeyOf, originHeaders } from "./record-identity.ts";
-export {
-  type LogRecord,
-  type OpenOptions,
-  OversizedRecordError,
-  type RecordHeader,
-  RecordReader,
-  readRecords,
-} from "./record-reader.ts";
+export { type OpenOptions, OversizedRecordError, type RecordHeader, RecordReader } from "./record-reader.ts";
 export { RecordRules } from "./record-rules.ts";
 export { consumerGroupHeader, type RedriveMark, redriveHeaders, redriveMarkOf } from "./redrive-mark.ts";
 export { RepeatedHeaders } from "./repeated-headers.ts";

@@ -2,7 +2,7 @@
 // Design: docs/decisions/0059-reused-offsets.md.
 
 import { murmur2 } from "./murmur2.ts";
-import type { LogRecord } from "./record-reader.ts";
+import type { LogRecord } from "./read-records.ts";
 import { scopeOf } from "./redrive-mark.ts";
 
 type Content = Pick<LogRecord, "key" | "value" | "headers">;

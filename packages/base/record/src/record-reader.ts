@@ -2,21 +2,15 @@
 // lengths are bounds-checked, and a large batch is decompressed piece by piece.
 
 import { ClusterError, type Compression, DecompressionError, type Steps } from "@varve/model";
+import { decompressRecords, WindowedRecords, wholeBatchBytesMax } from "./decompressed-records.ts";
 import { decompressedBytesMax } from "./decompressed-size.ts";
-import { type RecordContent, type RecordHeader, readHeaders } from "./encoded-record.ts";
+import { type RecordHeader, readHeaders } from "./encoded-record.ts";
 import * as header from "./header.ts";
 import { recordBytesMin, recordsAt } from "./layout.ts";
-import { piecesOf, recordWindows } from "./record-windows.ts";
 import { checkStoredBatch } from "./validate.ts";
 import { readVarint, readVarlong, VarintError } from "./varint.ts";
 
 export type { RecordHeader };
-
-export interface LogRecord extends RecordContent {
-  readonly offset: number;
-  /** Milliseconds, or -1 for none. */
-  readonly timestamp: number;
-}
 
 export interface OpenOptions {
   /** Default true. Pass false only if the batch has passed `checkStoredBatch`. */
@@ -36,8 +30,6 @@ export class OversizedRecordError extends ClusterError {
   }
 }
 
-/** A batch that decompresses to more is read in pieces. */
-const wholeBatchBytesMax = 1_048_576;
 const noBytes = new Uint8Array(0);
 /** One byte each for the key length and the value length. */
 const recordHeaderBytesMin = 2;
@@ -50,8 +42,7 @@ export class RecordReader {
   readonly #compression: Compression;
   readonly #onBuffer: ((bytes: Uint8Array) => void) | undefined;
   /** Set if the open batch is read in pieces; the cursor then holds a window of whole records. */
-  #openPieces: (() => Iterable<Uint8Array>) | undefined;
-  #windows: Generator<Uint8Array, void> | undefined;
+  #windows: WindowedRecords | undefined;
   #decompressedBytes = 0;
   readonly #cursor = { bytes: noBytes as Uint8Array, at: 0, end: 0 };
   /** The buffer under the cursor's bytes, once `#view` has needed it. */
@@ -194,9 +185,8 @@ export class RecordReader {
 
   /** Empties the reader. This frees the decoder of a large batch sooner than garbage collection. */
   close(): void {
-    this.#windows?.return();
+    this.#windows?.close();
     this.#windows = undefined;
-    this.#openPieces = undefined;
     this.#setBytes(noBytes);
     this.#recordCount = 0;
     this.#read = 0;
@@ -221,9 +211,8 @@ export class RecordReader {
 
   /** Goes back to before the first record. Only a large batch is decompressed again. */
   rewind(): void {
-    if (this.#openPieces !== undefined) {
-      this.#windows?.return();
-      this.#windows = recordWindows(this.#counted(this.#openPieces()));
+    if (this.#windows !== undefined) {
+      this.#windows.rewind();
       this.#setBytes(noBytes);
     }
     this.#decompressedBytes = this.#cursor.bytes.length;
@@ -322,24 +311,21 @@ export class RecordReader {
 
   /** @returns undefined at the end of the data, once the codec has verified it. */
   #pull(): Uint8Array | undefined {
+    const windows = this.#windows;
+    if (windows === undefined) return undefined;
     try {
-      return this.#windows?.next().value ?? undefined;
+      return windows.next();
     } catch (error) {
       this.#abandon();
       throw error instanceof DecompressionError ? this.#undecodable(error) : error;
-    }
-  }
-
-  *#counted(pieces: Iterable<Uint8Array>): Generator<Uint8Array, void> {
-    for (const piece of pieces) {
-      this.#decompressedBytes += piece.length;
-      yield piece;
+    } finally {
+      this.#decompressedBytes = windows.decompressedBytes;
     }
   }
 
   #abandon(): void {
     this.#recordCount = this.#read;
-    this.#windows?.return();
+    this.#windows?.close();
   }
 
   #setBytes(bytes: Uint8Array): void {
@@ -427,14 +413,14 @@ export class RecordReader {
   /** @returns undefined if the batch has to be read in pieces. */
   #decompress(section: Uint8Array, attributes: number, recordCount: number): Uint8Array | undefined {
     const codec = header.codecOf(attributes);
-    if (codec === "none" || (recordCount === 0 && section.length === 0)) return section;
+    if (recordCount === 0 && section.length === 0) return section;
     try {
-      return this.#compression.decompress(codec, section, wholeBatchBytesMax);
-    } catch (error) {
-      if (!(error instanceof DecompressionError)) throw error;
-      if (error.kind === "damaged") throw this.#undecodable(error);
-      this.#openPieces = () => piecesOf(this.#compression, codec, section);
+      const records = decompressRecords(this.#compression, codec, section);
+      if (!(records instanceof WindowedRecords)) return records;
+      this.#windows = records;
       return undefined;
+    } catch (error) {
+      throw error instanceof DecompressionError ? this.#undecodable(error) : error;
     }
   }
 
@@ -452,22 +438,5 @@ export class RecordReader {
 
   #malformed(what: string, cause?: unknown): ClusterError {
     return this.#invalid(`record ${this.#read + 1} of ${this.#recordCount} is malformed: ${what}`, cause);
-  }
-}
-
-/**
- * Yields a batch's records as objects. Use `RecordReader` on hot paths.
- * @throws {ClusterError} as `RecordReader`, after yielding the records before the corruption.
- */
-export function* readRecords(
-  bytes: Uint8Array,
-  at: number,
-  compression: Compression,
-): Generator<LogRecord, void, undefined> {
-  const reader = new RecordReader(compression);
-  reader.open(bytes, at);
-  while (reader.next()) {
-    const { offset, timestamp, key, value } = reader;
-    yield { offset, timestamp, key, value, headers: reader.headers() };
   }
 }

@@ -5,7 +5,7 @@
 
 import { queueHeaders, type TopicId } from "@varve/model";
 import { murmur2 } from "./murmur2.ts";
-import type { LogRecord } from "./record-reader.ts";
+import type { LogRecord } from "./read-records.ts";
 
 type Content = Pick<LogRecord, "key" | "value">;
 

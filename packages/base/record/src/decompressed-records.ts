@@ -1,0 +1,64 @@
+// Decompresses the records of a batch: all at once if they are small, and otherwise one window of whole records at a time.
+
+import { type Codec, type Compression, DecompressionError } from "@varve/model";
+import { piecesOf, recordWindows } from "./record-windows.ts";
+
+/** A batch that decompresses to more is read in windows. */
+export const wholeBatchBytesMax = 1_048_576;
+
+/**
+ * @param section the bytes after the batch's header.
+ * @returns the records, or their windows if they exceed `wholeBatchBytesMax`.
+ * @throws {DecompressionError} if the bytes are corrupt.
+ */
+export function decompressRecords(
+  compression: Compression,
+  codec: Codec,
+  section: Uint8Array,
+): Uint8Array | WindowedRecords {
+  if (codec === "none") return section;
+  try {
+    return compression.decompress(codec, section, wholeBatchBytesMax);
+  } catch (error) {
+    if (!(error instanceof DecompressionError) || error.kind === "damaged") throw error;
+    return new WindowedRecords(() => piecesOf(compression, codec, section));
+  }
+}
+
+export class WindowedRecords {
+  /** How many bytes were decompressed since the last `rewind`. */
+  decompressedBytes = 0;
+  readonly #openPieces: () => Iterable<Uint8Array>;
+  #windows: Generator<Uint8Array, void> | undefined;
+
+  constructor(openPieces: () => Iterable<Uint8Array>) {
+    this.#openPieces = openPieces;
+  }
+
+  /** Starts to decompress from the first record. Call before the first `next`. */
+  rewind(): void {
+    this.close();
+    this.decompressedBytes = 0;
+    this.#windows = recordWindows(this.#counted(this.#openPieces()));
+  }
+
+  /**
+   * @returns the next window, or undefined at the end of the data, once the codec has verified it.
+   * @throws {DecompressionError}
+   */
+  next(): Uint8Array | undefined {
+    return this.#windows?.next().value ?? undefined;
+  }
+
+  /** Frees the decoder. */
+  close(): void {
+    this.#windows?.return();
+  }
+
+  *#counted(pieces: Iterable<Uint8Array>): Generator<Uint8Array, void> {
+    for (const piece of pieces) {
+      this.decompressedBytes += piece.length;
+      yield piece;
+    }
+  }
+}
