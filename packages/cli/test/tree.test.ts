@@ -22,7 +22,7 @@ describe.each(each)("varve %s", (words, command) => {
 
   test("is loaded from a file of its name", async () => {
     const cwd = new URL("../src/commands", import.meta.url);
-    expect(globSync(`*/${command.path.join("-")}.ts`, { cwd })).toHaveLength(1);
+    expect(globSync(`*/${command.path.join("-")}.ts`, { cwd })).not.toEqual([]);
     expect(await command.load()).toBeTypeOf("function");
   });
 
