@@ -1,6 +1,7 @@
 // When a mirror asks its token endpoint, and what it tells of a failure.
 
 import { parseMirrorConfig } from "@varve/model";
+import { oauthCredentials, tokenEndpointCases } from "@varve/runtime/contract";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { OAuthTokens } from "../src/sources/oauth-tokens.ts";
 
@@ -15,7 +16,7 @@ const settings = {
 const configOf = (changes = {}) => parseMirrorConfig("m", Object.entries({ ...settings, ...changes }), "given");
 
 /** `respond` returns a status and a body, or undefined to stall. */
-function endpoint(respond: (count: number) => [number, object] | undefined) {
+function endpoint(respond, changes = {}) {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const clock = {
@@ -26,12 +27,13 @@ function endpoint(respond: (count: number) => [number, object] | undefined) {
     },
   };
   let count = 0;
-  const post = async ({ onBody }) => {
-    const [status, body] = respond(++count) ?? (await new Promise(() => {}));
+  const post = async ({ headers, body: form, onBody }) => {
+    const response = respond(++count, headers.authorization, new URLSearchParams(Buffer.from(form).toString()));
+    const [status, body] = response ?? (await new Promise(() => {}));
     onBody(Buffer.from(JSON.stringify(body)));
     return status;
   };
-  return new OAuthTokens({ clock, post }, configOf(), () => {});
+  return new OAuthTokens({ clock, post }, configOf(changes), () => {});
 }
 
 test("logins share a token for half its lifetime, and keep it while the endpoint fails", async () => {
@@ -45,6 +47,17 @@ test("logins share a token for half its lifetime, and keep it while the endpoint
   expect(await tokens.get()).toBe("t2");
   vi.advanceTimersByTime(20_000);
   await expect(tokens.get()).rejects.toThrow("status 503");
+});
+
+test.each(tokenEndpointCases)("a mirror logs in at a provider that $name", async ({ accepts, rejection }) => {
+  const tokens = endpoint(
+    (count, ...request) => (accepts(...request) ? [200, { access_token: `${count}` }] : rejection),
+    { "oauth.client.id": oauthCredentials.clientId, "oauth.client.secret": oauthCredentials.secret },
+  );
+  const firstCount = Number(await tokens.get());
+  vi.advanceTimersByTime(60_000);
+  // The renewal takes one request, by the method that has worked.
+  expect(Number(await tokens.get())).toBe(firstCount + 1);
 });
 
 test.each([

@@ -24,6 +24,7 @@ export * from "./mappings.ts";
 export * from "./memory-pool.ts";
 export * from "./metrics.ts";
 export * from "./network.ts";
+export * from "./oauth-client.ts";
 export * from "./object-store.ts";
 export * from "./ports.ts";
 export * from "./request-memory.ts";

@@ -2,7 +2,7 @@
 
 import { attempt } from "@varve/broker";
 import { ClusterError, type MirrorConfig } from "@varve/model";
-import { untilAborted } from "@varve/runtime";
+import { OAuthClient, type TokenResponse, untilAborted } from "@varve/runtime";
 import type { MirrorPorts } from "../context.ts";
 
 /**
@@ -27,6 +27,7 @@ export class OAuthTokens {
   readonly #ports: Pick<MirrorPorts, "clock" | "post">;
   readonly #mirror: MirrorConfig;
   readonly #checkAddress: (address: string) => void;
+  readonly #oauth = new OAuthClient();
   /** The result of the last request, which all logins share until `#renewMs`. */
   #current: Promise<string> | undefined;
   #renewMs = 0;
@@ -76,7 +77,7 @@ export class OAuthTokens {
     this.#checkAddress(`${url.hostname}:${url.port || 443}`);
     const failed = (problem: string): ClusterError =>
       new ClusterError("SASL_AUTHENTICATION_FAILED", `the token endpoint at ${url.host} ${problem}`);
-    const { status, body } = await this.#post(url).catch((error: Error) => {
+    const { status, text: body } = await this.#send(url).catch((error: Error) => {
       throw failed(`cannot be reached: ${error.message}`);
     });
     const { access_token: text, expires_in: seconds, error } = parseObject(body);
@@ -92,30 +93,29 @@ export class OAuthTokens {
     return { text, lifetimeMs: Number(seconds) > 0 ? Number(seconds) * 1_000 : reuseMsMax };
   }
 
-  async #post(url: URL): Promise<{ readonly status: number; readonly body: string }> {
+  async #send(url: URL): Promise<TokenResponse> {
     const { clock, post } = this.#ports;
-    const { "oauth.client.id": id, "oauth.client.secret": secret, "oauth.scope": scope, "oauth.ca": ca } = this.#mirror;
+    const { "oauth.client.id": clientId, "oauth.client.secret": secret, "oauth.scope": scope } = this.#mirror;
     if (post === undefined) throw new Error("this node makes no HTTP requests");
     const form = new URLSearchParams({ grant_type: "client_credentials", ...(scope !== "" && { scope }) });
-    const decoder = new TextDecoder();
-    let body = "";
-    const request = {
-      url: url.href,
-      headers: {
-        accept: "application/json",
-        authorization: `Basic ${btoa(`${encodeURIComponent(id)}:${encodeURIComponent(secret)}`)}`,
-        "content-type": "application/x-www-form-urlencoded",
-      },
-      body: new TextEncoder().encode(form.toString()),
-      ca: ca || undefined,
-      onBody(chunk: Uint8Array): void {
-        // The fields that are read are ASCII, so a character that two chunks split does no harm.
-        body += decoder.decode(chunk);
-      },
-    };
     // The request serves every waiting login, so none of them cancels it.
-    const status = await attempt(clock, requestMsMax, new AbortController().signal, (within) => post(request, within));
-    return { status, body };
+    return attempt(clock, requestMsMax, new AbortController().signal, (within) =>
+      this.#oauth.requestToken({ clientId, secret, form, firstMethod: "basic" }, async (headers, body) => {
+        let text = "";
+        const request = {
+          url: url.href,
+          headers: { ...headers, accept: "application/json", "content-type": "application/x-www-form-urlencoded" },
+          body: new TextEncoder().encode(body),
+          ca: this.#mirror["oauth.ca"] || undefined,
+          onBody(chunk: Uint8Array): void {
+            // The fields that are read are ASCII, so a character that two chunks split does no harm.
+            text += new TextDecoder().decode(chunk);
+          },
+        };
+        const status = await post(request, within);
+        return { status, text };
+      }),
+    );
   }
 }
 

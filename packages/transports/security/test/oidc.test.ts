@@ -3,6 +3,8 @@
 import { once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { text } from "node:stream/consumers";
+import { oauthCredentials, tokenEndpointCases } from "@varve/runtime/contract";
 import { jwksBytesMax, oidcDiscoveryMs } from "@varve/security";
 import { loadOidc } from "@varve/security/node";
 import { exportJWK, generateKeyPair, SignJWT, UnsecuredJWT } from "jose";
@@ -18,11 +20,17 @@ const signWith =
     new SignJWT(claims).setProtectedHeader({ alg: "ES256" }).sign(privateKey);
 
 /** Serves `routes`: a function responds by itself, and any other value is sent as JSON. */
-async function serve() {
+async function serve(provider = undefined) {
   const routes: Record<string, object> = {};
   const requests: string[] = [];
-  const server = createServer(({ url }, response) => {
+  const server = createServer(async (request, response) => {
+    const { url, headers } = request;
     requests.push(url!);
+    const form = new URLSearchParams(await text(request));
+    if (url === "/token" && provider?.accepts(headers.authorization, form) === false) {
+      const [status, body] = provider.rejection;
+      return response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
+    }
     const route = routes[url!];
     if (typeof route === "function") route(response);
     else response.setHeader("content-type", "application/json").end(JSON.stringify(route));
@@ -32,8 +40,8 @@ async function serve() {
   return { routes, requests, origin: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
 }
 
-async function setUp(metadata = {}, options = {}) {
-  const { routes, requests, origin: issuer } = await serve();
+async function setUp(metadata = {}, options = {}, provider = undefined) {
+  const { routes, requests, origin: issuer } = await serve(provider);
   routes["/keys"] = { keys: [await exportJWK(keys.publicKey)] };
   routes["/me"] = { sub: "ada" };
   routes[discovery] = {
@@ -84,6 +92,17 @@ test("any node finishes a login, and the first matching rule gives the user", as
   expect(await logIn()).toEqual({ user: "operator", person: "ada", expiresMs: 60_000 });
   expect(await logIn({ sub: "admin", groups: "dev" })).toMatchObject({ user: "developer", person: "admin" });
 });
+
+test.each(tokenEndpointCases)(
+  "the console logs in at a provider that $name, with the right secret",
+  async (provider) => {
+    const metadata = { token_endpoint_auth_methods_supported: provider.methods };
+    const { logIn } = await setUp(metadata, { readSecret: async () => oauthCredentials.secret }, provider);
+    expect(await logIn()).toMatchObject({ user: "operator" });
+    const wrong = await setUp(metadata, { readSecret: async () => "wrong" }, provider);
+    await expect(wrong.logIn()).rejects.toMatchObject(rejected(provider.rejection[1].error));
+  },
+);
 
 test.each([
   ["realm_access.roles", { realm_access: { roles: ["dev"] } }],

@@ -14,7 +14,7 @@ export { nodeHeap } from "./heap.ts";
 export { tuneHeapGrowth } from "./heap-growth.ts";
 export { retryWhileHeld } from "./held-files.ts";
 export { hostAddresses, lookUpHost } from "./host-lookup.ts";
-export { nodeHttpPost } from "./http-post.ts";
+export { type HttpRequest, type HttpResponse, nodeHttpPost, nodeHttpRequest } from "./http-request.ts";
 export { type HttpSockets, interceptHttpSockets } from "./http-sockets.ts";
 export { loadLevel } from "./level.ts";
 export { lockHolder } from "./lock.ts";

@@ -9,3 +9,4 @@ export * from "./network-contract.ts";
 export * from "./object-store-contract.ts";
 export * from "./rig.ts";
 export * from "./tcp-contract.ts";
+export * from "./token-endpoints.ts";

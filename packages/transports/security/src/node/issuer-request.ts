@@ -1,7 +1,6 @@
-// Sends one bounded HTTP request to a token issuer. Node's `fetch` is not used, since it takes no CA.
+// Bounds a request to a token issuer, and words its failures for an operator.
 
-import { once } from "node:events";
-import type { IncomingMessage } from "node:http";
+import { type HttpResponse, nodeHttpRequest } from "@varve/runtime/node";
 import { jwksBytesMax, jwksRequestMsMax } from "../limits.ts";
 
 export interface IssuerRequest {
@@ -29,49 +28,35 @@ const untrustedCodes = /SELF_SIGNED|UNABLE_TO_GET_ISSUER|UNABLE_TO_VERIFY_LEAF/;
  * @throws {Error} with the cause, for an operator.
  */
 export async function requestIssuer(url: URL, options: IssuerRequest): Promise<IssuerResponse> {
+  const { status, contentType, body, end } = await send(url, options);
+  if (status !== 200 && !options.errorStatuses?.includes(status))
+    throw new Error(`the response has status ${status} instead of 200`);
+  if (end === "too-long") throw new Error(`the response is larger than ${jwksBytesMax} bytes`);
+  if (end === "interrupted") throw new Error("the connection closed before the response was complete");
+  return { status, contentType, text: Buffer.from(body).toString() };
+}
+
+async function send(url: URL, { headers, body, ca, caSetting }: IssuerRequest): Promise<HttpResponse> {
   const deadline = new AbortController();
   const { signal } = deadline;
   const timer = setTimeout(() => deadline.abort(), jwksRequestMsMax).unref();
+  const request = {
+    url: url.href,
+    headers: { ...headers, "user-agent": "varve", connection: "close" },
+    body: body === undefined ? undefined : Buffer.from(body),
+    ca,
+    bodyBytesMax: jwksBytesMax,
+  };
   try {
-    return await send(url, options, signal);
-  } catch (cause) {
-    if (signal.aborted) throw new Error(`no complete response within ${jwksRequestMsMax} ms`, { cause });
-    const { code = "", message } = cause as NodeJS.ErrnoException;
-    const advice = untrustedCodes.test(code) ? `; put the server's CA in ${options.caSetting}` : "";
-    // When all addresses of a host fail, the error has a code but no message.
-    throw new Error(`${message || code}${advice}`, { cause });
+    const response = await nodeHttpRequest(request, signal);
+    signal.throwIfAborted();
+    return response;
+  } catch (error) {
+    if (signal.aborted) throw new Error(`no complete response within ${jwksRequestMsMax} ms`, { cause: error });
+    const { message, cause } = error as Error & { cause?: NodeJS.ErrnoException };
+    const advice = untrustedCodes.test(cause?.code ?? "") ? `; put the server's CA in ${caSetting}` : "";
+    throw new Error(`${message}${advice}`, { cause: error });
   } finally {
     clearTimeout(timer);
-  }
-}
-
-async function send(url: URL, options: IssuerRequest, signal: AbortSignal): Promise<IssuerResponse> {
-  const { body, ca, errorStatuses = [] } = options;
-  const http = url.protocol === "https:" ? await import("node:https") : await import("node:http");
-  const headers = { ...options.headers, "user-agent": "varve", connection: "close" };
-  const method = body === undefined ? "GET" : "POST";
-  const request = http.request(url, {
-    method,
-    headers,
-    signal,
-    ...(ca !== undefined && { ca, allowPartialTrustChain: true }),
-  });
-  // An error after the headers also ends the response.
-  request.on("error", () => {}).end(body);
-  try {
-    const [response] = (await once(request, "response")) as [IncomingMessage];
-    const status = response.statusCode!;
-    if (status !== 200 && !errorStatuses.includes(status))
-      throw new Error(`the response has status ${status} instead of 200`);
-    const chunks: Buffer[] = [];
-    let bytes = 0;
-    for await (const chunk of response as AsyncIterable<Buffer>) {
-      bytes += chunk.length;
-      if (bytes > jwksBytesMax) throw new Error(`the response is larger than ${jwksBytesMax} bytes`);
-      chunks.push(chunk);
-    }
-    return { status, contentType: response.headers["content-type"] ?? "", text: Buffer.concat(chunks).toString() };
-  } finally {
-    request.destroy();
   }
 }

@@ -1,10 +1,10 @@
 // Discovers an OpenID Connect provider, and confines every request to its configured origins.
 
 import { ClusterError } from "@varve/model";
-import type { Clock, Logger } from "@varve/runtime";
+import { type Clock, type Logger, OAuthClient } from "@varve/runtime";
 import * as openid from "openid-client";
 import { oidcDiscoveryMs } from "../limits.ts";
-import { requestIssuer } from "./issuer-request.ts";
+import { type IssuerResponse, requestIssuer } from "./issuer-request.ts";
 
 export interface OidcProviderOptions {
   readonly issuer: string;
@@ -24,6 +24,7 @@ const discoveryRetryMs = 1_000;
 
 export class OidcProvider {
   readonly #options: OidcProviderOptions;
+  readonly #oauth = new OAuthClient();
   #metadata: Promise<openid.ServerMetadata> | undefined;
   /** When `#metadata` expires, in monotonic time. */
   #expiresMs = Number.NEGATIVE_INFINITY;
@@ -39,12 +40,19 @@ export class OidcProvider {
   async client(): Promise<openid.Configuration> {
     const metadata = await this.#cachedMetadata();
     const secret = await this.#options.readSecret?.().catch((error: Error) => this.#fail(error.message));
-    // Providers disagree on how a Basic header is encoded, so the form is preferred.
+    const { clientId } = this.#options;
     const takesForm = String(metadata.token_endpoint_auth_methods_supported).includes("client_secret_post");
-    const withSecret = takesForm ? openid.ClientSecretPost : openid.ClientSecretBasic;
-    const authentication = secret === undefined ? openid.None() : withSecret(secret);
-    const client = new openid.Configuration(metadata, this.#options.clientId, undefined, authentication);
-    client[openid.customFetch] = (url, { headers, body }) => this.#fetch(url, headers, body?.toString());
+    const firstMethod = takesForm ? "form" : "basic";
+    // `OAuthClient` adds the secret, so the library adds nothing.
+    const authentication = secret === undefined ? openid.None() : () => {};
+    const client = new openid.Configuration(metadata, clientId, undefined, authentication);
+    client[openid.customFetch] = async (url, { headers, body }) => {
+      const send = (added: object, form?: string) => this.#send(url, { ...headers, ...added }, form);
+      // Only a request to the token endpoint has a body.
+      if (secret === undefined || !(body instanceof URLSearchParams))
+        return responseOf(await send({}, body?.toString()));
+      return responseOf(await this.#oauth.requestToken({ clientId, secret, form: body, firstMethod }, send));
+    };
     // An origin includes its scheme, and the settings allow http: only on loopback.
     openid.allowInsecureRequests(client);
     openid.enableNonRepudiationChecks(client);
@@ -74,7 +82,7 @@ export class OidcProvider {
   async #discover(): Promise<openid.ServerMetadata> {
     const { issuer } = this.#options;
     const url = `${issuer.replace(/\/$/, "")}/.well-known/openid-configuration`;
-    const response = await this.#fetch(url, { accept: "application/json" }, undefined);
+    const response = responseOf(await this.#send(url, { accept: "application/json" }, undefined));
     const metadata = (await response
       .json()
       .catch(() => this.#fail(`${url} is not JSON`))) as openid.ServerMetadata | null;
@@ -84,10 +92,10 @@ export class OidcProvider {
     return metadata;
   }
 
-  async #fetch(url: string, headers: Record<string, string>, body: string | undefined): Promise<Response> {
+  async #send(url: string, headers: Record<string, string>, body: string | undefined): Promise<IssuerResponse> {
     this.#requireAllowed(url);
     try {
-      const { status, contentType, text } = await requestIssuer(new URL(url), {
+      return await requestIssuer(new URL(url), {
         headers,
         body,
         ca: await this.#options.readCa?.(),
@@ -95,7 +103,6 @@ export class OidcProvider {
         // The token endpoint's errors: RFC 6749, section 5.2.
         errorStatuses: body === undefined ? [] : [400, 401, 403],
       });
-      return new Response(text, { status, headers: { "content-type": contentType } });
     } catch (error) {
       this.#fail(`${quoted(url)}: ${(error as Error).message}`);
     }
@@ -111,6 +118,10 @@ export class OidcProvider {
     this.#options.logger.warn("cannot use console.oidc.issuer", { cause });
     throw new ClusterError("BROKER_NOT_AVAILABLE", "the node cannot use the identity provider");
   }
+}
+
+function responseOf({ status, contentType, text }: IssuerResponse): Response {
+  return new Response(text, { status, headers: { "content-type": contentType } });
 }
 
 function quoted(value: unknown): string {

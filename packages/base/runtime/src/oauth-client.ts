@@ -1,0 +1,67 @@
+// Authenticates a client at an OAuth token endpoint with its secret (RFC 6749, section 2.3.1).
+//
+// Providers disagree on how the secret is sent, and their discovery documents list the methods of all their clients, not
+// of one. So a request that is rejected for its client is repeated with the other methods, and the one that works is kept.
+
+/** `basic` percent-encodes the id and the secret, as the RFC says. `unencoded-basic` does not, as Kafka by default. */
+export type SecretMethod = "basic" | "form" | "unencoded-basic";
+
+export interface TokenRequest {
+  readonly clientId: string;
+  readonly secret: string;
+  /** The request's parameters, without the client's credentials. */
+  readonly form: URLSearchParams;
+  /** The method to try first, until one has worked. */
+  readonly firstMethod: SecretMethod;
+}
+
+export interface TokenResponse {
+  readonly status: number;
+  readonly text: string;
+}
+
+/** Posts a form to the token endpoint, with these further headers. */
+export type PostForm<Response> = (headers: Readonly<Record<string, string>>, form: string) => Promise<Response>;
+
+const methods: readonly SecretMethod[] = ["basic", "form", "unencoded-basic"];
+/** The errors with which providers reject a secret that is sent by the wrong method. */
+const clientErrors = /"error"\s*:\s*"(?:invalid_client|unauthorized_client|invalid_request)"/;
+
+export class OAuthClient {
+  #workingMethod: SecretMethod | undefined;
+
+  /** @returns the first response that does not reject the client, or else the first response. */
+  async requestToken<Response extends TokenResponse>(
+    request: TokenRequest,
+    post: PostForm<Response>,
+  ): Promise<Response> {
+    const sentHeaders = new Set<string | undefined>();
+    let rejection: Response | undefined;
+    for (const method of new Set([this.#workingMethod ?? request.firstMethod, ...methods])) {
+      const authorization = authorizationOf(method, request);
+      if (sentHeaders.has(authorization)) continue;
+      sentHeaders.add(authorization);
+      const form = new URLSearchParams(request.form);
+      if (method === "form") {
+        form.set("client_id", request.clientId);
+        form.set("client_secret", request.secret);
+      }
+      const response = await post(authorization === undefined ? {} : { authorization }, form.toString());
+      if (response.status === 200) this.#workingMethod = method;
+      if (!rejectsClient(response)) return response;
+      rejection ??= response;
+    }
+    return rejection!;
+  }
+}
+
+function authorizationOf(method: SecretMethod, { clientId, secret }: TokenRequest): string | undefined {
+  if (method === "form") return undefined;
+  const parts = method === "basic" ? [clientId, secret].map(encodeURIComponent) : [clientId, secret];
+  const bytes = new TextEncoder().encode(parts.join(":"));
+  return `Basic ${btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""))}`;
+}
+
+function rejectsClient({ status, text }: TokenResponse): boolean {
+  return status === 401 || ((status === 400 || status === 403) && clientErrors.test(text));
+}
