@@ -151,14 +151,20 @@ test.each([
   { what: "a filter", where: "offset == 0", warnings: ["left out records that cancel jobs"] },
   { what: "more partitions", partitions: 3, warnings: ["in other partitions than their jobs"] },
   { what: "a target in use", own: [{ value: "own" }], warnings: ["the target's own unfinished job"] },
-])("a replay warns if a cancel may miss its job or end another: $what", ({ where, partitions = 1, own, warnings }) =>
+  { what: "a live worker", hasWorker: true, warnings: ["queue readers has workers on copy"] },
+])("a replay warns if a cancel may miss its job or end another: $what", (row) =>
   onStage(async ({ varve, replay }) => {
+    const { where, partitions = 1, own, hasWorker, warnings } = row;
     const queue = varve.queue("orders");
     await queue.add("job", 1, { id: "x", key: "k" });
     await varve.transaction((tx) => queue.job("x").cancel({ tx }));
     await queue.job("x").status();
     await varve.admin.createTopic({ name: "copy", partitions });
     if (own !== undefined) await varve.send("copy", own);
+    if (hasWorker) {
+      void varve.work("copy", { group: "readers" }, () => {});
+      while (!(await varve.admin.queues.list()).some(({ memberCount }) => memberCount > 0));
+    }
     expect((await replay({ where })).warnings).toEqual(warnings.map((text) => expect.stringContaining(text)));
   }),
 );

@@ -25,7 +25,7 @@ import { CopiedJobs } from "./copied-jobs.ts";
 import { completeStep } from "./pending-batches.ts";
 import { rejected, type Sink, type Step } from "./target.ts";
 import type { TopicState } from "./topic-state.ts";
-import { jobWarnings } from "./topic-warnings.ts";
+import { jobWarnings, workerWarnings } from "./topic-warnings.ts";
 
 interface TopicSinkOptions {
   readonly topic: string;
@@ -59,6 +59,7 @@ export class TopicSink implements Sink<TopicState> {
   readonly #copy: TopicCopy;
   readonly #sender: BatchSender;
   readonly #jobs: CopiedJobs;
+  #hasCopiedCancel = false;
   #bytes = 0;
   #wasFull = false;
   isFull = false;
@@ -101,8 +102,9 @@ export class TopicSink implements Sink<TopicState> {
     this.#noteAdded(builder, batches);
   }
 
-  finalWarnings(range: TopicRange): Promise<string[]> {
-    return this.#jobs.warnings(this.#context, range);
+  async finalWarnings(range: TopicRange): Promise<string[]> {
+    const ofWorkers = this.#hasCopiedCancel ? await workerWarnings(this.#context, this.#options.topic) : [];
+    return [...ofWorkers, ...(await this.#jobs.warnings(this.#context, range))];
   }
 
   noteFiltered(record: ConsumerRecord): void {
@@ -196,6 +198,7 @@ export class TopicSink implements Sink<TopicState> {
   /** A cancel acts on whichever job with its id comes before it in its partition. */
   #checkCancel(partition: number): void {
     const { partitions } = this.#state;
+    this.#hasCopiedCancel = true;
     if (this.repartitions && partitions.length > 1) this.warnings.add(jobWarnings.separatedCancel);
     if (partitions[partition]!.start > 0) this.warnings.add(jobWarnings.foreignCancel);
   }

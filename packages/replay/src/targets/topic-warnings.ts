@@ -1,6 +1,6 @@
 // Warns of what a target topic's retention, compaction and queues will do to the records of a replay.
 
-import { roundedDuration } from "@varve/model";
+import { ClusterError, roundedDuration } from "@varve/model";
 import type { Context } from "../context.ts";
 import type { TopicRange } from "../range.ts";
 import { timeSpanOf } from "../time-span.ts";
@@ -22,6 +22,31 @@ export const jobWarnings: Readonly<Record<JobWarning, string>> = {
     "The replay has copied records that cancel jobs into a topic that already had records. " +
     "Each also cancels the target's own unfinished job with that id, if there is one.",
 };
+
+/** Bounds the queues that `workerWarnings` describes. */
+const checkedQueuesMax = 100;
+
+/** Warns if a queue has workers on the target. They may reach a copied job before the record that cancels it is copied. */
+export async function workerWarnings({ varve, signal }: Context, target: string): Promise<string[]> {
+  const warning = (workers: string) => [
+    `The replay has copied records that cancel jobs, and ${workers}. A worker runs a job that it reaches before ` +
+      "its cancel is copied. To keep such jobs cancelled, stop the workers or pause the queue during a replay.",
+  ];
+  try {
+    const served = (await varve.admin.queues.list({ signal })).filter(({ memberCount }) => memberCount > 0);
+    for (const { groupId } of served.slice(0, checkedQueuesMax)) {
+      const { partitions, isPaused } = await varve.admin.queues.describe(groupId, { signal });
+      if (!isPaused && partitions.some(({ topic }) => topic === target))
+        return warning(`queue ${groupId} has workers on ${target}`);
+    }
+    if (served.length <= checkedQueuesMax) return [];
+  } catch (error) {
+    // A failed check must not fail a complete replay.
+    if (!(error instanceof ClusterError)) throw error;
+    signal.throwIfAborted();
+  }
+  return warning(`it could not check whether ${target} has workers`);
+}
 
 /** Warns if part of the range is already older than the target's retention, which counts from the copied timestamps. */
 export async function retentionWarnings(
