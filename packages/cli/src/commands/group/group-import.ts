@@ -7,5 +7,6 @@ import { runSeek } from "./run-seek.ts";
 
 export async function run(invocation: Invocation<ChangeFlags>): Promise<number> {
   const { offsets, subscription } = await readOffsetsFile(invocation.args[1]!, invocation.signal);
-  return runSeek(invocation, { offsets }, { subscription });
+  // An import of some topics says nothing about the others.
+  return runSeek(invocation, { offsets }, invocation.flags.topic.length === 0 ? { subscription } : {});
 }

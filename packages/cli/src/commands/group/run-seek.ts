@@ -20,8 +20,7 @@ export async function runSeek(
     applied ? groups.seek(groupId, to, options) : groups.planSeek(groupId, to, options),
   );
   const createsFromFile = plan.isNewGroup && typeof to === "object" && "offsets" in to;
-  const isWhole = scope.subscription !== undefined && options.topics === undefined && scope.partitions === undefined;
-  const warning = createsFromFile && !isWhole ? patternWarning(groupId) : undefined;
+  const warning = createsFromFile && scope.subscription === undefined ? patternWarning(groupId) : undefined;
   if (warning !== undefined && flags.format !== "json") say(printable(`varve: warning: ${warning}`));
   if (flags.format === "json") {
     output.json({

@@ -30,7 +30,7 @@ export interface SeekOptions {
   readonly partitions?: readonly number[] | undefined;
   /**
    * With `{ offsets }`: the saved `groups.subscription` of their group. The group then reads whatever the list lacks
-   * from its start, also topics that are created later and match. Ignored with `topics` or `partitions`.
+   * from its start, also topics that are created later and match. Rejected with `topics` or `partitions`.
    */
   readonly subscription?: GroupSubscription | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -72,6 +72,10 @@ export async function planSeek(
 ): Promise<SeekPlan> {
   const { signal } = options;
   validateSeekTarget(to);
+  const isImport = typeof to === "object" && "offsets" in to && options.partitions === undefined;
+  const saved = options.subscription;
+  if (saved !== undefined && (!isImport || options.topics !== undefined))
+    throw new ClusterError("INVALID_CONFIG", "subscription needs a seek to { offsets }, without topics or partitions");
   const [group, progress] = await Promise.all([
     describeGroup(context, groupId, signal).catch(ignoreMissingGroup),
     readProgress(context, groupId, signal),
@@ -88,8 +92,6 @@ export async function planSeek(
       throw new ClusterError("GROUP_ID_NOT_FOUND", `group ${groupId} does not exist; name a topic to create it`);
     throw new ClusterError("INVALID_CONFIG", `no topic of group ${groupId} is selected; name the topics to seek`);
   }
-  const isImport = typeof to === "object" && "offsets" in to && options.partitions === undefined;
-  const saved = isImport && options.topics === undefined ? options.subscription : undefined;
   const unread = saved?.unreadTopics.filter((name) => !topics.includes(name)) ?? [];
   const commits = byPartition(committed);
   const all = partitionsOf([
