@@ -9,7 +9,7 @@ export interface KnownController {
   readonly api: ControllerApi;
 }
 
-/** Called with each committed image and the index of its last entry. */
+/** Called with each committed metadata image and the index of its last log entry. */
 export type MetadataListener = (image: MetadataImage, index: number) => void;
 
 export interface BrokerCluster {
@@ -23,7 +23,7 @@ export interface BrokerCluster {
   readonly metadata: ((listener: MetadataListener) => () => void) | undefined;
   /** False while an in-process controller knows no quorum leader, and so gets no new metadata. */
   readonly hasQuorumLeader: () => boolean;
-  /** Undefined in a cluster of one node. */
+  /** Opens a connection to another node. Undefined in a cluster of one node. */
   readonly connect: ConnectPeer | undefined;
   /** The configured controller addresses. */
   readonly voters: readonly { readonly nodeId: NodeId; readonly address: string }[];

@@ -24,7 +24,7 @@ import { TopicTraffic } from "./topic-traffic.ts";
 import type { ClientRedirects } from "./view/client-redirects.ts";
 import type { ViewMonitor } from "./view/view-monitor.ts";
 
-/** A counter that DescribeTraffic reports too. */
+/** A metrics counter whose value can be read back, so that DescribeTraffic can report it too. */
 class ReadableCounter implements Counter {
   total = 0;
   readonly #counter: Counter;
@@ -68,24 +68,30 @@ export interface BrokerContext {
   readonly producerIds: ProducerIds;
   readonly deadlines: RequestDeadlines;
   readonly fetchBudget: FetchBudget;
-  /** When a client that names its rack last fetched, by the monotonic clock. */
+  /** When a client that names its rack last fetched from this broker, in monotonic time. */
   readonly rackReaders: { lastFetchMs: number };
-  /** Undefined on a single node. */
+  /**
+   * The state of this broker's repairs of corrupt logs. Undefined on a single node, which has no replica to repair
+   * from.
+   */
   readonly repairs: Pick<Repairs, "failureOf" | "isExpected" | "isLost"> | undefined;
   readonly tiering: Tiering;
-  /** Why the partition rejects all writes, or this batch, for the sake of a queue's backlog, if it does. */
+  /** The error for all writes to the partition, or for this batch, if a queue's backlog is too large to accept them. */
   backlogRejection(partition: Partition, batch?: Uint8Array): Failure | undefined;
   readonly segmentMemory: Pick<SegmentMemory, "rejectionOf">;
   readonly restores: RestoreApi;
   readonly commitHolds: Pick<BackupApi, "holdCommits" | "releaseCommits">;
   readonly mirrors: MirrorApi;
   readonly health: HealthSources;
-  /** Sources that ask another node for its findings. They run only for a client, or nodes could ask each other without end. */
+  /**
+   * The health sources that ask another node for its findings. They run only for a client's request, or nodes
+   * could ask each other without end.
+   */
   readonly remoteHealth: HealthSources;
   readonly memory: StateMemory & Pick<MemoryBudget, "current">;
   readonly limits: LimitWatcher;
   readonly shardLoads: Pick<ShardLoads, "begin">;
-  /** The controller's calls that add partitions, behind this broker's memory budget. */
+  /** The controller calls that enlarge the metadata, wrapped so that this broker's memory budget can reject them. */
   readonly metadataAdmission: MetadataChanges;
   readonly metrics: BrokerMetrics;
   readonly view: Pick<ViewMonitor, "ageMs" | "findings" | "staleness">;

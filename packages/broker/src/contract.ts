@@ -50,39 +50,48 @@ import type { ViewMonitor } from "./view/view-monitor.ts";
 
 export interface BrokerOptions {
   readonly nodeId: NodeId;
-  /** Identifies this start of the broker. */
+  /** A unique id of this start of the broker's process. */
   readonly incarnation: string;
-  /** Failure domains. */
+  /** The broker's rack. Like `host`, it is a failure domain over which replicas are spread. */
   readonly rack: string;
   readonly host: string;
   readonly heartbeatIntervalMs: number;
-  /** `replica.lag.time.max.ms` */
+  /** How long a follower may lag before it is removed from the ISR (`replica.lag.time.max.ms`). */
   readonly lagTimeMaxMs: number;
   readonly groups: GroupOptions;
   readonly schedules: ScheduleOptions;
   readonly settings: ServerConfig;
-  /** Without it, the broker runs no mirrors. */
+  /** Starts the service that copies topics from other clusters. Without it, the broker runs no mirrors. */
   readonly startMirrors?: StartMirrors | undefined;
-  /** Absent on a single node, where the whole log is committed. */
+  /**
+   * The stored high watermarks from which partitions start. Absent on a single node, where the whole log is
+   * committed.
+   */
   readonly checkpoint?: Pick<HighWatermarkCheckpoint, "restore"> | undefined;
-  /** This node's wall clock minus the majority's. Undefined while it is within tolerance, or unknown. */
+  /**
+   * Returns this node's wall clock minus that of most other nodes, or undefined while the error is tolerable or
+   * unknown.
+   */
   readonly clockErrorMs?: (() => number | undefined) | undefined;
-  /** The broker takes on no partition until this resolves. It returns undefined if the clock is known to be right. */
+  /**
+   * Checks the node's wall clock at startup. The broker takes on no partition until the promise resolves. The
+   * function returns undefined if the clock is known to be right.
+   */
   readonly checkClock?: (() => Promise<void> | undefined) | undefined;
-  /** Absent where the process is not the broker's own. */
+  /** Returns the CPU and disk use of the process. Absent if the broker shares its process, as in tests. */
   readonly processUsage?: (() => ProcessUsage) | undefined;
-  /** Sizes the memory budget, which is unlimited without it. */
+  /** Measures the node's memory, to size the memory budget. Without it, the budget is unlimited. */
   readonly memoryCapacity?: MeasureCapacity | undefined;
   /** Whether the node has been told to stop. */
   readonly isStopping?: (() => boolean) | undefined;
-  /** Called with each committed image, in order, before it is applied. */
+  /** Called with each committed metadata image, in order, before it is applied. */
   readonly onImage?: (image: MetadataImage, index: number) => void;
 }
 
 export type AdvertisedAddresses = Pick<BrokerRegistration, "addresses" | "listeners" | "clusterAddress">;
 
 export interface Broker {
-  /** As in the options. */
+  /** A unique id of this start of the broker's process. */
   readonly incarnation: string;
   /** The API for one client listener. Responses hold each broker's address on that listener. */
   api(listener: ListenerId): BrokerApi;
@@ -90,44 +99,44 @@ export interface Broker {
   transactionApi(listener: ListenerId): BrokerTransactionApi;
   readonly queueApi: LocalQueueApi;
   readonly schedules: ScheduleStore;
-  /** For code inside the node. It checks no permissions. */
+  /** The cluster's internal key-value store, for code inside the node. It checks no permissions. */
   readonly catalog: Catalog;
   readonly appender: OnceAppender;
   /** Lets other parts of the node, such as a gateway, report findings in the cluster's health. */
   addHealthSource(source: HealthSource): void;
   readonly memory: StateMemory & { summary(): MemorySummary };
   readonly limits: LimitWatcher;
-  /** What other brokers call. */
+  /** The catalog calls that other brokers make to the shards that this broker leads. */
   readonly catalogPeerApi: CatalogPeerApi;
   readonly transactionPeerApi: TransactionPeerApi;
   readonly queuePeerApi: QueuePeerApi;
   readonly mirrorPeerApi: MirrorPeerApi;
-  /** Users, ACLs and quotas. It checks no permissions. */
+  /** Reads and changes users, ACLs and quotas. It checks no permissions. */
   readonly security: SecurityStore;
   /**
-   * Registers and follows the metadata. Resolves once the registration is applied locally.
+   * Registers the broker and follows the metadata. Resolves once the registration is applied locally.
    * @throws the signal's reason; {ClusterError} if registration fails permanently.
    */
   start(advertised: AdvertisedAddresses, signal: AbortSignal): Promise<void>;
-  /** `PeerApi.acceptReplication`. */
+  /** Serves a replication stream that a follower has opened. Implements `PeerApi.acceptReplication`. */
   acceptReplication(from: PeerIdentity, stream: PeerStream<LeaderMessage>): PeerStreamEvents<FollowerMessage>;
-  /** `NodeApi.healthFindings`. */
+  /** Returns this broker's own health findings. Implements `NodeApi.healthFindings`. */
   healthFindings(signal: AbortSignal): Promise<readonly HealthFinding[]>;
-  /** `NodeApi.exchangeMemory`. */
+  /** Accepts a peer's memory report, and responds with this node's own. Implements `NodeApi.exchangeMemory`. */
   exchangeMemory(report: MemoryReport): MemoryReport;
-  /** `NodeApi.reportDuplicate`. */
+  /** Records a report that two processes use the same node id. Implements `NodeApi.reportDuplicate`. */
   reportDuplicate(report: DuplicateReport): void;
-  /** `NodeApi.logBounds`. */
+  /** Returns where the logs that this broker leads start and end. Implements `NodeApi.logBounds`. */
   logBounds(ids: readonly PartitionId[]): readonly LogBounds[];
-  /** `NodeApi.logSizes`. */
+  /** Returns the sizes of local logs, and the spare disk space. Implements `NodeApi.logSizes`. */
   logSizes(ids: readonly PartitionId[]): Promise<LogSizes>;
-  /** `NodeApi.verifyLog`. */
+  /** Checks a range of a local log for corruption. Implements `NodeApi.verifyLog`. */
   verifyLog(query: VerifyLogQuery): Promise<VerifiedRange>;
-  /** `NodeApi.readIntactBatches`. */
+  /** Reads intact batches, with which another replica repairs its log. Implements `NodeApi.readIntactBatches`. */
   readIntactBatches(query: IntactBatchesQuery): Promise<IntactCopies>;
-  /** `NodeApi.producerState`. */
+  /** Returns the producer state at an offset, for a follower with an empty log. Implements `NodeApi.producerState`. */
   producerState(query: ProducerStateQuery): Promise<ReplicaStart>;
-  /** `NodeApi.logPositions`. */
+  /** Tells the controller how far local logs reach, for an election. Implements `NodeApi.logPositions`. */
   logPositions(queries: readonly LogPositionQuery[]): Promise<readonly LogPosition[]>;
   /** Hands leaderships to other brokers, if there are any, waiting at most `graceMs`. */
   drain(graceMs: number): Promise<void>;
@@ -138,13 +147,16 @@ export interface Broker {
   waitForRelease(): Promise<void>;
   /** Ends pending requests. The caller closes the logs. */
   close(): void;
-  /** See `ControllerLink.orphaned`. */
+  /**
+   * Why this broker is read-only, if the controllers have lost the metadata that it followed. See
+   * `ControllerLink.orphaned`.
+   */
   readonly orphaned: Failure | undefined;
   readonly partitionCount: number;
   /** All local partitions, for inspection. */
   partitions(): Iterable<Partition>;
   partition(id: PartitionId): Partition | undefined;
-  /** See `BrokerContext.backlogRejection`. */
+  /** The error for writes to the partition, if a queue's backlog is too large to accept them. */
   backlogRejection(partition: Partition): Failure | undefined;
   /** The share groups that read the topic. Linearizable. @throws {ClusterError} COORDINATOR_NOT_AVAILABLE */
   groupsOn(topicId: TopicId, signal: AbortSignal): Promise<string[]>;

@@ -5,16 +5,16 @@ import { type Failure, failureOf, type NodeId } from "@varve/model";
 import { anySignal, type Clock } from "@varve/runtime";
 import { attempt } from "./calls/attempt.ts";
 
-/** `brokerId` is set only if the finding is about another broker. */
+/** A health finding that this broker has made. `brokerId` is set only if the finding is about another broker. */
 export type LocalFinding = Omit<HealthFinding, "brokerId"> & { readonly brokerId?: NodeId };
 
-/** Yields its most urgent findings first. A generator is not run past `findingsPerSourceMax`. */
+/** A health check, which yields its most urgent findings first. A generator is not run past `findingsPerSourceMax`. */
 export type HealthSource = (signal: AbortSignal) => Iterable<LocalFinding> | Promise<Iterable<LocalFinding>>;
 
 export const findingsPerSourceMax = 20;
-/** Per broker, and for the whole cluster. */
+/** The most health findings that are reported, both per broker and for the whole cluster. */
 export const findingsMax = 100;
-/** A source that takes longer, or throws `ClusterError`, contributes nothing. */
+/** The time limit of one health source. A source that takes longer, or throws `ClusterError`, contributes nothing. */
 export const sourceMsMax = 500;
 
 export class HealthSources {
@@ -42,7 +42,10 @@ export class HealthSources {
   }
 }
 
-/** Asks all `origins` at once. One that fails or takes longer than `timeoutMs` contributes the result of `onFailure`. */
+/**
+ * Collects health findings from all `origins` in parallel. An origin that fails or takes longer than `timeoutMs`
+ * contributes the result of `onFailure`.
+ */
 export async function gather<Origin, Finding>(
   clock: Clock,
   timeoutMs: number,
@@ -61,7 +64,7 @@ export async function gather<Origin, Finding>(
   return (await Promise.all(lists)).flat();
 }
 
-/** Problems before warnings, up to `findingsMax`. */
+/** Returns at most `findingsMax` health findings, with problems before warnings. */
 export function mostSevere(findings: readonly HealthFinding[]): readonly HealthFinding[] {
   const { problem = [], warning = [] } = Object.groupBy(findings, ({ severity }) => severity);
   return [...problem, ...warning].slice(0, findingsMax);

@@ -12,10 +12,13 @@ import type { BrokerContext } from "./context.ts";
 import { coordinatorLog } from "./coordinators/coordinator-log.ts";
 import { unreadable } from "./local-logs/unreadable.ts";
 
-/** One append, which blocks the event loop. */
+/** The most bytes of copied batches in one append, which blocks the event loop. */
 const runBytesMax = 1_048_576;
 
-/** It lasts for one leader epoch. Its methods throw `ClusterError`, or the signal's reason. */
+/**
+ * Appends another log's batches to a partition that this broker leads, for a restore or a mirror. An instance
+ * lasts for one leader epoch. Its methods throw `ClusterError`, or the signal's reason.
+ */
 export class LogCopy {
   readonly partition: Partition;
   readonly leadership: Leadership;
@@ -23,7 +26,10 @@ export class LogCopy {
   readonly #problem: () => string | undefined;
   readonly #signal: AbortSignal;
 
-  /** @param problem says why the partition takes no copies, before every change. */
+  /**
+   * Starts copying into a partition that this broker leads.
+   * @param problem is called before every change, and returns why the partition accepts no copied batches, if so.
+   */
   constructor(context: BrokerContext, partition: Partition, problem: () => string | undefined, signal: AbortSignal) {
     const led = partition.led(undefined);
     this.#context = context;
@@ -33,7 +39,10 @@ export class LogCopy {
     this.#signal = signal;
   }
 
-  /** Borrows whole batches of earlier epochs, and skips those that the log has. */
+  /**
+   * Appends whole batches of earlier leader epochs, and skips those that the log has already. The buffer is only
+   * borrowed.
+   */
   async append(batches: Uint8Array): Promise<void> {
     const slicer = new TimeSlicer(this.#context.clock);
     for (const run of this.#runsOf(batches)) {
@@ -46,7 +55,10 @@ export class LogCopy {
     }
   }
 
-  /** Ends what only the source's cluster could have gone on with, and commits that. Idempotent. */
+  /**
+   * Makes the copied log independent of its source cluster: aborts its open transactions, and removes the catalog
+   * state that only the source could use. Resolves once that is committed. Idempotent.
+   */
   async detach(): Promise<void> {
     const { log, id } = this.partition;
     for (const { id: producerId } of [...log.openTransactions()]) await this.#abort(producerId);
@@ -59,13 +71,16 @@ export class LogCopy {
     await this.commit();
   }
 
-  /** Of a partition of the catalog: the tables in which applications have stored something from `start` on. */
+  /**
+   * Lists the tables in which applications have stored something from the offset `start` on. The partition must
+   * belong to the catalog's topic.
+   */
   lastingTablesFrom(start: Offset): Promise<string[]> {
     const { partition, leadership } = this;
     return lastingTablesOf(this.#context, coordinatorLog(this.#context, partition, leadership, this.#signal, start));
   }
 
-  /** Undefined if it is corrupt. The log must have one. */
+  /** Reads the log's last batch, or returns undefined if it is corrupt. The log must not be empty. */
   async lastBatch(): Promise<Uint8Array | undefined> {
     return (await this.read((this.partition.log.logEnd - 1) as Offset, 1))[0];
   }
@@ -82,7 +97,7 @@ export class LogCopy {
     return (await log.findByTime(timestampMs, log.logEnd).catch(failOnDisk)) !== undefined;
   }
 
-  /** @param start at most the high watermark. */
+  /** Deletes the records below the offset `start`, which must be at most the high watermark. */
   async raiseStart(start: Offset): Promise<void> {
     this.check();
     await this.partition.log.raiseLogStart(start);
@@ -94,7 +109,10 @@ export class LogCopy {
     return this.#until((done) => this.leadership.whenDeleted(start, done));
   }
 
-  /** @returns the log's end, once it is committed. */
+  /**
+   * Waits until the records below `end`, by default all, are committed.
+   * @returns that end offset.
+   */
   async commit(end: Offset = this.partition.log.logEnd): Promise<Offset> {
     await this.#until((done) => this.leadership.whenCommitted(end, done));
     return end;
@@ -132,7 +150,10 @@ export class LogCopy {
     });
   }
 
-  /** Checks all sizes and epochs first. The log checks the rest as it appends. */
+  /**
+   * Splits batches into groups for one append each, after checking all their sizes and epochs. The log checks the
+   * rest as it appends.
+   */
   #runsOf(batches: Uint8Array): Uint8Array[] {
     const bytesMax = Math.min(runBytesMax, this.partition.config["segment.bytes"]);
     const runs: Uint8Array[] = [];

@@ -4,7 +4,10 @@ import { emptyImage, type MetadataImage } from "@varve/metadata";
 import { type Failure, isStateTopic, type PartitionId, type TopicId } from "@varve/model";
 import type { LeaderLookup, Partition } from "@varve/partition";
 
-/** A partition that is being restored, or holds a standby's state, serves no client and no coordinator. They retry. */
+/**
+ * The retriable error for a partition that is being restored, or that holds a standby cluster's internal state.
+ * Such a partition serves no client and no coordinator.
+ */
 export function closedFailure({ config, topicName }: Partition): Failure | undefined {
   if (config["restore.id"] !== "")
     return { code: "LEADER_NOT_AVAILABLE", message: `topic ${topicName} is being restored from a backup` };
@@ -21,7 +24,10 @@ export class Partitions {
   readonly #failures = new Map<TopicId, Failure>();
   #count = 0;
 
-  /** @param image used to choose the error for a partition that is not local. */
+  /**
+   * Creates an empty registry of local partitions.
+   * @param image returns the metadata, which decides the error for a partition that is not local.
+   */
   constructor(image: () => MetadataImage = () => emptyImage) {
     this.#image = image;
   }

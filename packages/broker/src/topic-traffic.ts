@@ -4,9 +4,9 @@ import type { MetadataImage } from "@varve/metadata";
 import type { TopicId } from "@varve/model";
 import type { Metrics } from "@varve/runtime";
 
-/** Topics with series of their own, per broker. Later ones share `overflowLabel`. */
+/** The most topics per broker that have traffic metrics of their own. Later ones share `overflowLabel`. */
 export const countedTopicsMax = 1_000;
-/** Not a legal topic name. */
+/** The metrics label for the topics beyond `countedTopicsMax`. It is not a legal topic name. */
 const overflowLabel = "(other)";
 
 export class TopicTotals {
@@ -33,7 +33,7 @@ export class TopicTraffic {
     counter("fetchedBytes", "varve_topic_fetched_bytes_total", "Bytes of record batches fetched, by topic.");
   }
 
-  /** The totals to add to. Call it only when there is traffic, so that idle topics get no series. */
+  /** Returns the traffic counters of a topic. Call it only when there is traffic, so that idle topics get no series. */
   of(topicId: TopicId): TopicTotals {
     return this.#byTopic.get(topicId) ?? this.#admit(topicId);
   }

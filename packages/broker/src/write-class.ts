@@ -4,14 +4,18 @@ import type { WriteClass } from "@varve/log";
 import { type Compression, deadLetterHeaderPrefix, failureOf, internalTopicNames } from "@varve/model";
 import { attributesOf, codecOf, readRecords } from "@varve/record";
 
-/** A worker creates `dlq.GROUP` before it takes its first job. */
+/**
+ * Decides whether a new topic may use the reserve of a nearly full disk. Internal topics may, and so may
+ * `dlq.GROUP`, which a worker creates before it takes its first job.
+ */
 export function classOfNewTopic(name: string): WriteClass {
   if (internalTopicNames.includes(name)) return "state";
   return name.startsWith("dlq.") ? "overflow" : "user";
 }
 
 /**
- * Queues and the SDK's `run` write dead letters uncompressed, with their origin in headers.
+ * Decides whether a produced batch may use the reserve of a nearly full disk, as dead letters may. Queues and the
+ * SDK's `run` write those uncompressed, with their origin in headers.
  * @param batch has passed `checkProducedBatch`.
  */
 export function classOfBatch(batch: Uint8Array, compression: Compression): WriteClass {

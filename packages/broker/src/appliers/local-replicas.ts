@@ -23,7 +23,7 @@ import { PartitionTaskQueue } from "./partition-task-queue.ts";
 
 /** The delay before failed disk operations are retried. */
 const retryIntervalMs = 5_000;
-/** Concurrent creations share one group commit of the journal. */
+/** The most logs that are created at once. Concurrent creations share one group commit of the journal. */
 export const concurrentCreationsMax = 64;
 export const concurrentRemovalsMax = 16;
 
@@ -34,13 +34,13 @@ export interface LocalReplicasOptions {
   readonly checkpoint?: Pick<HighWatermarkCheckpoint, "restore"> | undefined;
   readonly partitions: Partitions;
   readonly logger: Logger;
-  /** Returns the latest image. */
+  /** Returns the latest metadata image. */
   readonly image: () => MetadataImage;
-  /** The config that applies on this broker. */
+  /** Returns the topic config that applies on this broker. */
   readonly configOf: (topic: TopicImage) => TopicConfig;
   /** Called for each new partition, to assign its role. */
   readonly onCreated: (partition: Partition) => void;
-  /** See `Partition.onLead`. */
+  /** Called each time a local partition becomes the leader; see `Partition.onLead`. */
   readonly onLead?: Partition["onLead"];
   /** Called with deleted topics whose local logs are gone, if the controller awaits confirmation. */
   readonly removed: (topicIds: readonly TopicId[]) => void;
@@ -54,10 +54,10 @@ export class LocalReplicas {
   #dirty: PartitionSet = new Map();
   /** Partitions waiting for the retry timer. */
   #failed: PartitionSet = new Map();
-  /** Topics with a failed log creation. Their other partitions are skipped until the retry. */
+  /** The topics in which creating a log has failed. Their other partitions are skipped until the retry. */
   readonly #halted = new Set<TopicId>();
   #retry: Timer | undefined;
-  /** Keys of logs that must not be reused. */
+  /** The partition keys of local logs that must be removed, and not reused if the partition is assigned here again. */
   readonly #obsolete = new Set<string>();
   /** Deleted topics whose logs are still being removed. */
   readonly #deleting = new Set<TopicId>();
@@ -90,7 +90,7 @@ export class LocalReplicas {
     add(this.#dirty, topicId, partitions);
   }
 
-  /** Partitions whose creation may be queued, running or awaiting a retry. Usually none. */
+  /** The partitions whose log creation may be queued, running or awaiting a retry. Usually there are none. */
   *pending(): Iterable<PartitionId> {
     yield* this.creating();
     yield* this.#creations.waiting();
@@ -112,8 +112,8 @@ export class LocalReplicas {
   }
 
   /**
-   * Resolves when each marked log is durably created or has failed. Does not wait for removals.
-   * Never rejects.
+   * Creates, reconfigures or removes the logs marked by `markDirty`. Resolves when each is durably created or has
+   * failed, and does not wait for removals. Never rejects.
    */
   reconcile(): Promise<void> {
     const dirty = this.#dirty;
@@ -145,7 +145,7 @@ export class LocalReplicas {
   }
 
   /**
-   * A failure defers the rest of the topic to the next retry.
+   * Creates or reconfigures a partition's log. A failure defers the rest of the topic to the next retry.
    * @returns whether it succeeded.
    */
   async #create(id: PartitionId): Promise<boolean> {
@@ -213,12 +213,12 @@ export class LocalReplicas {
     if (awaited.length > 0) removed(awaited);
   }
 
-  /** Includes creations, which can finish after the topic was deleted. */
+  /** Whether a log of the topic is being created or removed. A creation can finish after the topic was deleted. */
   #hasTasks(topicId: TopicId): boolean {
     return this.#creations.hasTasks(topicId) || this.#removals.hasTasks(topicId);
   }
 
-  /** Rechecks the metadata first: the partition may have been assigned here again. */
+  /** Removes a partition's log. Rechecks the metadata first, since the partition may have been assigned here again. */
   async #remove(id: PartitionId): Promise<void> {
     const { image, logs } = this.#options;
     const exists = logs.get(id) !== undefined;
@@ -228,7 +228,7 @@ export class LocalReplicas {
     this.#obsolete.delete(partitionKey(id));
   }
 
-  /** Creates an empty log if the partition is assigned here. */
+  /** Follows up on a log's removal: creates an empty log if the partition is assigned here again. */
   #removed({ topicId, partition }: PartitionId): void {
     if (this.#isAssigned({ topicId, partition })) void this.#schedule(new Map([[topicId, new Set([partition])]]));
     else this.#taskFinished(topicId);
@@ -241,7 +241,10 @@ export class LocalReplicas {
     this.#reportDeleted([topicId]);
   }
 
-  /** @returns whether `action` succeeded; if not, a retry is scheduled. */
+  /**
+   * Runs a disk operation on a partition's log, and schedules a retry if it fails.
+   * @returns whether `action` succeeded.
+   */
   async #attempt({ topicId, partition }: PartitionId, action: () => Promise<void>): Promise<boolean> {
     const { clock, logger, partitions } = this.#options;
     if (this.#isClosed) return false;

@@ -9,8 +9,8 @@ export interface PartitionTaskQueueOptions {
   readonly clock: Clock;
   readonly concurrencyMax: number;
   /**
-   * Must not reject.
-   * @returns whether it succeeded. The queue does not retry.
+   * Does the work for one partition, and resolves to whether it succeeded. It must not reject. The queue does not
+   * retry.
    */
   readonly task: (id: PartitionId) => Promise<boolean>;
   readonly done: (id: PartitionId) => void;
@@ -20,16 +20,22 @@ interface Task {
   readonly id: PartitionId;
   /** Called when the task succeeds, fails or is cancelled. */
   readonly onFinished: (() => void)[];
-  /** Its turn came while the partition's previous task was running, so it starts when that ends. */
+  /**
+   * Whether this task's turn came while the partition's previous task was running. It then starts when that one
+   * ends.
+   */
   isHeld: boolean;
 }
 
 export class PartitionTaskQueue {
   readonly #options: PartitionTaskQueueOptions;
   readonly #slicer: TimeSlicer;
-  /** In FIFO order, at most one per partition key. */
+  /** The tasks that have not started, in FIFO order. There is at most one per partition key. */
   readonly #waiting = new Map<string, Task>();
-  /** Kept between tasks, because each new iteration of a Map first skips its deleted slots. */
+  /**
+   * The iterator over `#waiting`. It is kept between tasks, because a new iteration of a Map first skips its
+   * deleted slots.
+   */
   #cursor: Iterator<[string, Task]> | undefined;
   readonly #running = new Map<string, Task>();
   /** Queued and running tasks per topic. Zero counts are deleted. */

@@ -5,9 +5,9 @@ import type { ControllerApi } from "@varve/api";
 import { failureOf, type NodeId, type TopicId } from "@varve/model";
 import { type Clock, type Logger, sleep } from "@varve/runtime";
 
-/** The delay between retries. */
+/** The delay before a failed report of removed topics is sent to the controller again. */
 export const reportIntervalMs = 5_000;
-/** Topics in one request. */
+/** The most removed topics that one request reports to the controller. */
 export const reportedTopicsMax = 1_000;
 
 export interface RemovalReportsOptions {
@@ -21,7 +21,7 @@ export interface RemovalReportsOptions {
 
 export class RemovalReports {
   readonly #options: RemovalReportsOptions;
-  /** Bounded by the deleted topics in the metadata. */
+  /** The deleted topics whose local removal the controller has yet to acknowledge. The metadata bounds their number. */
   readonly #unreported = new Set<TopicId>();
   #isSending = false;
 

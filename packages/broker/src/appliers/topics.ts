@@ -17,7 +17,7 @@ export interface TopicsApplierOptions extends Omit<LocalReplicasOptions, "image"
   readonly settings: ServerConfig;
   readonly incarnation: string;
   readonly replication: Pick<Replication, "assign" | "forget" | "updateBrokers">;
-  /** Absent on a single node, which has no replica to repair from. */
+  /** The service that repairs corrupt logs. Absent on a single node, which has no replica to repair from. */
   readonly repairs?: Pick<Repairs, "retrySoon"> | undefined;
   readonly tiering?: Pick<Tiering, "assign" | "forget"> | undefined;
 }
@@ -27,7 +27,10 @@ export class TopicsApplier {
   readonly #replicas: LocalReplicas;
   #image: MetadataImage = emptyImage;
   #floor: RetentionFloor = [];
-  /** The metadata lacks this incarnation, so its assignments are not meant for this process. */
+  /**
+   * Whether the metadata lacks this incarnation of the broker, so that its assignments are not meant for this
+   * process.
+   */
   #isUnregistered = false;
 
   constructor(options: TopicsApplierOptions) {
@@ -40,13 +43,14 @@ export class TopicsApplier {
     });
   }
 
-  /** The image that is applied or being applied. */
+  /** The metadata image that is applied or being applied. */
   get image(): MetadataImage {
     return this.#image;
   }
 
   /**
-   * Resolves once roles match `image`. Calls must not overlap. Never rejects.
+   * Applies a metadata image to the local partitions, and resolves once their roles match it. Calls must not
+   * overlap. Never rejects.
    * @returns `settled`, which resolves when each new log is durably created or has failed.
    */
   async apply(image: MetadataImage): Promise<{ readonly settled: Promise<void> }> {
@@ -77,18 +81,18 @@ export class TopicsApplier {
     return { settled: this.#replicas.reconcile() };
   }
 
-  /** Reassigns a partition's role after its leader has taken over its tier. */
+  /** Assigns a tiered partition its role again, once its new leader has taken over the remote segments. */
   refreshRole(id: PartitionId): void {
     const partition = this.#options.partitions.get(id);
     if (partition !== undefined) this.#assign(partition);
   }
 
-  /** See `LocalReplicas.pending`. */
+  /** The partitions whose log creation may be queued, running or awaiting a retry. */
   pending(): Iterable<PartitionId> {
     return this.#replicas.pending();
   }
 
-  /** See `LocalReplicas.creating`. */
+  /** The partitions whose logs are being created or reconfigured right now. */
   creating(): Iterable<PartitionId> {
     return this.#replicas.creating();
   }

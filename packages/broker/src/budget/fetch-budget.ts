@@ -9,9 +9,9 @@ export const turnBudgetBytes = 67_108_864;
 /** Bytes reserved by fetches that read from disk. A larger fetch runs alone. */
 export const diskBudgetBytes = 33_554_432;
 
-/** Limits a wait for budget. */
+/** The deadline and abort signal that end a fetch's wait for memory. */
 export interface WaitLimit {
-  /** A monotonic clock time. */
+  /** The deadline, in monotonic time. */
   readonly untilMs: number;
   readonly signal: AbortSignal;
 }
@@ -33,12 +33,15 @@ class ByteSemaphore {
     this.#bytesMax = bytesMax;
   }
 
-  /** Whether `take` would return true. */
+  /** Whether `bytes` can be reserved now, without queueing. */
   has(bytes: number): boolean {
     return this.#waiting.size === 0 && this.#fits(bytes);
   }
 
-  /** @returns whether `bytes` were reserved, as a promise if the caller has to queue. */
+  /**
+   * Reserves bytes, waiting in line if they do not fit.
+   * @returns whether they were reserved, as a promise if the caller has to queue.
+   */
   take(bytes: number, { untilMs, signal }: WaitLimit): boolean | Promise<boolean> {
     if (this.has(bytes)) {
       this.#takenBytes += bytes;
@@ -95,7 +98,7 @@ export class FetchBudget {
   readonly #clock: Clock;
   readonly #turns: ByteSemaphore;
   readonly #disk: ByteSemaphore;
-  /** Released at the end of this event loop turn. */
+  /** The bytes that fetches have reserved in this event loop turn, which are released at its end. */
   #turnBytes = 0;
   #diskBytes = 0;
   #isDeferred = false;

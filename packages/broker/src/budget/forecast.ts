@@ -4,49 +4,55 @@ import type { MemoryReport, OwnedMemory } from "@varve/api";
 import { effectiveMinInSync, type MetadataImage } from "@varve/metadata";
 import type { NodeId, PartitionId } from "@varve/model";
 
-/** How messages name a node. A node with both roles has the budget of a broker. */
+/** The role by which warnings and errors name a node. A node with both roles has the memory budget of a broker. */
 export type NodeRole = "broker" | "controller";
 
-/** The owners of state that every node may copy. */
+/** The kinds of state (memory owners) of which every node may hold a copy. */
 export const copiedOwners: readonly string[] = ["metadata", "catalog"];
 
-/** The owners of state that a broker loads with its own logs. */
+/** The kinds of state (memory owners) that a broker loads with its own logs. */
 const logOwners: readonly string[] = ["segments", "producers"];
 
-/** One node's state against one of its two budgets. */
+/** How full one node's memory budget is, now or after one broker fails. Each node has two budgets: heap and total. */
 export interface Forecast {
   readonly nodeId: NodeId;
-  /** Set for a peer whose role may differ from that of the local node. */
+  /** The role of the node. It is set only for a peer whose role may differ from that of the local node. */
   readonly role?: NodeRole;
-  /** The node no longer reports, and the forecast is of what it would load on its return. */
+  /** Set if the node no longer reports its memory. The forecast is then of what it would load on its return. */
   readonly isAbsent?: true;
   /** The broker whose failure the forecast assumes, if any. */
   readonly failedId: NodeId | undefined;
   readonly bound: "heap" | "total";
   readonly budgetBytes: number;
-  /** Includes `inheritedBytes`. */
+  /**
+   * The memory that the node's state takes, including what it would inherit from the failed broker
+   * (`inheritedBytes`).
+   */
   readonly usedBytes: number;
   readonly inheritedBytes: number;
-  /** `usedBytes` by owner. */
+  /** `usedBytes` broken down by the kind of state that owns the memory, such as "queues". */
   readonly owners: ReadonlyMap<string, number>;
-  /** The owners whose growth on the local broker adds to this forecast. Undefined means all. */
+  /** The kinds of state whose growth on the local broker adds to this forecast. Undefined means all. */
   readonly localOwners: ReadonlySet<string> | undefined;
 }
 
-/** A peer's report, with the local node's resident state at the time when it arrived. */
+/** A peer's memory report, with the size of the local node's resident state at the time when the report arrived. */
 export interface PeerReport extends MemoryReport {
   readonly localResident: readonly OwnedMemory[];
 }
 
 export interface Succession {
   readonly leader: NodeId | undefined;
-  /** Undefined if no broker could load the partition's state without its leader. */
+  /**
+   * The broker that would lead the partition if its leader failed. Undefined if no broker could then load its
+   * state.
+   */
   readonly successor: NodeId | undefined;
 }
 
 /**
- * Predicts the controller's election: the first ISR member that may lead. A new leader loads nothing
- * below min ISR. So three brokers of which one is down reserve no space for a second failure.
+ * Predicts who would succeed a partition's leader: the first other ISR member that may lead. A new leader loads
+ * nothing below min ISR. So three brokers of which one is down reserve no space for a second failure.
  */
 export function successionOf({ topics, brokers }: MetadataImage, id: PartitionId): Succession {
   const topic = topics.get(id.topicId);
@@ -69,8 +75,8 @@ export function bytesOf(bound: Forecast["bound"], use: { heapBytes: number; buff
 }
 
 /**
- * Every case in which the local broker's state counts, fullest first: the present, the failure of
- * each peer that it succeeds, and its own failure for each of its successors.
+ * Forecasts memory use, fullest first, for every case in which the local broker's state counts: the present, the
+ * failure of each peer that it would succeed, and its own failure for each of its successors.
  */
 export function forecasts(
   local: MemoryReport,
@@ -96,8 +102,9 @@ export function forecasts(
 }
 
 /**
- * The peers' budgets, as they count for state that every node copies: the metadata, and the catalog if the
- * peer keeps copies of its tables. Each peer has the present and its largest failover. Fullest first.
+ * Forecasts how full the peers' memory budgets are, to limit the state that every node copies: the metadata, and
+ * the catalog if the peer keeps copies of its tables. Each peer has forecasts for the present and for its largest
+ * failover. The fullest comes first.
  */
 export function copyForecasts(
   local: MemoryReport,
@@ -129,8 +136,9 @@ export function copyForecasts(
 }
 
 /**
- * What a node that no longer reports would load on its return. It has no connections and leads nothing, and its
- * copies have grown or shrunk by as much as the local ones. A broker may have gateways whose tables were still empty.
+ * Forecasts the memory that a node which no longer reports would use on its return. It has no connections and
+ * leads nothing, and its copies of the metadata and catalog have grown or shrunk by as much as the local ones. A
+ * broker may have gateways whose tables were still empty.
  */
 export function absentForecasts(local: MemoryReport, peer: PeerReport, role: NodeRole): Forecast[] {
   const localOwners = new Set(role === "broker" ? copiedOwners : ["metadata"]);
@@ -150,7 +158,7 @@ function growthOf(
   return Array.from(owners, (owner) => ownedBy(owner, (sum) => sum(now) - sum(before)));
 }
 
-/** Computes an owner's heap and buffers, neither below 0, from its sums in several lists. */
+/** Computes the heap and buffer bytes of one kind of state, neither below 0, from its sums in several lists. */
 function ownedBy(owner: string, compute: (sum: (entries: readonly OwnedMemory[]) => number) => number): OwnedMemory {
   const bytes = (key: "heapBytes" | "bufferBytes") =>
     compute((entries) => entries.reduce((total, entry) => total + (entry.owner === owner ? entry[key] : 0), 0));

@@ -5,9 +5,15 @@ import type { Acl, User } from "@varve/model";
 
 export const partitionBytes = 400;
 const bytesOf = { topic: 800, setting: 150, user: 500, credential: 900, accessKey: 500, acl: 1_500, quota: 400 };
-/** A name is held as a key, in its entity and in an index. */
+/**
+ * The estimated heap per character of a name in the metadata, which is held as a key, in its entity and in an
+ * index.
+ */
 const bytesPerNameCharacter = 3;
-/** A long setting is a list or a filter, which is also held parsed, with an object for every few characters. */
+/**
+ * The estimated heap per character of a setting's value. A long value is a list or a filter, which is also held
+ * parsed, with an object for every few characters.
+ */
 const bytesPerValueCharacter = 8;
 
 type Texts = Iterable<readonly [string, string]>;
@@ -26,7 +32,10 @@ export class ImageSize {
   #image = emptyImage;
   #heapBytes = 0;
 
-  /** Takes time in proportion to what has changed since the last call. */
+  /**
+   * Estimates the heap that a metadata image takes. The cost is in proportion to what has changed since the last
+   * call.
+   */
   heapBytesOf(image: MetadataImage): number {
     const before = this.#image;
     if (image === before) return this.#heapBytes;

@@ -5,10 +5,16 @@ import { type Clock, forEachInSlices, type Holder, TopList } from "@varve/runtim
 import { type LocalFinding, sourceMsMax } from "../health-sources.ts";
 
 const namedHoldersMax = 3;
-/** An entity may hold memory in several places, as a queue does at its leaders and its coordinator. */
+/**
+ * How many of the largest entries are kept and merged by name. An entity may hold memory in several places, as a
+ * queue does at its leaders and its coordinator.
+ */
 const mergedHoldersMax = 64;
 
-/** The searches of one health source. They share a deadline, since a late source contributes nothing. */
+/**
+ * Finds the entities that use the most of a memory budget or a limit, for one health check. All its searches share
+ * a deadline, since a late health source contributes nothing.
+ */
 export class HolderSearch {
   readonly #clock: Clock;
   readonly #endMs: number;
@@ -19,8 +25,8 @@ export class HolderSearch {
   }
 
   /**
-   * The names are a finding of their own. A caller who may not describe them does not get that
-   * finding, and must still see that the limit is near.
+   * Returns a health finding that names the largest holders of `subject`. The finding is separate from the warning
+   * about the limit, since a caller who may not describe these entities must still see that the limit is near.
    */
   async findings(
     subject: { readonly text: string; readonly remedy: string; readonly resources?: readonly AclResource[] },

@@ -55,7 +55,7 @@ export class LimitMonitor implements LimitWatcher {
     return findings;
   }
 
-  /** Fullest first. */
+  /** How full each watched limit is at its fullest place. The fullest limit comes first. */
   #fills(): Fill[] {
     return Array.from(this.#readers, ([limit, readers]) => {
       let fill: Fill = { limit, ratio: 0, fullest: undefined };

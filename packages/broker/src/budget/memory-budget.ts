@@ -39,9 +39,12 @@ import {
   sheddingRatio,
 } from "./pressure.ts";
 
-/** A gate assesses again once the state has changed by this share of the budget. */
+/** The memory forecasts are computed again once the local state has changed by this fraction of the budget. */
 const reassessmentShare = 0.002;
-/** Long enough to bridge a stall of the peer, which would otherwise be presumed as full as this broker. */
+/**
+ * How long a peer's memory report stays current. This bridges a stall of the peer, which would otherwise be
+ * presumed as full as this broker.
+ */
 const reportAgeMsMax = 30_000;
 const unlimited = { heapBytes: Number.MAX_SAFE_INTEGER, totalBytes: Number.MAX_SAFE_INTEGER };
 
@@ -49,23 +52,32 @@ export interface MemoryBudgetOptions {
   readonly nodeId: NodeId;
   readonly role: NodeRole;
   readonly clock: Pick<Clock, "monotonicMs">;
-  /** Without it, the budget is unlimited. */
+  /** Measures how much memory the node has. Without it, the budget is unlimited. */
   readonly capacity: MeasureCapacity | undefined;
   readonly succession: (id: PartitionId) => Succession;
   readonly roleOf: (peerId: NodeId) => NodeRole;
-  /** Whether a peer that has stopped reporting may return, and would then load the copied state. */
+  /**
+   * Whether a peer that has stopped reporting may return, and would then load its copies of the metadata and
+   * catalog.
+   */
   readonly mayReturn: (peerId: NodeId) => boolean;
   readonly onRejection: (owner: MemoryOwner) => void;
 }
 
 export interface Assessment {
   readonly use: Required<MemoryUse>;
-  /** See `Addition.grown`. */
+  /** By how much each kind of local state has grown since the budget began to reject new entities. */
   readonly grown: ReadonlyMap<MemoryOwner, MemoryUse>;
   readonly report: MemoryReport;
-  /** Fullest first. */
+  /**
+   * The memory forecasts in which this broker's state counts, now and after a broker's failure. The fullest is
+   * first.
+   */
   readonly forecasts: readonly Forecast[];
-  /** See `copyForecasts` and `absentForecasts`. Fullest first. */
+  /**
+   * The forecasts for the peers that copy the metadata and catalog, fullest first. See `copyForecasts` and
+   * `absentForecasts`.
+   */
   readonly copies: readonly Forecast[];
   /** The fullest forecast for this broker's own budget. */
   readonly own: Forecast;
@@ -78,13 +90,19 @@ interface ReceivedReport extends PeerReport {
 export class MemoryBudget implements StateMemory {
   readonly #options: MemoryBudgetOptions;
   readonly #sources: { readonly owner: MemoryOwner; readonly source: MemorySource }[] = [];
-  /** The last report of each peer, however old. */
+  /** The last memory report of each peer, however old. */
   readonly #peers = new Map<NodeId, ReceivedReport>();
   readonly #requests: RequestMemory;
   #latest: Assessment | undefined;
-  /** The use from which each owner's growth counts. Loading or unloading one of its partitions resets it. */
+  /**
+   * For each kind of state, the memory use from which its growth is counted. Loading or unloading one of its
+   * partitions resets the baseline.
+   */
   readonly #baselines = new Map<MemoryOwner, Required<MemoryUse> & { readonly ledCount: number }>();
-  /** The essential dependencies that each user has added since new entities were stopped. */
+  /**
+   * By user, the essential dependencies, such as dead-letter topics, added since the budget began to reject new
+   * entities.
+   */
   readonly #dependencies = new Map<string, { bytes: number; readonly names: Set<string> }>();
 
   constructor(options: MemoryBudgetOptions) {
@@ -125,13 +143,13 @@ export class MemoryBudget implements StateMemory {
     return Math.min(...own.map(({ budgetBytes, usedBytes }) => ratio * budgetBytes - usedBytes));
   }
 
-  /** A peer's report counts from the next assessment. */
+  /** Stores a peer's memory report, which takes effect at the next assessment. */
   receive(report: MemoryReport): void {
     const localResident = this.current.report.resident;
     this.#peers.set(report.nodeId, { ...report, atMs: this.#options.clock.monotonicMs(), localResident });
   }
 
-  /** The latest assessment, unless the local state has changed much since. */
+  /** The latest assessment of the memory budget, which is computed again if the local state has changed much since. */
   get current(): Assessment {
     if (this.#latest === undefined) return this.assess();
     const { use, report, copies } = this.#latest;
@@ -145,7 +163,7 @@ export class MemoryBudget implements StateMemory {
     return changedBytes > reassessmentShare * budgetBytes ? this.assess() : this.#latest;
   }
 
-  /** Takes time in proportion to the led partitions that have state. */
+  /** Computes the memory forecasts again. The cost is in proportion to the led partitions that have state. */
   assess(): Assessment {
     const { nodeId, clock, capacity, succession, roleOf, mayReturn } = this.#options;
     const present = new Map<NodeId, PeerReport>();
@@ -172,7 +190,7 @@ export class MemoryBudget implements StateMemory {
     return this.#latest;
   }
 
-  /** The estimated memory of one owner's state, or of all state if no owner is given. */
+  /** The estimated memory of one kind of state, or of all state if `only` is omitted. */
   use(only?: MemoryOwner): Required<MemoryUse> {
     const sum = { heapBytes: 0, bufferBytes: 0 };
     for (const { owner, source } of this.#sources) {
@@ -257,7 +275,10 @@ export class MemoryBudget implements StateMemory {
     return { resident, led: led.length > ledMemoryEntriesMax ? this.#merged(led) : led };
   }
 
-  /** Adds up the entries that move together, each group under the id of its first. */
+  /**
+   * Adds up the memory of led partitions that move to another broker together, each group under the id of its
+   * first.
+   */
   #merged(led: readonly LedMemory[]): LedMemory[] {
     const groups = Map.groupBy(led, ({ id, owner }) => {
       const { leader, successor } = this.#options.succession(id);

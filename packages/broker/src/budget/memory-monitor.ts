@@ -25,9 +25,12 @@ import { ShardLoads } from "./shard-loads.ts";
 
 const assessmentIntervalMs = 1_000;
 const exchangeTimeoutMs = 3_000;
-/** While nothing changes, a broker exchanges reports with all nodes once in so many assessments. */
+/** While nothing changes, a broker exchanges memory reports with all nodes once per this many assessments. */
 const assessmentsPerRound = 10;
-/** It does so at once if its state or budget has changed by this share of the smallest budget that it knows. */
+/**
+ * A broker exchanges memory reports with all nodes at once if its state or budget has changed by this fraction of
+ * the smallest budget that it knows.
+ */
 const roundShare = 0.01;
 const warningIntervalMs = 600_000;
 
@@ -36,7 +39,10 @@ export interface MemoryMonitorOptions {
   readonly clock: Clock;
   readonly role: NodeRole;
   readonly metadata: Pick<AppliedMetadata, "image">;
-  /** A node that is only a controller calls no peer. The brokers ask it for its report. */
+  /**
+   * The connections over which memory reports are sent. Absent on a node that is only a controller, which calls no
+   * peer: the brokers ask it for its report.
+   */
   readonly peers?: PeerLinks;
   readonly controllerIds?: () => readonly NodeId[];
   readonly logger: Logger;
@@ -49,9 +55,12 @@ export class MemoryMonitor {
   readonly budget: MemoryBudget;
   readonly loads: ShardLoads;
   readonly #options: MemoryMonitorOptions;
-  /** Whether the latest reports named enough state to matter. One more report then withdraws them. */
+  /** Whether this broker's latest memory reports named enough state to matter. One more report then withdraws them. */
   #hasReported = false;
-  /** The assessments since the last exchange with all nodes, and this node's figures then. */
+  /**
+   * The number of assessments since the last exchange of memory reports with all nodes, and this node's figures
+   * then.
+   */
   #round = { age: assessmentsPerRound, usedBytes: 0, budgetBytes: 0 };
 
   constructor(options: MemoryMonitorOptions) {
@@ -101,7 +110,7 @@ export class MemoryMonitor {
     if (this.#options.capacity !== undefined) this.#run().catch(failureOf);
   }
 
-  /** `NodeApi.exchangeMemory`. */
+  /** Accepts a peer's memory report, and responds with this node's own. Implements `NodeApi.exchangeMemory`. */
   exchange(report: MemoryReport): MemoryReport {
     this.budget.receive(report);
     return this.budget.current.report;
@@ -156,7 +165,10 @@ export class MemoryMonitor {
     return forecasts.map((forecast) => forecast.nodeId);
   }
 
-  /** All nodes if a round is due, and otherwise those that are nearly full. */
+  /**
+   * The nodes with copies of the metadata to ask for a memory report now: all of them if a full exchange is due,
+   * and otherwise those that are nearly full.
+   */
   #dueCopiers({ copies, own }: Assessment): NodeId[] {
     const { metadata, controllerIds } = this.#options;
     const { featureLevel, brokers } = metadata.image;

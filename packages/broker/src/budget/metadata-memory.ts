@@ -13,15 +13,24 @@ import {
 } from "@varve/runtime";
 import { ImageSize, partitionBytes, textsBytes, topicBytes } from "./image-size.ts";
 
-/** An open log with its partition and its replication state. */
+/** The estimated memory of one local replica: an open log with its partition and its replication state. */
 const replicaBytes = { heap: 12_000, buffers: 4_000 };
-/** A controller replays each snapshot before it saves it, and a broker loads one beside its old image. */
+/**
+ * How many metadata images a node must have memory for. A controller replays each snapshot before it saves it, and
+ * a broker loads one beside its old image.
+ */
 const imageCopies = 2;
-/** A change of settings up to this size is essential, so that a queue can be paused or a retention lowered. */
+/**
+ * A change of settings up to this size is allowed when memory is short, so that a queue can be paused or a
+ * retention lowered.
+ */
 const essentialSettingsBytes = 8_192;
 const deadLetterPrefix = "dlq.";
 
-/** The calls of clients that can enlarge the metadata. Quotas are few and small, and they help against a flood. */
+/**
+ * The client calls that can enlarge the metadata, and so are checked against the memory budget. Quota changes are
+ * not checked: they are few and small, and they help against a flood.
+ */
 export type MetadataChanges = Pick<
   ControllerApi,
   "createTopics" | "createPartitions" | "alterConfigs" | "alterSettings" | "alterUsers" | "createAcls"
@@ -33,17 +42,17 @@ export interface MetadataMemoryOptions {
   readonly memory: StateMemory;
   readonly metadata: { readonly image: MetadataImage };
   readonly settings: Parameters<typeof effectiveSetting>[1];
-  /** Undefined on a node that is only a controller. */
+  /** The broker's partition count and queue settings. Undefined on a node that is only a controller. */
   readonly broker?: {
     readonly partitions: { readonly count: number };
-    /** Resolves to no settings for an unknown queue. */
+    /** Returns a queue's settings, or an empty map for an unknown queue. */
     describeQueueConfig(groupId: string, signal: AbortSignal): Promise<ReadonlyMap<string, string>>;
   };
 }
 
 interface Addition {
   readonly name: string;
-  /** The topic's partitions afterwards. */
+  /** The number of partitions that the topic will have after the change. */
   readonly partitionCount: number;
   readonly use: MemoryUse;
 }
@@ -52,7 +61,10 @@ export class MetadataMemory implements MetadataChanges {
   readonly #options: MetadataMemoryOptions;
   readonly #gate: MemoryGate;
   readonly #imageSize = new ImageSize();
-  /** Admitted and not yet finished. Concurrent requests must not each count on the same free memory. */
+  /**
+   * The new topics and partitions that were admitted, and whose requests have not finished. They are tracked so
+   * that concurrent requests do not each count on the same free memory.
+   */
   readonly #pending = new Set<Addition>();
 
   constructor(options: MetadataMemoryOptions) {
@@ -75,7 +87,10 @@ export class MetadataMemory implements MetadataChanges {
     return this.#options.controller.alterSettings(change, signal);
   };
 
-  /** Users and ACLs count as growth, so that a flood of other state does not lock an operator out. */
+  /**
+   * Alters users if the memory budget allows. Users and ACLs count as growth and not as new entities, so that a
+   * flood of other state does not lock an operator out.
+   */
   readonly alterUsers: MetadataChanges["alterUsers"] = async (changes, signal) => {
     const { controller, metadata } = this.#options;
     const adds = changes.some(
@@ -159,7 +174,10 @@ export class MetadataMemory implements MetadataChanges {
     throwIfFailed(rejection);
   }
 
-  /** A worker also creates `dlq.GROUP` for a new queue, so the name alone would let a flood of queues through. */
+  /**
+   * Whether a new topic `dlq.GROUP` is the dead-letter topic in that queue's settings. A worker also creates such
+   * a topic for a new queue, so trusting the name alone would let a flood of queues through.
+   */
   async #isNamedByQueue({ name }: NewTopic, signal: AbortSignal): Promise<boolean> {
     const { broker } = this.#options;
     if (broker === undefined || !name.startsWith(deadLetterPrefix) || name === deadLetterPrefix) return false;
@@ -176,7 +194,10 @@ export class MetadataMemory implements MetadataChanges {
     }
   }
 
-  /** The pending additions that the metadata does not show yet. Many clients may create the same topic at once. */
+  /**
+   * The memory of the admitted topics and partitions that the metadata does not show yet. Many clients may create
+   * the same topic at once.
+   */
   #promised(): MemoryUse {
     const { image } = this.#options.metadata;
     const byName = new Map<string, MemoryUse>();
@@ -195,7 +216,10 @@ export class MetadataMemory implements MetadataChanges {
     return { name, partitionCount, use };
   }
 
-  /** Assumes that the replicas spread evenly over the brokers. */
+  /**
+   * Estimates the memory that new partitions take on this node, assuming that replicas spread evenly over the
+   * brokers.
+   */
   #expectedUse(partitionCount: number, replicationFactor: number, otherBytes = 0): MemoryUse {
     const { metadata, broker } = this.#options;
     const share = broker === undefined ? 0 : Math.min(1, replicationFactor / metadata.image.brokers.size);

@@ -3,23 +3,34 @@
 import { type MemoryOwner, type MemoryUse, totalUse } from "@varve/runtime";
 import { bytesOf, type Forecast, type NodeRole } from "./forecast.ts";
 
-/** Owners drop what they can load again. At 1, the largest owner gets no new entities. */
+/**
+ * The fill ratio of the memory budget from which caches drop what they can load again. At 1, the largest kind of
+ * state gets no new entities.
+ */
 export const sheddingRatio = 0.9;
-/** No owner gets new entities, or else each could grow until it is the largest. */
+/**
+ * The fill ratio of the memory budget from which no kind of state gets new entities. Without this bound, each
+ * could grow until it is the largest.
+ */
 export const closedRatio = 1.05;
 /**
- * The space from `closedRatio` up to here is the reserve of existing entities. An owner gets more of it only
- * while it has taken less than is free. So a flood in one owner takes half, and leaves the rest to the others.
+ * The fill ratio of the memory budget at which existing entities stop growing. The space from `closedRatio` up to
+ * here is their reserve. One kind of state gets more of it only while it has taken less than is free. So a flood
+ * of one kind takes half, and leaves the rest to the others.
  */
 export const exhaustedRatio = 1.15;
 /**
- * An upgrade or an election can use up the reserve at once, and that alone must not stop existing work.
- * Essential additions, clients, and any growth that only a failover would not hold, may always take this share.
+ * The fraction of the memory budget that essential additions, clients, and any growth that only a failover would
+ * not hold may always take. An upgrade or an election can use up the reserve at once, and that alone must not stop
+ * existing work.
  */
 const assuredGrowthShare = 0.03;
-/** What each user may add as essential dependencies, such as dead-letter topics, where growth is rejected. */
+/**
+ * The fraction of the memory budget that each user may add as essential dependencies, such as dead-letter topics,
+ * while other growth is rejected.
+ */
 export const dependencyShare = 0.01;
-/** An owner below this share of the budget endangers nothing, and is never rejected or shed. */
+/** A kind of state that takes less than this fraction of the memory budget is never rejected or shed. */
 export const harmlessShare = 0.02;
 
 const remedies: Readonly<Record<MemoryOwner, string>> = {
@@ -38,11 +49,11 @@ export interface Addition {
   readonly kind: "new" | "growth" | "essential";
   /** The memory of a new entity, if it can take megabytes. */
   readonly use: MemoryUse | undefined;
-  /** By how much each owner's local state has grown since new entities were stopped. */
+  /** By how much each kind of local state has grown since the budget began to reject new entities. */
   readonly grown: ReadonlyMap<MemoryOwner, MemoryUse>;
 }
 
-/** Whether the forecast forbids an addition to the owner's state on the local broker. */
+/** Whether a memory forecast is too full to allow an addition to one kind of state (`owner`) on the local broker. */
 export function forbids(forecast: Forecast, owner: MemoryOwner, addition: Addition): boolean {
   const { bound, budgetBytes, usedBytes, owners, localOwners, failedId } = forecast;
   // The clients of a restarted node must all get back in, so a possible failover does not keep them out.

@@ -32,7 +32,7 @@ export function reportProducerState({ nodeId, clock, logs, partitions, memory, l
     }
   }
 
-  /** The broker as a whole, and its fullest partition. */
+  /** Yields the use of a producer limit by the broker as a whole, and by its fullest partition. */
   function* uses(count: Count, used: number, max: number, partitionMax: number): Iterable<LimitUse> {
     yield { place: `broker ${nodeId}`, used, max, holders: () => holders(count) };
     let fullest: Holder | undefined;

@@ -5,11 +5,11 @@ import type { Failure } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { type Clock, type Holder, type MemoryGate, resourceHolder, type StateMemory } from "@varve/runtime";
 
-/** A closed segment's entry in its log, with its path. */
+/** The estimated memory of a closed segment's entry in its log, with its path. */
 const segmentBytes = 768;
 /** A log may always have this many segments. They are part of the cost of its replica. */
 const freeSegmentsMax = 8;
-/** How long a count of all logs' segments is used. */
+/** How long the count of all logs' segments is cached. */
 const countAgeMsMax = 1_000;
 
 export class SegmentMemory {
@@ -29,7 +29,7 @@ export class SegmentMemory {
     });
   }
 
-  /** Why the partition rejects a batch of this size, if it does. */
+  /** The error for a batch of this size, if it would start a segment for which the memory budget has no space. */
   rejectionOf(partition: Partition, batchBytes: number): Failure | undefined {
     const { log, topicName, id } = partition;
     if (log.segmentCount <= freeSegmentsMax || !log.wouldRoll(batchBytes)) return undefined;

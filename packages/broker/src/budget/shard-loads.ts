@@ -9,7 +9,7 @@ import { bytesOf, type Forecast, fillRatio } from "./forecast.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 import { exhaustedRatio, harmlessShare } from "./pressure.ts";
 
-/** A generous guess at a shard's memory for each byte of its log. It only limits concurrent loads. */
+/** A generous estimate of a coordinator shard's memory for each byte of its log. It only limits concurrent loads. */
 const memoryPerLogByte = 8;
 const pollMs = 100;
 
@@ -22,7 +22,7 @@ export interface ShardLoadsOptions {
 
 export class ShardLoads {
   readonly #options: ShardLoadsOptions;
-  /** The guess for the running loads, which the budget does not count yet. */
+  /** The estimated memory of the coordinator shards that are loading, which the budget does not count yet. */
   #loadingBytes = 0;
   readonly #waiting = new Set<PartitionId>();
 
@@ -31,7 +31,7 @@ export class ShardLoads {
   }
 
   /**
-   * Resolves when the shard may load.
+   * Waits until there is memory to load a coordinator shard.
    * @returns the function to call once, when the budget counts the shard or its load has failed.
    * @throws the signal's reason.
    */
@@ -65,7 +65,10 @@ export class ShardLoads {
     return this.#loadingBytes === 0 || present.every(fits);
   }
 
-  /** A broker that leads only its own shards loads them all, since no election would free memory. */
+  /**
+   * Whether a shard's load must wait because the memory budget is exhausted. A broker that leads only the shards
+   * for which it is the preferred leader loads them all, since no election would free memory.
+   */
   #isDeferred(id: PartitionId): boolean {
     const { nodeId, budget, preferredLeaderOf } = this.#options;
     const fullest = this.#present()[0]!;
@@ -77,7 +80,7 @@ export class ShardLoads {
     return inheritedBytes >= harmlessShare * fullest.budgetBytes;
   }
 
-  /** Fullest first. */
+  /** The memory forecasts that assume no broker's failure, fullest first. */
   #present(): Forecast[] {
     return this.#options.budget.current.forecasts.filter(({ failedId }) => failedId === undefined);
   }

@@ -4,13 +4,13 @@ import { ClusterError } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
 /**
- * Ends an attempt early by calling `fail`, though not synchronously.
- * @returns a function that stops watching. It may be called twice.
+ * Watches a call in progress, and may end it early by calling `fail`, though not synchronously.
+ * @returns a function that stops watching, and may be called twice.
  */
 export type AttemptWatcher = (fail: (error: ClusterError) => void) => () => void;
 
 /**
- * Settles with `work`, unless it times out or is aborted first. The work may still take effect.
+ * Runs `work` with a timeout and an abort signal. After either has ended the wait, the work may still take effect.
  * @throws REQUEST_TIMED_OUT after `timeoutMs`, the signal's reason, or the error from `work`.
  */
 export function attempt<T>(

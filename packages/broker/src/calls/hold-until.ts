@@ -1,8 +1,10 @@
 // Holds back a stream of updates, each of which replaces the one before, until a precondition is met.
 
 /**
- * @param prepare runs at the first update. It returns undefined if there is nothing to wait for, and never rejects.
- * @returns a function that calls `apply`. Of the updates during the wait, only the last is applied.
+ * Wraps `apply` so that updates are held back until `prepare` has resolved. Of the updates that arrive during the
+ * wait, only the last is applied.
+ * @param prepare runs at the first update. It returns undefined if there is nothing to wait for, and never
+ * rejects.
  */
 export function holdUntil<Update extends readonly unknown[]>(
   prepare: () => Promise<void> | undefined,

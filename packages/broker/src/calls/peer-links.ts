@@ -21,7 +21,10 @@ export class PeerLinks {
     this.#controllers = controllers;
   }
 
-  /** Another broker, or a controller. Its calls need a deadline from the caller. @throws {ClusterError} BROKER_NOT_AVAILABLE */
+  /**
+   * Returns the API of another broker or a controller. The caller must give each call a deadline.
+   * @throws {ClusterError} BROKER_NOT_AVAILABLE
+   */
   node(nodeId: NodeId): NodeApi {
     const address =
       this.#image().brokers.get(nodeId)?.clusterAddress ??

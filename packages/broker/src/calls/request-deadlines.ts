@@ -9,11 +9,11 @@ export interface PendingRequest {
   readonly deadlineMs: number;
   /** Called once if the request is still pending after its deadline, or with the `failure` that ends it sooner. */
   expire(failure?: Failure): void;
-  /** Called in each sweep once the request has been pending for a second. */
+  /** Called at each periodic check of the deadlines, once the request has been pending for a second. */
   onLate?(): void;
 }
 
-/** A request may expire up to this much late. */
+/** How often the deadlines of pending requests are checked. A request may expire up to this much late. */
 export const sweepIntervalMs = 100;
 const lateMs = 1_000;
 

@@ -6,12 +6,12 @@ import { type Holder, type LimitUse, type MemoryUse, totalUse } from "@varve/run
 import type { BrokerContext } from "../context.ts";
 import type { ShardHost } from "../coordinators/shard-host.ts";
 
-/** The memory of the entries that one watch has delivered. */
+/** Adds up the memory of the catalog entries that one watch has delivered to its reader. */
 class CopyTotals {
   heapBytes = 0;
   bufferBytes = 0;
   readonly table: string;
-  /** A deletion does not say how large its entry was. */
+  /** The memory of each delivered entry, by key. It is kept because a deletion does not say how large its entry was. */
   readonly #entries = new Map<string, Required<MemoryUse>>();
 
   constructor(table: string) {
@@ -45,7 +45,10 @@ class CopyTotals {
 export class CatalogBudget {
   readonly #host: ShardHost<CatalogShard>;
   readonly #copies = new Set<CopyTotals>();
-  /** By name. Only the gateways' code declares tables, so there are few. */
+  /**
+   * The catalog tables that writes have declared, by name. Only the gateways' code declares tables, so there are
+   * few.
+   */
   readonly #declared = new Map<string, CatalogTable>();
 
   constructor({ memory, limits }: Pick<BrokerContext, "memory" | "limits">, host: ShardHost<CatalogShard>) {
@@ -65,12 +68,12 @@ export class CatalogBudget {
       limits.watch(limit, () => host.shards().flatMap((shard) => [...shard.entityUses(limit)]));
   }
 
-  /** Below feature level 8 a table's limits are not stored, so only a write reveals them. */
+  /** Notes a catalog table's limits. Below feature level 8 they are not stored, so only a write reveals them. */
   declare(table: CatalogTable): void {
     this.#declared.set(table.name, table);
   }
 
-  /** Passes a watch through, and counts its entries as long as it runs. */
+  /** Passes on the events of a catalog watch, and counts its entries in the memory budget for as long as it runs. */
   async *counted(table: CatalogTable, events: AsyncIterable<CatalogWatchEvent>): AsyncIterable<CatalogWatchEvent> {
     const copy = new CopyTotals(table.name);
     this.#copies.add(copy);

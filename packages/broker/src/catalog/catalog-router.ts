@@ -8,12 +8,15 @@ import { attempt } from "../calls/attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import { callLeader } from "../coordinators/call-leader.ts";
 
-/** Longer than a stalled follower takes to leave the ISR by default, so such a commit still succeeds. */
+/**
+ * The timeout of one call to a catalog shard. It is longer than a stalled follower takes to leave the ISR by
+ * default, so that a commit which waits for that still succeeds.
+ */
 const callTimeoutMs = 15_000;
-/** In flight for one table, so that a busy table cannot fill the peer connections. */
+/** The most catalog calls in flight for one table, so that a busy table cannot fill the peer connections. */
 const callsMax = 64;
 const waitingCallsMax = 65_536;
-/** No attempt starts later than this. It covers the failover of a broker that hangs. */
+/** How long a catalog call is retried. This covers the failover of a broker that hangs. */
 const retryMsMax = 20_000;
 const [firstBackoffMs, backoffMsMax] = [5, 200];
 
@@ -27,7 +30,7 @@ const transientCodes: readonly ErrorCode[] = [
   "THROTTLING_QUOTA_EXCEEDED",
 ];
 
-/** Runs an attempt until it succeeds or fails for good. */
+/** Repeats an attempt until it succeeds or fails permanently. */
 export type Retry = <T>(attempt: () => Promise<T>) => Promise<T>;
 
 export class CatalogRouter {
@@ -35,7 +38,7 @@ export class CatalogRouter {
   readonly #local: CatalogPeerApi;
   readonly #readBarrier: () => Promise<void>;
   readonly #closeSignal: AbortSignal;
-  /** By table name. */
+  /** The semaphores that limit the calls in flight, by table name. */
   readonly #limiters = new Map<string, Semaphore>();
 
   constructor(
@@ -50,29 +53,38 @@ export class CatalogRouter {
     this.#closeSignal = closeSignal;
   }
 
-  /** As this broker knows it. Undefined until the first write. */
+  /** The catalog's internal topic, as this broker's metadata has it. Undefined until the first write creates it. */
   get topic(): TopicImage | undefined {
     return stateTopicOf(this.#context.metadata.image, catalogTopicName);
   }
 
-  /** Asks the controller before it reports no topic, since another broker may just have created it. */
+  /**
+   * Returns the catalog's internal topic. Asks the controller before it returns undefined, since another broker
+   * may just have created the topic.
+   */
   async currentTopic(signal: AbortSignal): Promise<TopicImage | undefined> {
     if (this.topic === undefined) await attempt(this.#context.clock, callTimeoutMs, signal, this.#readBarrier);
     return this.topic;
   }
 
-  /** Waits without a timer or a call. @throws the signal's reason. */
+  /**
+   * Resolves when the metadata has the catalog's topic. The wait needs no timer or call.
+   * @throws the signal's reason.
+   */
   async whenCreated(signal: AbortSignal): Promise<void> {
     const { metadata } = this.#context;
     while (this.topic === undefined) await metadata.waitImage(metadata.index + 1, signal);
   }
 
-  /** Also aborts when the broker closes. It is a new signal, since Node 20 warns of more than 10 listeners. */
+  /**
+   * Returns a signal that aborts with `signal` or when the broker closes. Each call gets a new one, since Node 20
+   * warns of more than 10 listeners.
+   */
   signalFor(signal: AbortSignal): AbortSignal {
     return anySignal([signal, this.#closeSignal]);
   }
 
-  /** One attempt. */
+  /** Calls the leader of a catalog shard once, with a timeout and without retries. */
   call<T>(
     { partition }: PartitionId,
     signal: AbortSignal,
@@ -86,7 +98,10 @@ export class CatalogRouter {
     return callLeader(this.#context, leader, callTimeoutMs, anySignal([signal]), (within) => call(peer, within));
   }
 
-  /** Runs `work` once the table has capacity for a call. The wait counts against the time for retries. */
+  /**
+   * Runs `work` once the table has fewer than `callsMax` calls in flight. The wait counts against the time for
+   * retries.
+   */
   limited<T>(table: CatalogTable, signal: AbortSignal, work: (retry: Retry) => Promise<T>): Promise<T> {
     const limiter = this.#limiters.get(table.name) ?? new Semaphore(callsMax);
     this.#limiters.set(table.name, limiter);
@@ -98,7 +113,10 @@ export class CatalogRouter {
     return limiter.run(() => work(retry), signal);
   }
 
-  /** The result throws COORDINATOR_NOT_AVAILABLE once the time for retries, counted from now, is over. */
+  /**
+   * Returns a function that retries transient failures. It throws COORDINATOR_NOT_AVAILABLE once `retryMsMax`,
+   * counted from now, has passed.
+   */
   retryFor({ name }: CatalogTable, signal: AbortSignal): Retry {
     const { clock } = this.#context;
     const deadlineMs = clock.monotonicMs() + retryMsMax;

@@ -21,7 +21,7 @@ export interface BrokerCatalog {
   readonly api: Catalog;
   readonly peerApi: CatalogPeerApi;
   start(metadata: AppliedMetadata): void;
-  /** Unloads the shards. Calls to those of other brokers work until `closeSignal` aborts. */
+  /** Unloads this broker's catalog shards. Calls to the shards of other brokers work until `closeSignal` aborts. */
   close(): void;
 }
 

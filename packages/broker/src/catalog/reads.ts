@@ -45,7 +45,10 @@ export async function listEntries(
   );
 }
 
-/** Ends at the first key after which a shard has more, since that shard's next keys are unknown. */
+/**
+ * Merges one page from each catalog shard in key order. The result ends at the first key after which a shard has
+ * more, since that shard's next keys are unknown.
+ */
 export function mergePages(pages: readonly CatalogPage[], limit: number): CatalogPage {
   const [lastKey] = pages.flatMap(({ entries, more }) => (more ? [entries.at(-1)!.key] : [])).sort();
   const known = pages

@@ -5,8 +5,9 @@ import type { BrokerContext } from "../context.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 
 /**
- * @returns `CatalogShardOptions.readBarrier`. A call succeeds only by a barrier that began after it,
- * but fails with the one in flight, so that it does not wait out two timeouts.
+ * Creates the catalog's read barrier, with which concurrent reads share one round trip to the controller. A call
+ * succeeds only through a round trip that began after it. But it fails with the one in flight, so that it does not
+ * wait out two timeouts.
  */
 export function sharedBarrier(context: BrokerContext, closeSignal: AbortSignal): () => Promise<void> {
   let running: Promise<void> | undefined;

@@ -16,7 +16,7 @@ import type { CatalogRouter } from "./catalog-router.ts";
 
 type Events<Result> = AsyncGenerator<CatalogWatchEvent, Result>;
 
-/** `CatalogApi.watch`. */
+/** Streams a snapshot of a catalog table, and then its updates. Implements `CatalogApi.watch`. */
 export async function* watchEntries(
   router: CatalogRouter,
   table: CatalogTable,
@@ -44,7 +44,7 @@ export async function* watchEntries(
   }
 }
 
-/** Lasts from one snapshot until updates are lost. */
+/** One run of a catalog watch: a snapshot followed by updates. It ends if updates are lost, and a new run starts. */
 class Watch {
   readonly #router: CatalogRouter;
   readonly #table: CatalogTable;
@@ -61,7 +61,10 @@ class Watch {
     this.#signal = signal;
   }
 
-  /** Returns if updates were lost. @throws {ClusterError} UNKNOWN_TOPIC_ID if the topic was deleted. */
+  /**
+   * Yields the snapshot and then the updates, and returns if updates were lost.
+   * @throws {ClusterError} UNKNOWN_TOPIC_ID if the catalog's topic was deleted.
+   */
   async *follow(): Events<void> {
     const revisions = new Map<PartitionId, number>();
     for (const id of this.#ids) {
@@ -94,8 +97,8 @@ class Watch {
   }
 
   /**
-   * Pages are read while the table changes. They omit the entries written since the start, which
-   * then arrive as updates, so a key's versions only increase.
+   * Yields one shard's entries, page by page, while the table changes. Pages omit the entries written since the
+   * start, which then arrive as updates, so a key's versions only increase.
    * @returns the revision that the reader has reached; undefined if updates were lost.
    */
   async *#snapshot(id: PartitionId): Events<number | undefined> {

@@ -12,9 +12,9 @@ import type { BrokerContext } from "../context.ts";
 import type { CatalogRouter, Retry } from "./catalog-router.ts";
 
 const creationTimeoutMs = 15_000;
-/** The attempt was not applied. */
+/** The errors which prove that this attempt at a catalog write was not applied. */
 const unappliedCodes: readonly ErrorCode[] = ["COORDINATOR_LOAD_IN_PROGRESS", "COORDINATOR_NOT_AVAILABLE"];
-/** The shard has decided that no attempt was or will be applied. */
+/** The errors with which a catalog shard says that no attempt at the write was or will be applied. */
 const verdictCodes: readonly ErrorCode[] = ["POLICY_VIOLATION", "STALE_BROKER_EPOCH"];
 
 export class CatalogWriter {
@@ -31,7 +31,7 @@ export class CatalogWriter {
     this.#ensureTopic = ensureTopic;
   }
 
-  /** `CatalogApi.write`. */
+  /** Sends a write to its catalog shard, with retries. Implements `CatalogApi.write`. */
   async write(
     table: CatalogTable,
     given: readonly CatalogChange[],
@@ -66,7 +66,7 @@ export class CatalogWriter {
   ): Promise<CatalogWriteResult> {
     const { clock, membership, nodeId } = this.#context;
     const writer = { nodeId, slot, brokerEpoch: membership.epoch };
-    /** Of the first attempt whose outcome is unknown. */
+    /** The sequence number of the first attempt whose outcome is unknown. */
     let doubtfulSequence: number | undefined;
     try {
       return await retry(async () => {

@@ -12,11 +12,11 @@ import { SuccessorSearch } from "./successor-search.ts";
 /** How long a request searches for the active controller. */
 export const searchMsMax = 10_000;
 /**
- * The timeout for idempotent remote requests. Short, since a stalled controller may have been
- * replaced.
+ * The timeout for idempotent requests to a remote controller. It is short, since a stalled controller may have
+ * been replaced.
  */
 export const idempotentTimeoutMs = 2_000;
-/** The timeout for other requests, and for all in-process ones. */
+/** The timeout for controller requests that are not idempotent, and for all requests to the in-process controller. */
 export const requestTimeoutMs = 30_000;
 /** The backoff between passes over all controllers. */
 const [backoffMsMin, backoffMsMax] = [20, 500];
@@ -32,13 +32,13 @@ export interface ActiveControllerOptions {
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly controllers: Pick<Controllers, "all"> & Partial<Pick<Controllers, "endpoints">>;
-  /** The in-process controller, if any. Requests to it cannot be lost. */
+  /** The id of the in-process controller, if any. Requests to it cannot be lost. */
   readonly localId: NodeId | undefined;
   /** Whether an overdue idempotent request moves to a new active controller without waiting for its timeout. */
   readonly seeksSuccessor?: boolean;
 }
 
-/** The request did not run, so it is safe to send to another controller. */
+/** The errors which prove that a request did not run, so that it is safe to send to another controller. */
 const notExecutedCodes: readonly ErrorCode[] = ["NOT_CONTROLLER", "BROKER_NOT_AVAILABLE"];
 /** Errors after which an idempotent request is retried, though it may have run. */
 const retriableCodes: readonly ErrorCode[] = [
@@ -81,16 +81,15 @@ export class ActiveController {
   }
 
   /**
-   * Retries until a controller responds.
-   * @throws {ClusterError} the request's error, or the last error after `searchMsMax`; the signal's
-   * reason.
+   * Sends an idempotent request to the active controller, and retries until one responds.
+   * @throws {ClusterError} the request's error, or the last error after `searchMsMax`; the signal's reason.
    */
   sendIdempotent<Result>(call: ControllerCall<Result>, signal: AbortSignal): Promise<ControllerResponse<Result>> {
     return this.#search(retriableCodes, signal, (controller) => this.#sendRepeatable(controller, call, signal));
   }
 
   /**
-   * Runs a request at most once.
+   * Sends a request to the active controller so that it runs at most once.
    * @throws as `sendIdempotent`; NETWORK_EXCEPTION or REQUEST_TIMED_OUT if the outcome is unknown.
    */
   sendAtMostOnce<Result>(call: ControllerCall<Result>, signal: AbortSignal): Promise<ControllerResponse<Result>> {

@@ -29,7 +29,10 @@ import {
 } from "./footprints.ts";
 import { alterConfigs, alterSettings, assignmentFailure, createTopics, securityChange } from "./older-controller.ts";
 
-/** How long to wait for a change to apply locally. It is committed, so a timeout still succeeds. */
+/**
+ * How long a request waits for its metadata change to apply on this broker. The change is committed, so the
+ * request succeeds even after a timeout.
+ */
 export const applyTimeoutMs = 20_000;
 
 /** How long to wait for the metadata that shows the outcome of a deposed controller's change. */
@@ -53,15 +56,22 @@ export function outcomeAfterRetry(outcome: InSyncOutcome): InSyncOutcome {
 }
 
 /**
- * The quorum as a single `ControllerApi`. Without a leader, calls fail with NOT_CONTROLLER after
- * `searchMsMax`.
+ * Presents the controller quorum as one `ControllerApi`, by sending each call to the active controller. Without
+ * one, calls fail with NOT_CONTROLLER after `searchMsMax`.
  */
 export interface ControllerLink extends ControllerApi {
-  /** @param heartbeat a function is called for each attempt, so that a retry carries no outdated observations. */
+  /**
+   * Sends this broker's heartbeat to the active controller.
+   * @param heartbeat if it is a function, it is called for each attempt, so that a retry carries no outdated
+   * observations.
+   */
   heartbeat(heartbeat: BrokerHeartbeat | (() => BrokerHeartbeat), signal: AbortSignal): Promise<BrokerHeartbeatResult>;
   /** The last known active controller, or the next to try. */
   readonly likelyId: NodeId;
-  /** Set once the controllers have lost this broker's metadata. Requests then fail with it. */
+  /**
+   * Set once the controllers have lost the metadata that this broker followed. Controller requests then fail with
+   * this error.
+   */
   readonly orphaned: Failure | undefined;
   /**
    * Probes all controllers in parallel.
@@ -74,7 +84,10 @@ export interface ControllerLink extends ControllerApi {
 
 export interface ControllerLinkOptions extends ActiveControllerOptions {
   readonly metadata: AppliedMetadata;
-  /** Absent when the metadata comes from a controller in this process. */
+  /**
+   * Detects that the controllers have lost their metadata. Absent when the metadata comes from a controller in
+   * this process.
+   */
   readonly quorum?: QuorumWatch | undefined;
 }
 
@@ -100,7 +113,11 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
     return (await active.sendIdempotent(call, signal)).response;
   }
 
-  /** @param footprint lets the change survive a handover. Without one, its outcome is then unknown. */
+  /**
+   * Sends a metadata change to the active controller, and waits until it applies locally.
+   * @param footprint allows a safe retry if the active controller is deposed meanwhile. Without one, the outcome
+   * is then unknown.
+   */
   async function sendChange<Result>(
     call: ControllerCall<Result>,
     signal: AbortSignal,
@@ -131,9 +148,10 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
   }
 
   /**
-   * A successor serves a read barrier only once it has committed an entry of its own term, so the
-   * deposed controller's entry is either before the barrier or lost for good. Every image up to the
-   * barrier counts, because the last alone would hide a change that another client has undone.
+   * Whether a deposed controller's change is proved to have had no effect. A successor serves a read barrier only
+   * once it has committed an entry of its own term, so the deposed controller's entry is either before the barrier
+   * or lost for good. Every image up to the barrier counts, because the last alone would hide a change that
+   * another client has undone.
    */
   async function hadNoEffect(footprint: Footprint, history: ImageHistory, signal: AbortSignal): Promise<boolean> {
     try {

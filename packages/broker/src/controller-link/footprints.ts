@@ -6,8 +6,9 @@ import { type MetadataImage, topicByName } from "@varve/metadata";
 import { type NodeId, nodeOfBroker } from "@varve/model";
 
 /**
- * Values that are compared by identity. At least one must differ across any entry in which the
- * change has an effect. They should not depend on leaders and ISRs, which move during a handover.
+ * Selects the parts of the metadata that an admin change writes, as values that are compared by identity. At least
+ * one must differ across any log entry in which the change has an effect. They should not depend on leaders and
+ * ISRs, which move when the active controller changes.
  */
 export type Footprint = (image: MetadataImage) => readonly unknown[];
 
@@ -44,7 +45,7 @@ export const settingsFootprint: Footprint = ({ settings }) => Object.values(sett
 
 export const securityFootprint: Footprint = ({ users, acls, quotas }) => [users, acls, quotas];
 
-/** Whether the footprint is the same in all of `images`. */
+/** Whether the metadata that a change would write (`footprint`) is the same in all of `images`. */
 export function isUntouched(footprint: Footprint, images: readonly MetadataImage[]): boolean {
   const first = footprint(images[0]!);
   return images.every((image) => {

@@ -72,7 +72,11 @@ export function securityChange<Result>(change: ControllerCall<Result>, clusterLe
   };
 }
 
-/** @param isSet whether the cluster has a stored value for a key. */
+/**
+ * Builds the controller call for a change of settings, which allows for an older controller that does not know a
+ * key.
+ * @param isSet whether the cluster has a stored value for a key.
+ */
 export function alterSettings(
   change: SettingsChange,
   clusterLevel: number,
@@ -107,7 +111,7 @@ export function alterSettings(
   };
 }
 
-/** Undefined if `assignments` may be sent to the controller. */
+/** The error for a manual replica assignment, if the cluster's feature level is too low for one. */
 export function assignmentFailure(
   assignments: ReplicaAssignments | undefined,
   clusterLevel: number,
@@ -118,7 +122,7 @@ export function assignmentFailure(
   return { code: "UNSUPPORTED_VERSION", message };
 }
 
-/** Explains a controller's INVALID_CONFIG; undefined when its version is not the cause. */
+/** Explains an INVALID_CONFIG that was caused by the controller's older release. Undefined for any other cause. */
 function olderControllerError(
   controllerId: NodeId,
   clusterLevel: number,

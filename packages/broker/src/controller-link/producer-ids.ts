@@ -13,9 +13,9 @@ export class ProducerIds {
   #refilling: Promise<void> | undefined;
 
   /**
-   * @param closeSignal the broker's signal, so that one caller cannot abort a refill that others
-   * share.
-   * @param unallocated the cluster's next producer id.
+   * Creates the source of this broker's producer ids, which it gets from the controller in blocks.
+   * @param closeSignal the broker's signal, so that one caller cannot abort a refill that others share.
+   * @param unallocated returns the cluster's next producer id.
    */
   constructor(
     controller: Pick<ControllerApi, "allocateProducerIds">,

@@ -6,12 +6,15 @@ import { anySignal, type Clock, retryUntilAborted } from "@varve/runtime";
 import type { AttemptWatcher } from "../calls/attempt.ts";
 import type { KnownController } from "../cluster.ts";
 
-/** How long a request waits before the search begins. Well above a healthy commit. */
+/**
+ * How long a controller request waits before the broker looks for a new active controller. A healthy commit takes
+ * far less.
+ */
 const overdueMs = 200;
 const pollIntervalMs = 50;
 
 interface Search {
-  /** Fails each overdue request. */
+  /** One function per overdue controller request, which fails that request. */
   readonly requests: Set<(error: ClusterError) => void>;
   stop(): void;
 }
@@ -20,7 +23,7 @@ export class SuccessorSearch {
   readonly #clock: Clock;
   readonly #controllers: () => readonly KnownController[];
   readonly #onFound: (successor: KnownController) => void;
-  /** The overdue requests to a controller share one search. */
+  /** The searches for a new active controller, by the controller that is overdue. Its requests share one search. */
   readonly #searches = new Map<KnownController, Search>();
 
   constructor(

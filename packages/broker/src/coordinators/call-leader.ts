@@ -6,12 +6,12 @@ import { ClusterError, type NodeId } from "@varve/model";
 import { attempt } from "../calls/attempt.ts";
 import type { BrokerContext } from "../context.ts";
 
-/** Most calls end before the first check. */
+/** How often a pending call checks whether its target broker was deposed. Most calls end before the first check. */
 const checkIntervalMs = 100;
 
 /**
- * `attempt` for a call to broker `nodeId`.
- * @throws also NETWORK_EXCEPTION once that broker is deposed. The outcome is then unknown.
+ * Calls the broker `nodeId` with a timeout, as `attempt` does, and gives up early if that broker is deposed.
+ * @throws also NETWORK_EXCEPTION once the broker is deposed. The outcome is then unknown.
  */
 export function callLeader<T>(
   { clock, metadata, nodeId: localId }: Pick<BrokerContext, "clock" | "metadata" | "nodeId">,
@@ -35,8 +35,8 @@ export function callLeader<T>(
 }
 
 /**
- * Whether the broker has lost a leadership and left that ISR. An orderly handover keeps it there. So may
- * min ISR after a demotion, which therefore counts too.
+ * Whether the broker has lost a leadership and left that partition's ISR, which it does not in an orderly
+ * handover. A demotion counts too, since min ISR may keep a demoted broker in the ISR.
  */
 function wasDeposed(nodeId: NodeId, before: MetadataImage, after: MetadataImage): boolean {
   if (after.topics === before.topics) return false;

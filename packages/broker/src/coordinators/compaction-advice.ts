@@ -1,16 +1,19 @@
 // Decides when a coordinator's log is compacted early, so that its next load follows the live state.
 
-/** Loading a smaller log takes a few milliseconds. */
+/** The smallest coordinator log that is compacted early. Loading a smaller one takes a few milliseconds. */
 const logBytesMin = 262_144;
-/** A log that grows faster than this between two checks closes its segments by itself. */
+/**
+ * The most that a log may grow between two checks and still count as quiet. A busier log closes its segments by
+ * itself.
+ */
 const quietBytesMax = 65_536;
 
 /**
- * The dirty ratio misses two kinds of garbage: the active segment of a log that has gone quiet, and compacted
- * records that a few small tombstones have since deleted. The coordinator knows how much is live, and so sees both.
- *
- * Tombstones survive a compaction, so a log can stay far larger than its live state. To bound the cost, another
- * compaction is advised only once the log has doubled, or the live state has halved.
+ * Decides when a coordinator's log should be compacted although its dirty ratio is low. The ratio misses two kinds
+ * of garbage: the active segment of a log that has gone quiet, and compacted records that a few small tombstones
+ * have since deleted. The coordinator knows how much is live, and so sees both. Tombstones survive a compaction,
+ * so a log can stay far larger than its live state. To bound the cost, another compaction is advised only once the
+ * log has doubled, or the live state has halved.
  */
 export class CompactionAdvice {
   #checkedLogBytes = 0;
@@ -18,7 +21,10 @@ export class CompactionAdvice {
   #logBytesLow = 0;
   #liveBytesHigh = 0;
 
-  /** Call at each check of the log cleaner. @param liveBytes the approximate size of the coordinator's state. */
+  /**
+   * Whether the log should be compacted now. Call at each check of the log cleaner.
+   * @param liveBytes the approximate size of the coordinator's state.
+   */
   shouldCompact(logBytes: number, liveBytes: number): boolean {
     const isQuiet = logBytes - this.#checkedLogBytes < quietBytesMax;
     this.#checkedLogBytes = logBytes;

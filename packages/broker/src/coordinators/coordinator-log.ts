@@ -9,8 +9,9 @@ import { unreadable } from "../local-logs/unreadable.ts";
 const readBytes = 1_048_576;
 
 /**
+ * Presents a partition that this broker leads as the log in which a coordinator stores its state.
  * @param signal aborts when the coordinator unloads; appends that are still queued are dropped.
- * @param start hides the batches before it.
+ * @param start hides the batches before this offset.
  * @param beforeRead delays `readAll` once the log is committed.
  */
 export function coordinatorLog(
@@ -80,7 +81,10 @@ export function coordinatorLog(
   };
 }
 
-/** Names the internal partition, since the client's own topics may accept writes. */
+/**
+ * The error for a coordinator whose partition is below min ISR, if it is. The message names the internal
+ * partition, since the client's own topics may accept writes.
+ */
 export function belowMinInSync({ topicName, id }: Partition, { tooFewInSync }: Leadership): Failure | undefined {
   if (tooFewInSync === undefined) return undefined;
   const advice = `start the brokers that are down, or run \`varve topic alter ${topicName} --set min.insync.replicas=1\``;

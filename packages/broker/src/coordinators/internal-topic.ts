@@ -11,7 +11,10 @@ export function internalTopicFailure(topicName: string): Failure {
   return { code: "INVALID_TOPIC_EXCEPTION", message };
 }
 
-/** True also before the topic exists, but not for a user topic of that name from an older release. */
+/**
+ * Whether the name is that of an internal topic, even one that does not exist yet. False for a user's topic of
+ * that name from an older release.
+ */
 export function isInternal(image: MetadataImage, topicName: string): boolean {
   return (
     internalTopicNames.includes(topicName) &&
@@ -19,20 +22,29 @@ export function isInternal(image: MetadataImage, topicName: string): boolean {
   );
 }
 
-/** The catalog holds messages for all topics, so a grant on its own topic would bypass their ACLs. */
+/**
+ * The error for a client that reads the catalog's topic while access control is on. The catalog holds messages for
+ * all topics, so a grant on its own topic would bypass their ACLs.
+ */
 export function readDenial({ metadata, settings }: BrokerContext, topicName: string): Failure | undefined {
   if (topicName !== catalogTopicName || settings["access.control"] === "off") return undefined;
   if (!isInternal(metadata.image, topicName)) return undefined;
   return { code: "TOPIC_AUTHORIZATION_FAILED", message: `no client may read ${topicName} while access.control is on` };
 }
 
-/** @throws {ClusterError} INVALID_TOPIC_EXCEPTION */
+/**
+ * Rejects a client's change to an internal topic.
+ * @throws {ClusterError} INVALID_TOPIC_EXCEPTION
+ */
 export function rejectInternal(image: MetadataImage, topicName: string): void {
   if (isInternal(image, topicName))
     throw new ClusterError("INVALID_TOPIC_EXCEPTION", internalTopicFailure(topicName).message);
 }
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Rejects a change to the `cleanup.policy` of an internal topic.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function checkInternalConfig(image: MetadataImage, { topicName, set, unset }: ConfigChange): void {
   if (!internalTopicNames.includes(topicName)) return;
   const policy = unset.includes("cleanup.policy") ? "delete" : set.get("cleanup.policy");

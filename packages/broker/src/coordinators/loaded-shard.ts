@@ -6,7 +6,10 @@ import type { HostedShard, ShardHost } from "./shard-host.ts";
 const loadWaitMsMax = 2_000;
 const loadPollMs = 20;
 
-/** @throws as `ShardHost.shard`; the signal's reason. */
+/**
+ * Returns a coordinator's shard, after a short wait if it is loading.
+ * @throws as `ShardHost.shard`; the signal's reason.
+ */
 export async function loadedShard<Shard extends HostedShard>(
   clock: Clock,
   host: ShardHost<Shard>,

@@ -29,16 +29,16 @@ import { createStateTopic, missingReplicas, type StateTopic } from "./state-topi
 export interface HostedShard {
   /** Aborts when the shard closes, for whatever reason. The host then loads it again. */
   readonly signal: AbortSignal;
-  /** Called after the load, and when a topic or partition was created or deleted. */
+  /** Called after the shard has loaded, and when a topic or partition was created or deleted. */
   topicsChanged?(): void;
-  /** Called after the load, and when a broker registered, changed its state or was removed. */
+  /** Called after the shard has loaded, and when a broker registered, changed its state or was removed. */
   brokersChanged?(): void;
   close(reason: string): void;
 }
 
 export interface ShardSource<Shard> {
   readonly topic: StateTopic;
-  /** What a shard holds, for log lines: "groups". */
+  /** The plural noun by which log lines name a shard's contents, such as "groups". */
   readonly entries: string;
   count(shard: Shard): number;
   /** The approximate size of a shard's state. If given, a log that is mostly garbage is compacted early. */
@@ -59,10 +59,10 @@ export class ShardHost<Shard extends HostedShard> {
   readonly #logger: Logger;
   readonly #source: ShardSource<Shard>;
   readonly #lifetime = new AbortController();
-  /** One for each hosted shard. */
+  /** One abort controller for each hosted shard, which unloads that shard. */
   readonly #unloads = new Set<AbortController>();
   readonly #slots = new Map<Partition, Slot<Shard>>();
-  /** The latest failed load of each leadership. Unlike a slot, it outlasts the start of a retry. */
+  /** The error of the latest failed shard load, by leadership. It is kept while a retry is loading. */
   readonly #failures = new WeakMap<Leadership, Failure>();
   #creation: Promise<TopicImage> | undefined;
   #isReassigning = false;
@@ -74,18 +74,21 @@ export class ShardHost<Shard extends HostedShard> {
     this.#source = source;
   }
 
-  /** Undefined until it is created. */
+  /** The metadata of the coordinator's internal topic, or undefined until that topic is created. */
   get topic(): TopicImage | undefined {
     return stateTopicOf(this.#context.metadata.image, this.#source.topic.name);
   }
 
-  /** Follows the metadata until `close`. */
+  /** Starts loading and unloading shards as this broker gains and loses their leaderships, until `close`. */
   start(metadata: AppliedMetadata): void {
     this.#context.health.add(() => this.#findings());
     this.#follow(metadata).catch(failureOf);
   }
 
-  /** Creates the topic if it is missing. @throws {ClusterError} */
+  /**
+   * Returns the coordinator's internal topic, and creates it if it is missing.
+   * @throws {ClusterError}
+   */
   ensureTopic(): TopicImage | Promise<TopicImage> {
     const topic = this.topic;
     if (topic !== undefined) return topic;
@@ -95,7 +98,10 @@ export class ShardHost<Shard extends HostedShard> {
     return this.#creation;
   }
 
-  /** The broker that coordinates `id`. Creates the topic if it is missing. @throws {ClusterError} */
+  /**
+   * Finds the broker that coordinates `id`. Creates the internal topic if it is missing.
+   * @throws {ClusterError}
+   */
   async find(id: string, listener: ListenerId): Promise<CoordinatorAddress> {
     const { name, partitions } = await this.ensureTopic();
     const partition = partitionForId(id, partitions.size);
@@ -106,7 +112,10 @@ export class ShardHost<Shard extends HostedShard> {
     throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${name}-${partition} has no leader on this listener`);
   }
 
-  /** @throws {ClusterError} NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE */
+  /**
+   * Returns the loaded shard for a partition of the internal topic.
+   * @throws {ClusterError} NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE
+   */
   shard(partition: number): Shard {
     const slot = this.#ensureSlot(partition);
     if (slot?.kind === "loaded") return slot.shard;
@@ -122,7 +131,7 @@ export class ShardHost<Shard extends HostedShard> {
     throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${name} cannot be loaded: ${reason}`);
   }
 
-  /** As `shard`, but undefined instead of an error. */
+  /** Returns the loaded shard for a partition of the internal topic, or undefined where `shard` would throw. */
   loadedShard(partition: number): Shard | undefined {
     const slot = this.#ensureSlot(partition);
     return slot?.kind === "loaded" ? slot.shard : undefined;
@@ -173,7 +182,7 @@ export class ShardHost<Shard extends HostedShard> {
     });
   }
 
-  /** Watches a limit in each shard, which is the place unless `use` names another. */
+  /** Reports each loaded shard's use of a limit to metrics and health, under the name of the shard's partition. */
   watchLimit(limit: StateLimitName, use: (shard: Shard) => Omit<LimitUse, "place">): void {
     this.#context.limits.watch(limit, () =>
       this.loaded().map(([partition, shard]) => ({ place: `${this.#source.topic.name}-${partition}`, ...use(shard) })),
@@ -199,14 +208,20 @@ export class ShardHost<Shard extends HostedShard> {
     }
   }
 
-  /** Not part of `#follow`, whose suspended frame would keep the last shard in memory after it is unloaded. */
+  /**
+   * Tells the loaded shards that brokers or topics have changed. This is not part of `#follow`, whose suspended
+   * frame would keep the last shard in memory after it is unloaded.
+   */
   #notifyShards(before: MetadataImage, { brokers, topicIds, partitionCount }: MetadataImage): void {
     if (brokers !== before.brokers) for (const shard of this.shards()) shard.brokersChanged?.();
     if (topicIds === before.topicIds && partitionCount === before.partitionCount) return;
     for (const shard of this.shards()) shard.topicsChanged?.();
   }
 
-  /** Starts what the metadata calls for. Timeouts and expiry must run even if no request arrives. */
+  /**
+   * Brings the hosted shards in line with the metadata. A shard loads without waiting for a request, since its
+   * timeouts and expiry must run anyway.
+   */
   #reconcile(): void {
     const { metadata, nodeId, link } = this.#context;
     for (const [partition, { leader }] of this.topic?.partitions ?? []) {
@@ -232,7 +247,10 @@ export class ShardHost<Shard extends HostedShard> {
     });
   }
 
-  /** Starts a load if needed. @returns undefined if this broker does not lead the partition. */
+  /**
+   * Returns the state of a partition's shard, and starts loading it if needed. Undefined if this broker does not
+   * lead the partition.
+   */
   #ensureSlot(partition: number): Slot<Shard> | undefined {
     const { partitions } = this.#context;
     const topic = this.topic;

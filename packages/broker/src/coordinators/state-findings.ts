@@ -3,7 +3,10 @@
 import { catalogTopicName, commandAdvice, type Failure, internalTopicContents } from "@varve/model";
 import type { LocalFinding } from "../health-sources.ts";
 
-/** @param feature what needs the topic, as a plural. */
+/**
+ * The health finding for a partition of an internal topic that cannot be loaded.
+ * @param feature what needs the topic, as a plural such as "transactions".
+ */
 export function unloadableFinding(name: string, feature: string, partition: number, failure: Failure): LocalFinding {
   const lost = name === catalogTopicName ? "schedules, schemas, gateway state and tiered topics" : feature;
   return {
@@ -18,7 +21,7 @@ export function unloadableFinding(name: string, feature: string, partition: numb
   };
 }
 
-/** The last resort for an internal topic, whose records can be neither skipped nor deleted. */
+/** The advice of last resort for a corrupt internal topic, whose records can be neither skipped nor deleted. */
 export function stateLossAdvice(name: string): string {
   const remove = commandAdvice("topic rm", name, "--yes");
   return `follow "Groups, queues or transactions fail" in docs/runbooks.md: ${remove} loses ${internalTopicContents.get(name)}`;

@@ -8,17 +8,20 @@ import type { BrokerContext } from "../context.ts";
 export interface StateTopicOptions {
   readonly partitionCount: number;
   readonly segmentBytes: number;
-  /** Capped by the number of nodes with a registered broker. */
+  /** The internal topic's replication factor, which is capped by the number of nodes with a registered broker. */
   readonly replicationFactor: number;
 }
 
 export interface StateTopic extends StateTopicOptions {
   readonly name: string;
-  /** What needs the topic, as a plural: "transactions". */
+  /** The plural noun by which errors name what needs the topic, such as "transactions". */
   readonly feature: string;
 }
 
-/** @throws {ClusterError} COORDINATOR_NOT_AVAILABLE if a retry can help, else the cause. */
+/**
+ * Creates the internal topic in which a coordinator stores its state.
+ * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE if a retry can help, else the cause.
+ */
 export async function createStateTopic(
   { link, metadata, logs }: BrokerContext,
   options: StateTopic,
@@ -52,8 +55,9 @@ export async function createStateTopic(
 }
 
 /**
- * The first request can arrive before all brokers have registered. This adds the missing replicas to
- * the partitions that `leader` leads, except on nodes that an operator has moved them off.
+ * Returns the reassignments that bring the internal topic's partitions led by `leader` up to their replication
+ * factor. The topic may have been created before all brokers had registered. Nodes that an operator has moved a
+ * partition off are not used.
  */
 export function missingReplicas(
   image: MetadataImage,
@@ -67,7 +71,7 @@ export function missingReplicas(
   );
 }
 
-/** As `missingReplicas`, for all partitions of any topic. */
+/** Returns the reassignments that bring all partitions of a topic up to `replicationFactor`. See `missingReplicas`. */
 export function addedReplicas(image: MetadataImage, topic: TopicImage, replicationFactor: number): Reassignment[] {
   return [...topic.partitions].flatMap(([partition, state]) => {
     if (state.replicas.length >= replicationFactor || state.targetReplicas.length > 0) return [];

@@ -7,7 +7,7 @@ import type { Clock } from "@varve/runtime";
 import { attempt } from "../calls/attempt.ts";
 
 const leaderTimeoutMs = 2_000;
-/** Long enough to bridge a leader election. */
+/** How long a partition's cached start and end offsets are used. This bridges a leader election. */
 const boundsAgeMsMax = 30_000;
 
 export interface BoundsCacheOptions {
@@ -15,7 +15,7 @@ export interface BoundsCacheOptions {
   readonly clock: Clock;
   readonly connect: ConnectPeer | undefined;
   readonly image: () => MetadataImage;
-  /** `NodeApi.logBounds` of this broker. */
+  /** Returns where the logs that this broker leads start and end. */
   readonly localBounds: (ids: readonly PartitionId[]) => readonly LogBounds[];
 }
 
@@ -27,12 +27,15 @@ export class BoundsCache {
     this.#options = options;
   }
 
-  /** Undefined when no leader has reported the partition recently. */
+  /** Returns where a partition's log starts and ends, or undefined if no leader has reported that recently. */
   get(id: PartitionId): LogBounds | undefined {
     return this.#entries.get(partitionKey(id))?.bounds;
   }
 
-  /** Polls all leaders in parallel and drops other partitions. @param wanted by `partitionKey`. */
+  /**
+   * Asks all leaders in parallel for the bounds of the wanted partitions, and forgets other partitions.
+   * @param wanted the partitions, by `partitionKey`.
+   */
   async refresh(wanted: ReadonlyMap<string, PartitionId>, signal: AbortSignal): Promise<void> {
     const { clock, image } = this.#options;
     const byLeader = Map.groupBy(

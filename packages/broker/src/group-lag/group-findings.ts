@@ -8,23 +8,26 @@ import type { Clock } from "@varve/runtime";
 import { findingsPerSourceMax, type LocalFinding } from "../health-sources.ts";
 import { type StallTracker, stallMs } from "./stall-tracker.ts";
 
-/** A stall continues through this long without members, so that it covers a process that keeps crashing. */
+/**
+ * A group still counts as stalled after this long without members, so that a consumer which keeps crashing is
+ * reported.
+ */
 const restartMsMax = 30_000;
-/** Most urgent first. */
+/** The kinds of health finding about consumer groups, most urgent first. */
 const kinds = ["group-stalled", "group-offsets-expiring", "group-records-deleted"] as const;
 
 type Kind = (typeof kinds)[number];
-/** By partition number. */
+/** The start and end offsets of a topic's logs, by partition number. Null stands for unknown ones. */
 type TopicBounds = readonly (LogBounds | null)[];
-/** Runs when health is requested, so that a countdown is current. */
+/** Builds a finding's text. It runs when health is requested, so that a countdown in the text is current. */
 type Describe = () => Pick<LocalFinding, "what" | "next">;
 
 export class GroupFindings {
   readonly #clock: Clock;
   readonly #stalls: StallTracker;
-  /** At most one finding per kind, group and topic. */
+  /** The findings of this pass by kind, with at most one per group and topic. */
   readonly #found = new Map(kinds.map((kind) => [kind, new Map<TopicPositions, Describe>()]));
-  /** Between these wall times, the same offsets and bounds give the same findings. */
+  /** The wall time of this pass. From then until `#dueMs`, the same offsets and bounds give the same findings. */
   readonly #startMs: number;
   #dueMs = Number.POSITIVE_INFINITY;
 

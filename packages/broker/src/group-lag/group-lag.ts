@@ -17,7 +17,7 @@ export interface GroupLagOptions extends BoundsCacheOptions {
   readonly shards: () => readonly GroupPositions[];
 }
 
-/** Registers the gauge and the health source, and keeps them current. Resolves when `signal` aborts. */
+/** Registers the consumer lag gauge and its health source, and keeps them current. Resolves when `signal` aborts. */
 export async function exportGroupLag(options: GroupLagOptions, signal: AbortSignal): Promise<void> {
   const cache = new BoundsCache(options);
   const stalls = new StallTracker(options.clock);

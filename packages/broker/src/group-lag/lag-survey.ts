@@ -18,7 +18,10 @@ export function largestFirst(one: LagSeries, other: LagSeries): number {
 export class LagSurvey {
   /** By `partitionKey`, the partitions in which the groups have offsets. */
   readonly partitions: Map<string, PartitionId> = new Map();
-  /** Largest first. A series with a partition of unknown bounds is omitted: a partial sum would hide lag. */
+  /**
+   * The lag of each group in each topic, largest first. A topic with a partition of unknown bounds is omitted,
+   * since a partial sum would hide lag.
+   */
   series: readonly LagSeries[] = [];
   findings: GroupFindings;
   readonly #options: Pick<BoundsCacheOptions, "clock" | "image">;
@@ -37,7 +40,10 @@ export class LagSurvey {
     this.findings = new GroupFindings(options.clock, stalls);
   }
 
-  /** Sets the groups, and updates `partitions`. A list that has kept its identity counts as unchanged. */
+  /**
+   * Sets the groups whose lag is measured, and updates `partitions`. A list that is the same object as before
+   * counts as unchanged.
+   */
   async select(lists: readonly GroupList[]): Promise<void> {
     const { topics } = this.#options.image();
     const hasSameGroups = lists.length === this.#lists.length && lists.every((list, at) => list === this.#lists[at]);
@@ -60,7 +66,7 @@ export class LagSurvey {
     });
   }
 
-  /** Updates `series` and `findings`, once the cache has polled `partitions`. */
+  /** Computes the groups' lag (`series`) and health `findings`. Call once the cache has polled `partitions`. */
   async measure(): Promise<void> {
     const { clock } = this.#options;
     await forEachInSlices(clock, this.partitions.values(), (id) => {
@@ -94,7 +100,10 @@ export class LagSurvey {
   }
 }
 
-/** NaN if the group has no offset in the topic, or if the bounds of one are unknown. */
+/**
+ * A group's total lag in one topic. NaN if the group has no offset in the topic, or if a partition's bounds are
+ * unknown.
+ */
 function lagOf(positions: TopicPositions, byPartition: readonly (LogBounds | null)[]): number {
   const sum = { offsets: 0, lag: 0 };
   positions.forEach((partition, offset) => {

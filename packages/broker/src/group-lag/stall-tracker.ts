@@ -4,10 +4,13 @@
 import type { TopicPositions } from "@varve/coordinators";
 import type { Clock } from "@varve/runtime";
 
-/** Members that leave a waiting record uncommitted for this long have stalled. */
+/** A consumer group has stalled if its members leave a waiting record uncommitted for this long. */
 export const stallMs = 60_000;
 
-/** For one group and topic: the partition, the offset and since when it waits (monotonic), for each partition in order. */
+/**
+ * The partitions of one topic in which records wait for one group, in order, as a flat list of triples: the
+ * partition, the committed offset, and the monotonic time since which the offset has not moved.
+ */
 type Waiting = number[];
 
 export class StallTracker {
@@ -22,8 +25,8 @@ export class StallTracker {
   }
 
   /**
-   * Call the result for each partition in which records wait, in ascending order. It returns how long
-   * the offset has stayed the same, in milliseconds.
+   * Starts tracking one group's offsets in one topic. Call the returned function for each partition in which
+   * records wait, in ascending order. It returns how long the offset has stayed the same, in milliseconds.
    */
   track({ groupId, topicId }: TopicPositions): (partition: number, offset: number) => number {
     const key = `${topicId} ${groupId}`;

@@ -10,7 +10,10 @@ import { loadedShard } from "../coordinators/loaded-shard.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import type { GroupCoordinator } from "./group-coordinator.ts";
 
-/** @param listener selects which of a broker's addresses these clients can reach. */
+/**
+ * Creates the handlers of consumer group requests for one client listener.
+ * @param listener selects which of a broker's addresses these clients can reach.
+ */
 export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, listener: ListenerId): CoordinatorApi {
   const { metadata } = context;
 
@@ -27,8 +30,9 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
   }
 
   /**
-   * For requests that may respond without writing. A deposed coordinator cannot commit a write, but
-   * would serve stale offsets until it learns of its successor.
+   * Runs a group request once this broker's metadata is current. Requests that may respond without writing need
+   * this: a deposed coordinator cannot commit a write, but would serve stale offsets until it learns of its
+   * successor.
    */
   async function confirmed<T>(
     partition: number,

@@ -12,7 +12,7 @@ import type { GroupCoordinator } from "./group-coordinator.ts";
 const refreshIntervalMs = 5_000;
 
 interface PipelineGauge extends GaugeOptions<"group"> {
-  /** The pipeline's value, or undefined for no series. */
+  /** Returns the gauge's value for a stream pipeline, or undefined to omit the series. */
   read(status: PipelineStatus): number | undefined;
 }
 
@@ -53,9 +53,9 @@ export class PipelineMonitor {
   readonly #context: BrokerContext;
   readonly #groups: GroupCoordinator;
   readonly #logger: Logger;
-  /** The pipelines of the last pass, by group id. */
+  /** The status of each stream pipeline at the last refresh, by group id. */
   #pipelines = new Map<string, PipelineStatus>();
-  /** The metadata at the last pass. */
+  /** The metadata image at the last refresh of the pipelines. */
   #image: MetadataImage;
 
   constructor(context: BrokerContext, groups: GroupCoordinator, logger: Logger) {
@@ -65,7 +65,10 @@ export class PipelineMonitor {
     this.#image = context.metadata.image;
   }
 
-  /** Registers the gauges and the health source, and keeps them current. Resolves when `signal` aborts. */
+  /**
+   * Registers the stream pipelines' gauges and health source, and keeps them current. Resolves when `signal`
+   * aborts.
+   */
   async run(metrics: Metrics, signal: AbortSignal): Promise<void> {
     for (const { read, ...gauge } of gauges)
       metrics.gauge({ ...gauge, labels: ["group"] }, () =>

@@ -16,12 +16,18 @@ import { runInSteps, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { unreadable } from "../local-logs/unreadable.ts";
 
-/** Bytes covered per response. The boundary depends only on the batches, so all replicas agree. */
+/**
+ * The most log bytes that one checksum response covers. The boundary depends only on the batches, so all replicas
+ * agree.
+ */
 export const checksumBytesMax = 16_777_216;
-/** Bytes per read; other requests run between reads. */
+/** The size of each log read for a checksum. Other requests run between reads. */
 const readBytes = 1_048_576;
 
-/** See `ClusterApi.checksumRecords`. */
+/**
+ * Computes a checksum over a range of a local replica, so that replicas can be compared. Implements
+ * `ClusterApi.checksumRecords`.
+ */
 export async function checksumRecords(
   { nodeId, partitions, compression, clock }: BrokerContext,
   brokerId: NodeId,
@@ -94,7 +100,10 @@ class ChecksumChain {
     return { checksum: this.#compression.crc32c(this.#link), byteLength: byteLength + batch.length };
   }
 
-  /** For compacted batches: replicas differ in their empty batches and in when tombstones expire. */
+  /**
+   * Adds a batch's records to the checksum one by one, without tombstones. Compacted batches need this, since
+   * replicas differ in their empty batches and in when tombstones expire.
+   */
   *addRecords(sum: Sum, batch: Uint8Array, from: Offset): Steps<Sum> {
     const reader = this.#reader;
     if (isControl(attributesOf(batch, 0))) return sum;

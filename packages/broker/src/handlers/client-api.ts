@@ -32,7 +32,10 @@ import { logDeletions, logGrowth } from "./topic-warnings.ts";
 import { describeCluster, describeConfigs, describeTopics, findTopic, listTopics, withVersion } from "./topics.ts";
 import { describeTraffic } from "./traffic.ts";
 
-/** @param listener selects the broker addresses to advertise to these clients. */
+/**
+ * Creates the handlers of produce, fetch and admin requests for one client listener.
+ * @param listener selects the broker addresses to advertise to these clients.
+ */
 export function clientApi(context: BrokerContext, gate: WriteGate, listener: ListenerId, logger: Logger): BrokerApi {
   const { link, metadata, producerIds } = context;
   return {

@@ -8,7 +8,7 @@ import type { BrokerContext } from "../context.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
 import { readOnlyFailure } from "../local-logs/read-only.ts";
 
-/** How long to wait for followers. A slower one leaves the ISR or applies the deletion later. */
+/** How long DeleteRecords waits for followers. A slower one leaves the ISR or applies the deletion later. */
 export const deletionMsMax = 30_000;
 
 export function deleteRecords(

@@ -5,9 +5,8 @@ import { ClusterError, type ListenerId, type NodeId } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 
 /**
- * Resolves once the controller acknowledges.
- * @throws {ClusterError} INVALID_REQUEST for another broker's id; NOT_CONTROLLER if no controller
- * responds.
+ * Starts or stops moving leaderships off this broker, and resolves once the controller acknowledges.
+ * @throws {ClusterError} INVALID_REQUEST for another broker's id; NOT_CONTROLLER if no controller responds.
  */
 export async function setDraining(
   { membership, metadata, nodeId }: BrokerContext,

@@ -31,10 +31,13 @@ export class FetchAttempt {
   readonly #client: ClientLocation;
   readonly #waitLimit: WaitLimit;
   #bytesMax: number;
-  /** Reserved once from the turn budget, and once from the disk budget if needed. */
+  /**
+   * The bytes that this fetch reserves: once from the budget of the event loop turn, and once from the disk budget
+   * if needed.
+   */
   #reservedBytes = 0;
   #hasDisk = false;
-  /** Bytes charged to the budget. An oversized first batch takes this above the reservation. */
+  /** The bytes charged to the fetch budget. An oversized first batch takes this above the reservation. */
   #countedBytes = 0;
   #bytes = 0;
   #hasFailure = false;
@@ -55,28 +58,28 @@ export class FetchAttempt {
     return this.#bytes;
   }
 
-  /** The part of `bytes` that was read from followed partitions. */
+  /** How many of the fetched bytes were read from partitions that this broker follows. */
   get followerBytes(): number {
     return this.#followerBytes;
   }
 
-  /** Resolves when a remote read that this attempt could not wait for is worth another attempt. */
+  /** Resolves when a read from the object store, which this attempt could not wait for, is worth another attempt. */
   get remoteReady(): Promise<void> | undefined {
     return this.#remoteReads && Promise.race(this.#remoteReads);
   }
 
-  /** Whether the response would be empty only because remote reads are still running. */
+  /** Whether the fetch response would be empty only because reads from the object store are still running. */
   get awaitsRemote(): boolean {
     return this.#remoteReads !== undefined && this.#bytes === 0 && !this.#hasFailure && !this.#hasRedirect;
   }
 
-  /** Whether to respond without waiting for more. */
+  /** Whether the fetch should respond now, without waiting for more records. */
   get isEnough(): boolean {
     if (this.#isFull || this.#hasFailure || this.#hasRedirect) return true;
     return this.#bytes >= Math.min(this.#request.minBytes, this.#bytesMax);
   }
 
-  /** Call only once. */
+  /** Reads the fetch's partitions, and returns a result for each. Call only once. */
   async run(): Promise<readonly FetchResult[]> {
     const { fetchBudget } = this.#context;
     const { entries } = this.#request;
@@ -250,7 +253,10 @@ export class FetchAttempt {
   }
 }
 
-/** Never true on a follower, which sends such readers back to the leader. */
+/**
+ * Whether the requested offset is only in the object store. Never true on a follower, which sends such readers
+ * back to the leader.
+ */
 function isRemote({ partition: { log, history }, leadership }: ReadSource, { from }: FetchEntry): boolean {
   return leadership !== undefined && from < log.logStart && from >= history.logStart;
 }
@@ -288,7 +294,10 @@ function corrupt(
   return { kind: "failed", highWatermark, logStart: partition.history.logStart, failure, resumeAt: read.resumeAt };
 }
 
-/** A client resets its offset on OFFSET_OUT_OF_RANGE, so only the leader may return that. */
+/**
+ * The result for a fetch outside the log. A client resets its offset on OFFSET_OUT_OF_RANGE, so only the leader
+ * returns that, and a follower returns OFFSET_NOT_AVAILABLE.
+ */
 function outOfRange({ partition, leadership, highWatermark }: ReadSource, entry: FetchEntry): FetchResult {
   const { logStart } = partition.history;
   const message = `${partition.topicName}-${entry.id.partition}: asked ${entry.from}, committed records are [${logStart}, ${highWatermark})`;

@@ -10,7 +10,10 @@ import { FetchAttempt } from "./fetch-attempt.ts";
 import { withLeader } from "./read-replica.ts";
 import { readableEnd } from "./readable-end.ts";
 
-/** No event wakes a waiting fetch when its follower leaves the ISR, drains or loses the controller. */
+/**
+ * How often a fetch that waits on a follower checks whether the follower may still serve it. No event wakes the
+ * fetch when the follower leaves the ISR, drains or loses the controller.
+ */
 const replicaCheckMs = 1_000;
 /** A fetch that has nothing else to return waits this long for remote reads, even beyond `maxWaitMs`. */
 const remoteWaitMsMin = 1_000;
@@ -43,7 +46,10 @@ export async function fetch(
   }
 }
 
-/** A broker with a stale view must not report that there is nothing new, where another replica may lead by now. */
+/**
+ * Replaces the empty fetch results of replicated partitions with errors while this broker's metadata is stale.
+ * Another replica may lead by now, so this broker must not report that there is nothing new.
+ */
 function redirected(
   { metadata, redirects }: BrokerContext,
   { entries }: FetchRequest,

@@ -20,7 +20,7 @@ import { corruptionFailure, unreadable } from "../local-logs/unreadable.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import { readableEnd } from "./readable-end.ts";
 
-/** A led partition, and its end as of the start of a lookup. */
+/** A partition that this broker leads, and its end offset when an offset lookup began. */
 interface SearchScope {
   readonly leadership: Leadership;
   readonly partition: Partition;
@@ -47,7 +47,7 @@ export async function listOffsets(
   return outcomes;
 }
 
-/** Includes timestamp lookups, since finding no match also depends on the end offset. */
+/** Whether an offset lookup depends on the end of the log. Timestamp lookups do, since they can find no match. */
 function dependsOnEnd({ position }: OffsetLookup): boolean {
   return position.kind !== "earliest" && position.kind !== "earliest-local";
 }
@@ -152,9 +152,10 @@ async function byTime(
 }
 
 /**
- * A marker has the time of its transaction's end, which can be far later than the records around it. A lookup that
- * stopped there, or at an aborted record, would lie before older records. The time index includes both, so one read
- * passes over all that follow closely.
+ * Moves a timestamp lookup past transaction markers and aborted records. A marker has the time of its
+ * transaction's end, which can be far later than the records around it. A lookup that stopped there, or at an
+ * aborted record, would lie before older records. The time index includes both, so one read passes over all that
+ * follow closely.
  * @returns the offset at which the search continues, or undefined if the consumer gets the records of `batch`.
  */
 async function skipHiddenBatches(

@@ -5,11 +5,17 @@ import type { LogStore, PartitionLog } from "@varve/log";
 import { ClusterError, offsetZero } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
-/** Half of the controller's timeout, so that a slow disk does not cost the whole response. */
+/**
+ * How long a request for log positions waits for fsyncs. It is half of the controller's timeout, so that a slow
+ * disk does not cost the whole response.
+ */
 export const syncWaitMsMax = 400;
 export const concurrentSyncsMax = 16;
 
-/** Fsyncs first: a log cannot win while it holds only in memory what its rival has on disk. */
+/**
+ * Tells the controller how far local logs reach, for an election. Fsyncs them first, since a log cannot win while
+ * it holds only in memory what its rival has on disk.
+ */
 export async function logPositions(
   logs: Pick<LogStore, "get" | "isCorrupt">,
   clock: Clock,
@@ -36,7 +42,10 @@ export async function logPositions(
   });
 }
 
-/** After the timeout no further fsync starts, and the running ones finish in the background. */
+/**
+ * Fsyncs the logs, waiting at most `syncWaitMsMax`. After that no further fsync starts, and the running ones
+ * finish in the background.
+ */
 async function syncWithinTimeout(clock: Clock, queue: PartitionLog[]): Promise<void> {
   if (queue.length === 0) return;
   const syncQueued = async () => {

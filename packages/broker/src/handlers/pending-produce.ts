@@ -40,7 +40,7 @@ export class PendingProduce implements PendingRequest {
   readonly #context: BrokerContext;
   readonly #results: Array<ProduceResult | undefined>;
   readonly #resolve: (results: readonly ProduceResult[]) => void;
-  /** Pending waits for log capacity. */
+  /** The request's pending waits for log capacity, which are cancelled on timeout. */
   #waits: { cancel(): void }[] = [];
   #commits: PendingCommit[] = [];
   #remaining: number;
@@ -86,7 +86,10 @@ export class PendingProduce implements PendingRequest {
     this.#waits = appended(this.#waits, wait);
   }
 
-  /** As `waitsFor`, but `onLate` may end the wait. */
+  /**
+   * Registers a wait for a batch's commit. It is cancelled on timeout as in `waitsFor`, and `onLate` may end it
+   * sooner.
+   */
   waitsForCommit(commit: PendingCommit): void {
     this.#commits = appended(this.#commits, commit);
   }

@@ -2,17 +2,17 @@
 
 import type { Partition } from "@varve/partition";
 
-/** The last delayed request of each partition. */
+/** For each partition, the last produce request that was delayed, as by the decompression of its batches. */
 const lastDelayed = new WeakMap<Partition, Promise<void>>();
 
-/** Whether a delayed request has yet to write to the partition. */
+/** Whether a delayed produce request has yet to write to the partition. */
 export function hasDelayedWrite(partition: Partition): boolean {
   return lastDelayed.has(partition);
 }
 
 /**
- * Runs `request` after the delayed requests that share a partition with it, however those end, and
- * settles as it does.
+ * Runs a produce request after the delayed requests that share a partition with it, whether those succeed or fail.
+ * Settles as `request` does.
  */
 export async function delayWrite(partitions: readonly Partition[], request: () => Promise<void>): Promise<void> {
   const earlier = partitions.map((partition) => lastDelayed.get(partition));

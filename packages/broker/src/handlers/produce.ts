@@ -26,7 +26,7 @@ import { delayWrite, hasDelayedWrite } from "./produce-order.ts";
 
 type Target = Pick<GatedBatch, "partition" | "leadership">;
 
-/** A last check, made with the leadership that is about to append. */
+/** Checks a partition just before a batch is appended, and returns the error if the append must not happen. */
 type AppendCheck = (partition: Partition, leadership: Leadership) => Failure | undefined;
 
 const outsideTransaction: Failure = {
@@ -43,8 +43,8 @@ const mixedProducers: Failure = {
 };
 
 /**
- * Borrows the request's batches until it returns, and retains those that must wait.
- * @param gate without it, transactional batches are rejected.
+ * Handles a produce request. Borrows the request's batches until it returns, and retains those that must wait.
+ * @param gate verifies transactional batches. Without it, they are rejected.
  */
 export function produce(
   context: BrokerContext,
@@ -251,7 +251,10 @@ function findTarget(context: BrokerContext, acks: Acks, entry: ProduceEntry): Fa
   return readOnlyFailure(context.metadata.image, led.partition) ?? context.link.orphaned ?? tooFew ?? led;
 }
 
-/** Opens the batch only while the disk is nearly full. */
+/**
+ * Classifies a batch, to decide whether it may use the disk's reserve. Decodes the batch only while the disk is
+ * nearly full.
+ */
 function writeClassOf({ logs, compression }: BrokerContext, { batch }: ProduceEntry): WriteClass {
   return logs.writeRejection === undefined ? "user" : classOfBatch(batch, compression);
 }

@@ -4,7 +4,10 @@ import type { ProducerStateQuery, ReplicaStart } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 
-/** @throws {ClusterError} unless this broker leads the partition in that epoch. */
+/**
+ * Returns the producer state at an offset, for a follower that starts with an empty log.
+ * @throws {ClusterError} unless this broker leads the partition in that epoch.
+ */
 export async function producerState(
   { partitions }: BrokerContext,
   { id, leaderEpoch, offset }: ProducerStateQuery,

@@ -7,10 +7,13 @@ import { baseOffsetOf, batchSize } from "@varve/record";
 import { unreadable } from "../local-logs/unreadable.ts";
 
 const readBytes = 1_048_576;
-/** Keeps a response below the message limit, even if each copy starts with the largest batch. */
+/**
+ * The most bytes that one response reads from quarantined copies of a log. This keeps it below the message limit,
+ * even if each copy starts with the largest batch.
+ */
 export const quarantinedBytesMax = 4_194_304;
 
-/** See `NodeApi.readIntactBatches`. */
+/** Reads intact batches, with which another replica repairs its log. Implements `NodeApi.readIntactBatches`. */
 export async function readIntactBatches(
   logs: Pick<LogStore, "get" | "readQuarantined">,
   { id, fromOffset: from, belowOffset: below, isQuarantined }: IntactBatchesQuery,

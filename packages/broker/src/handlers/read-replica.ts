@@ -18,9 +18,9 @@ import { readDenial } from "../coordinators/internal-topic.ts";
 import { closedFailure } from "../partitions.ts";
 
 export interface ClientLocation {
-  /** Undefined if the client reads only from leaders. */
+  /** The client's rack. Undefined if the client reads only from leaders. */
   readonly rack: string | undefined;
-  /** See `FetchRequest.isOldClient`. */
+  /** Whether the client may keep using a preferred replica that has failed. See `FetchRequest.isOldClient`. */
   readonly isOldClient: boolean;
   readonly listener: ListenerId;
 }
@@ -29,7 +29,7 @@ export interface ClientLocation {
 export interface ReadSource {
   readonly kind: "readable";
   readonly partition: Partition;
-  /** Undefined on a follower. */
+  /** The partition's leader state if this broker leads it, and undefined on a follower. */
   readonly leadership: Leadership | undefined;
   readonly leaderEpoch: number;
   readonly highWatermark: Offset;
@@ -77,7 +77,7 @@ export function endOf({ partition, highWatermark }: ReadSource, isolation: Isola
   return isolation === "read-committed" ? partition.log.lastStableOffset(highWatermark) : highWatermark;
 }
 
-/** @returns the follower to which the leader redirects the client, if any. */
+/** The follower to which the leader redirects a client's fetches, if any. */
 export function preferredReplica(
   context: BrokerContext,
   client: ClientLocation,

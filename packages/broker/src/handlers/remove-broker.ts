@@ -4,8 +4,8 @@ import type { NodeId } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 
 /**
- * Removes the broker first, since that fails if it has replicas. A retry finishes a partial
- * removal.
+ * Removes a node from the cluster. Its broker goes first, since that step fails if it has replicas. A retry
+ * finishes a partial removal.
  * @throws {ClusterError} as `ClusterApi.removeBroker`.
  */
 export async function removeBroker(

@@ -4,7 +4,10 @@ import type { Outcome, ReplicaSize } from "@varve/api";
 import { ClusterError, type NodeId, type PartitionId } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 
-/** @throws {ClusterError} INVALID_REQUEST for another broker's id. */
+/**
+ * Reports the sizes of this broker's logs.
+ * @throws {ClusterError} INVALID_REQUEST for another broker's id.
+ */
 export function describeReplicas(
   { nodeId, partitions, tiering }: BrokerContext,
   brokerId: NodeId,

@@ -5,7 +5,10 @@ import { type MetadataImage, pipelineTopicOf, topicByName } from "@varve/metadat
 import { pipelineDeletionWarning, topicGrowthWarning } from "@varve/model";
 import type { Logger } from "@varve/runtime";
 
-/** Only its coordinator knows a pipeline's inputs, so `PipelineMonitor` logs their growth. */
+/**
+ * Logs a warning if partitions were added to a compacted topic or a stream pipeline's own topic. `PipelineMonitor`
+ * logs the growth of a pipeline's inputs, since only its coordinator knows them.
+ */
 export function logGrowth(logger: Logger, image: MetadataImage, name: string): void {
   const topic = topicByName(image, name);
   const effect =
@@ -13,7 +16,10 @@ export function logGrowth(logger: Logger, image: MetadataImage, name: string): v
   if (effect !== undefined) logger.warn("partitions were added to a topic that holds state", { topic: name, effect });
 }
 
-/** @param before the metadata from before the deletion. */
+/**
+ * Logs a warning for each deleted topic that belonged to a stream pipeline.
+ * @param before the metadata from before the deletion.
+ */
 export function logDeletions(logger: Logger, before: MetadataImage, outcomes: readonly Outcome<DeletedTopic>[]): void {
   for (const outcome of outcomes) {
     const topic = outcome.kind === "ok" ? before.topics.get(outcome.value.topicId) : undefined;

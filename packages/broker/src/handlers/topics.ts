@@ -28,10 +28,13 @@ import { isInternal } from "../coordinators/internal-topic.ts";
 import { isHungAndDeposed } from "../membership/hung-brokers.ts";
 import { inheritedValues } from "../settings/describe-settings.ts";
 
-/** The default and maximum page size. */
+/** The default and maximum number of topics in one page of a listing. */
 export const topicsPerPageMax = 1000;
 
-/** As in Kafka, omits brokers that are fenced or lack this listener. A Kafka listener also omits hung ones. */
+/**
+ * Describes the cluster to a client. As in Kafka, omits brokers that are fenced or lack this listener. A Kafka
+ * listener also omits brokers that hang.
+ */
 export function describeCluster(
   { metadata, link, nodeId, view, silentBrokers }: BrokerContext,
   listener: ListenerId,
@@ -81,7 +84,7 @@ export function describeTopics(
   });
 }
 
-/** Adds this broker's current metadata version. After a change, the broker must have applied it. */
+/** Adds this broker's current metadata version to a response. After a change, the broker must have applied it first. */
 export function withVersion<T>(
   { metadata, nodeId }: BrokerContext,
   outcomes: readonly Outcome<T>[],
@@ -92,7 +95,7 @@ export function withVersion<T>(
   return outcomes.map((outcome) => ({ ...outcome, metadataVersion }));
 }
 
-/** Throttle lists and settings without effect are listed only if they are set. */
+/** Lists a topic's settings. Throttle lists and settings without effect are listed only if they are set. */
 export function describeConfigs({ metadata }: BrokerContext, topicName: string): readonly ConfigEntry[] {
   const topic = find(metadata.image, { name: topicName });
   if ("code" in topic) throw new ClusterError(topic.code, topic.message);

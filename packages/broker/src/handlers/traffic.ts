@@ -4,7 +4,10 @@ import type { BrokerTraffic } from "@varve/api";
 import { ClusterError, type NodeId } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 
-/** @throws {ClusterError} INVALID_REQUEST for another broker's id. */
+/**
+ * Reports this broker's produce and fetch counters.
+ * @throws {ClusterError} INVALID_REQUEST for another broker's id.
+ */
 export function describeTraffic({ nodeId, clock, metrics }: BrokerContext, brokerId: NodeId): BrokerTraffic {
   if (brokerId !== nodeId) throw new ClusterError("INVALID_REQUEST", `this is broker ${nodeId}, not ${brokerId}`);
   return {

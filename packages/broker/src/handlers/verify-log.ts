@@ -8,7 +8,7 @@ import { unreadable } from "../local-logs/unreadable.ts";
 const readBytes = 1_048_576;
 const readsPerCall = 8;
 
-/** See `NodeApi.verifyLog`. */
+/** Checks a range of a local log for corruption. Implements `NodeApi.verifyLog`. */
 export async function verifyLog(
   { partitions, repairs }: Pick<BrokerContext, "partitions" | "repairs">,
   { id, fromOffset }: VerifyLogQuery,

@@ -9,7 +9,10 @@ import { findingsPerSourceMax } from "../health-sources.ts";
 const key = "pulsar.topic.name";
 const namedPrincipalsMax = 5;
 
-/** Aliases concern the whole cluster, so only the broker that was asked reports them. */
+/**
+ * Reports topics whose Pulsar name (an alias) lets a user reach messages that its ACLs would deny. Aliases concern
+ * the whole cluster, so only the broker that was asked for health reports them.
+ */
 export async function aliasFindings(
   { clock, metadata, nodeId }: BrokerContext,
   signal: AbortSignal,

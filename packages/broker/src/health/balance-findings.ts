@@ -7,12 +7,15 @@ import { type Clock, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import type { LocalFinding } from "../health-sources.ts";
 
-/** A plan without progress for this long is a problem. */
+/** A balancing plan that makes no progress for this long is reported as a problem. */
 export const stalledMsMax = 60_000;
-/** Two brokers are uneven if their replica counts differ by more than both of these. */
+/** Two brokers are unevenly loaded if their replica counts differ by more than both this count and this fraction. */
 const [gapMax, gapShareMax] = [3, 0.25];
 
-/** These concern the whole cluster, so only the broker that was asked reports them. */
+/**
+ * Reports a balancing plan that is stalled or cannot start, or a cluster that needs balancing. These findings
+ * concern the whole cluster, so only the broker that was asked for health reports them.
+ */
 export async function balanceFindings(context: BrokerContext, signal: AbortSignal): Promise<readonly HealthFinding[]> {
   const { clock, link, metadata, nodeId, settings } = context;
   const { image } = metadata;
@@ -51,7 +54,10 @@ function stalled(status: BalanceStatus | undefined): LocalFinding | undefined {
   };
 }
 
-/** Looks for one replica that could move to a much emptier broker, since racks may rule that out. */
+/**
+ * Reports that the brokers are unevenly loaded. It does so only if some replica could move to a much emptier
+ * broker, since racks may rule that out.
+ */
 async function uneven({ brokers, topics }: MetadataImage, clock: Clock): Promise<LocalFinding | undefined> {
   const all = [...brokers.values()];
   if (all.length < 2 || all.some(({ isFenced, demotion }) => isFenced || demotion)) return undefined;

@@ -19,9 +19,12 @@ import { moveFindings } from "./move-findings.ts";
 import { nodeFindings } from "./node-findings.ts";
 import { placementFindings } from "./placement-findings.ts";
 
-/** Partitions listed per category; the rest are only counted. */
+/** The most partitions that the health report lists in each category. The rest are only counted. */
 export const namedPartitionsMax = 100;
-/** A broker that responds later is reported as unresponsive. */
+/**
+ * How long a health request waits for each broker's findings. A broker that takes longer is reported as
+ * unresponsive.
+ */
 export const findingsWaitMsMax = 1_000;
 
 export async function describeHealth(
@@ -120,8 +123,8 @@ async function clusterFindings(context: BrokerContext, signal: AbortSignal): Pro
 }
 
 /**
- * Each node finds the same shared names, cluster limits, waiting brokers and blocked controller. Both the
- * controller and a broker report its disk.
+ * The key by which duplicate health findings are merged. Each node finds the same shared names, cluster limits,
+ * waiting brokers and blocked controller. Both the controller and a broker report that broker's disk.
  */
 function subjectOf(finding: HealthFinding): unknown {
   if (["node-disk", "node-link", "broker-waiting", "memory-budget"].includes(finding.kind))
@@ -129,7 +132,10 @@ function subjectOf(finding: HealthFinding): unknown {
   return ["shared-name", "limit", "largest-holders"].includes(finding.kind) ? finding.what : finding;
 }
 
-/** Only a warning, since a busy broker can miss the deadline too. */
+/**
+ * Reports a broker that did not send its health findings in time. This is only a warning, since a busy broker can
+ * miss the deadline too.
+ */
 function unresponsiveFindings(
   { nodeId, view }: BrokerContext,
   brokerId: NodeId,

@@ -6,16 +6,19 @@ import { type MetadataChanges, MetadataMemory, type MetadataMemoryOptions } from
 import { gather, type LocalFinding, sourceMsMax } from "../health-sources.ts";
 import type { WaitingFindingsOptions } from "./waiting-findings.ts";
 
-/** One controller that is down must not cost the findings of the others. */
+/**
+ * How long a broker waits for each controller's health findings, so that one that is down does not cost the
+ * others' findings.
+ */
 const findingsWaitMsMax = 0.9 * sourceMsMax;
 
 export type ControllerBudgetOptions = Omit<MemoryMonitorOptions, "role" | "peers" | "controllerIds"> &
   Pick<MetadataMemoryOptions, "controller" | "settings">;
 
 export interface ControllerBudget extends Pick<NodeApi, "healthFindings"> {
-  /** The controller's calls, which now reject what the node has no memory for. */
+  /** The controller calls that enlarge the metadata, wrapped to reject what this node has no memory for. */
   readonly changes: MetadataChanges;
-  /** This node's response to `NodeApi.exchangeMemory`. */
+  /** Returns this node's memory report, as the response to `NodeApi.exchangeMemory`. */
   exchangeMemory(): MemoryReport;
 }
 
@@ -37,7 +40,10 @@ export function startControllerBudget(options: ControllerBudgetOptions): Control
   return { changes, healthFindings, exchangeMemory: () => monitor.budget.current.report };
 }
 
-/** A broker's source of health: the findings of the controllers that are not brokers, which report their own. */
+/**
+ * Collects the health findings of the nodes that are only controllers. A node that is also a broker reports its
+ * own.
+ */
 export function controllerBudgetFindings(
   {
     clock,

@@ -63,7 +63,7 @@ function adviceFor({ metadata, nodeId }: Context, { topic, partition, state, fai
   return `${retrying}. Broker ${down.join(" or ")} may have the only intact copy${effect}: start it. If it is gone for good, ${giveUp}`;
 }
 
-/** The steps that remove a corrupt range that ends at `below`, so that followers can copy the rest. */
+/** The advice for removing a corrupt range that ends at the offset `below`, so that followers can copy the rest. */
 function deletionAdvice({ name, config }: TopicImage, partition: number, state: PartitionImage, below: number): string {
   const save = "save the readable records with `varve consume --skip-damaged`";
   const body = JSON.stringify({ before: { offsets: [{ partition, offset: below }] } });

@@ -4,7 +4,7 @@ import { internalTopicNames } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 import type { LocalFinding } from "../health-sources.ts";
 
-/** How many partitions the advice names. */
+/** How many partitions the advice for a full disk names. */
 const namedLogsMax = 3;
 
 export function* diskFindings(context: Pick<BrokerContext, "logs" | "nodeId" | "partitions">): Iterable<LocalFinding> {
@@ -23,7 +23,10 @@ export function* diskFindings(context: Pick<BrokerContext, "logs" | "nodeId" | "
   };
 }
 
-/** Names the lowest offsets that free space, for the largest logs whose records can be deleted. */
+/**
+ * The advice for a full disk: the lowest offsets whose deletion frees space, for the largest logs whose records
+ * can be deleted.
+ */
 function segmentAdvice({ partitions }: Pick<BrokerContext, "partitions">): readonly string[] {
   const largest = [...partitions.all()]
     .filter(
@@ -41,7 +44,10 @@ function segmentAdvice({ partitions }: Pick<BrokerContext, "partitions">): reado
   ];
 }
 
-/** DeleteRecords and retention also delete a tiered partition's remote history, which uses no disk. */
+/**
+ * The advice for a full disk on a broker with tiered topics. DeleteRecords and retention would also delete their
+ * remote history, which uses no disk.
+ */
 function tieredAdvice({ partitions }: Pick<BrokerContext, "partitions">): readonly string[] {
   if (![...partitions.all()].some(({ config }) => config["remote.storage.enable"])) return [];
   return [

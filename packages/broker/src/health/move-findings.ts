@@ -16,7 +16,10 @@ interface Copy {
   readonly to: NodeId;
 }
 
-/** These concern the whole cluster, so only the broker that was asked reports them. */
+/**
+ * Reports reassignments that will fill a disk, or that wait for a replica's verification. These findings concern
+ * the whole cluster, so only the broker that was asked for health reports them.
+ */
 export async function moveFindings(context: BrokerContext, signal: AbortSignal): Promise<readonly HealthFinding[]> {
   const { clock, metadata, nodeId } = context;
   const { topics, featureLevel } = metadata.image;
@@ -49,7 +52,10 @@ export async function moveFindings(context: BrokerContext, signal: AbortSignal):
   return [...findings, verifying];
 }
 
-/** Applies the planner's limit to what broker `to` has yet to copy. */
+/**
+ * Warns if broker `to` has more bytes left to copy than its disk can spare, by the same limit as the balancer's
+ * planner.
+ */
 async function overfilled(
   context: BrokerContext,
   to: NodeId,

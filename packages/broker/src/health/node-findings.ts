@@ -56,14 +56,14 @@ export async function nodeFindings(
   });
 }
 
-/** The broker's own report of a stall, which needs no controller. A finding of `nodeFindings` replaces it. */
+/** Reports that this broker's disk is stalled, which needs no controller. A finding of `nodeFindings` replaces it. */
 export function stallFindings(nodeId: NodeId, stall: string | undefined): readonly LocalFinding[] {
   if (stall === undefined) return [];
   const { kind, state, advice } = texts.stall;
   return [{ kind, severity: "problem", what: `broker ${nodeId} ${state}: ${stall}`, next: advice, resources: [] }];
 }
 
-/** Tests an idle disk. If the write stays pending, it becomes a stall like any commit. */
+/** Tests an idle disk with a write, for health. If the write stays pending, it becomes a stall like any commit. */
 export async function idleDiskFindings(
   { nodeId, clock, logs }: Pick<BrokerContext, "nodeId" | "clock" | "logs">,
   signal: AbortSignal,
@@ -109,7 +109,11 @@ export function canDemote({ brokers, featureLevel }: MetadataImage, brokerId: No
   return featureLevel >= featureLevels.demotions && [...brokers.values()].some(canTakeOver);
 }
 
-/** @param remainingMs what is left of the quiet period, if the broker is healthy again. */
+/**
+ * The health finding for a demoted broker.
+ * @param remainingMs how much longer the broker must stay healthy before its demotion ends, if it is healthy
+ * again.
+ */
 function demotedFinding(
   image: MetadataImage,
   { id, isFenced, demotion }: BrokerImage,

@@ -8,7 +8,10 @@ import { PartitionList } from "./partition-list.ts";
 
 type Domain = "rack" | "host";
 
-/** These concern the whole cluster, so only the broker that was asked reports them. */
+/**
+ * Reports partitions whose replicas are placed so that they give less protection than expected. These findings
+ * concern the whole cluster, so only the broker that was asked for health reports them.
+ */
 export async function placementFindings({ clock, metadata, nodeId }: BrokerContext): Promise<readonly HealthFinding[]> {
   const { brokers, topics } = metadata.image;
   const all = [...brokers.values()];
@@ -52,7 +55,10 @@ export async function placementFindings({ clock, metadata, nodeId }: BrokerConte
   ];
 }
 
-/** An inherited value counts only as far as one of the topic's partitions meets it. */
+/**
+ * The `min.insync.replicas` that a topic is meant to have. A value inherited from the cluster counts only as far
+ * as one of the topic's partitions has the replicas for it.
+ */
 function intendedMinInSync({ config, configTexts, partitions }: TopicImage): number {
   const configured = config["min.insync.replicas"];
   if (configTexts.has("min.insync.replicas")) return configured;

@@ -9,11 +9,11 @@ import type { BrokerContext } from "../context.ts";
 import { gather, type LocalFinding } from "../health-sources.ts";
 import { canDemote } from "./node-findings.ts";
 
-/** Fenced brokers beyond these are not asked. */
+/** The most fenced brokers that one health check contacts. */
 const askedMax = 5;
-/** The three steps of the check together stay within `sourceMsMax`. */
+/** The timeouts of the three steps that check a fenced broker. Together they stay within `sourceMsMax`. */
 const [brokerDialMsMax, controllerDialMsMax, openCallMsMax] = [150, 270, 50];
-/** Parallel dials to the controller, so that a lost packet does not count against it. */
+/** How many connections to the controller are tried in parallel, so that one lost packet does not count against it. */
 const controllerDials = 3;
 
 export interface WaitingFindingsOptions extends Pick<BrokerContext, "nodeId" | "clock" | "link" | "metadata" | "view"> {
@@ -21,7 +21,10 @@ export interface WaitingFindingsOptions extends Pick<BrokerContext, "nodeId" | "
   readonly controllers: readonly ControllerEndpoint[];
 }
 
-/** Dials nothing unless a broker is fenced. */
+/**
+ * Reports fenced brokers whose processes are running, and a controller that keeps them out by accepting no
+ * connections. Opens no connection unless a broker is fenced.
+ */
 export async function waitingFindings(
   options: WaitingFindingsOptions,
   signal: AbortSignal,

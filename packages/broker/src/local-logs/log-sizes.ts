@@ -5,7 +5,10 @@ import type { PartitionId } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 import { diskSpace } from "./inspection.ts";
 
-/** @throws {ClusterError} KAFKA_STORAGE_ERROR */
+/**
+ * Returns the sizes of local logs, and how many more bytes the disk can take.
+ * @throws {ClusterError} KAFKA_STORAGE_ERROR
+ */
 export async function logSizes(context: BrokerContext, ids: readonly PartitionId[]): Promise<LogSizes> {
   const { partitions, settings } = context;
   const { freeBytes } = await diskSpace(context);

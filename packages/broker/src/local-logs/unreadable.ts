@@ -6,15 +6,15 @@ import { type Failure, failureOf, type PartitionId } from "@varve/model";
 import { DiskError } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 
-/** Rethrows anything other than a disk or cluster error. */
+/** Turns a log read's disk or cluster error into a per-partition failure. Rethrows any other error. */
 export function unreadable(error: unknown): Failure {
   if (error instanceof DiskError) return { code: "KAFKA_STORAGE_ERROR", message: error.message };
   return failureOf(error);
 }
 
 /**
- * Retriable while a repair is expected. Otherwise CORRUPT_MESSAGE, so that the consumer can skip
- * the range.
+ * The error for a read that met corrupt records. It is retriable while a repair is expected, and otherwise
+ * CORRUPT_MESSAGE, so that the consumer can skip the range.
  */
 export function corruptionFailure(
   { repairs }: Pick<BrokerContext, "repairs">,

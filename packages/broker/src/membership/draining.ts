@@ -7,11 +7,14 @@ import { type Clock, sleep } from "@varve/runtime";
 import type { Membership } from "./membership.ts";
 
 const pollIntervalMs = 20;
-/** Give up after this long without a controller response, as when the whole cluster is stopping. */
+/** Draining gives up after this long without a response from a controller, as when the whole cluster is stopping. */
 export const silenceMsMax = 2_000;
 /** How long to wait to be fenced after announcing shutdown. */
 export const releaseMsMax = 1_000;
-/** How long a broker with a rack keeps responding, so that clients which prefer it are sent to the leader. */
+/**
+ * How long a draining broker with a rack keeps responding, so that clients which fetch from it are sent to the
+ * leader.
+ */
 const handBackMs = 2_000;
 /** A client with a rack counts as a reader for this long after its last fetch. */
 const readerIdleMsMax = 30_000;
@@ -21,15 +24,15 @@ export interface DrainingOptions {
   readonly nodeId: NodeId;
   readonly membership: Pick<Membership, "setDraining" | "lastResponseMs">;
   readonly image: () => MetadataImage;
-  /** The local partitions. */
+  /** Returns the partitions that have a replica on this broker. */
   readonly held: () => Iterable<{ readonly id: PartitionId }>;
-  /** When a client that names its rack last fetched. */
+  /** Returns the time at which a client that names its rack last fetched. */
   readonly lastRackFetchMs: () => number;
 }
 
 /**
- * Resolves when no leadership is left to hand over and readers have had time to leave, when no
- * controller responds, or after `graceMs`.
+ * Waits for this broker's leaderships to move to other brokers before a shutdown. Resolves when none is left to
+ * hand over and readers have had time to leave, when no controller responds, or after `graceMs`.
  */
 export async function drain(options: DrainingOptions, graceMs: number): Promise<void> {
   const { clock, membership } = options;
@@ -58,7 +61,10 @@ export async function waitForRelease(options: DrainingOptions): Promise<void> {
   while (isCountedOn() && clock.monotonicMs() < giveUpMs) await sleep(clock, pollIntervalMs);
 }
 
-/** Counts replicas outside the ISR too: waiting for one is better than leaving no leader. */
+/**
+ * Whether this broker still leads a partition that another broker could lead. Replicas outside the ISR count too,
+ * since waiting for one is better than leaving no leader.
+ */
 function canHandOver(options: DrainingOptions): boolean {
   const others = otherActiveBrokers(options);
   if (others.size === 0) return false;

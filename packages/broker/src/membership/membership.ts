@@ -12,7 +12,10 @@ import type { StallMonitor } from "../observations/stall-monitor.ts";
 const [registrationBackoffMsMin, registrationBackoffMsMax] = [100, 2_000];
 /** How often to check whether the in-process controller knows a quorum leader. */
 const leaderPollIntervalMs = 20;
-/** A draining broker heartbeats faster, since each heartbeat retries the leadership handover. */
+/**
+ * The longest interval between a draining broker's heartbeats. It is short, since each heartbeat retries the
+ * leadership handover.
+ */
 export const drainingIntervalMsMax = 200;
 
 export interface MembershipOptions {
@@ -20,13 +23,13 @@ export interface MembershipOptions {
   readonly entropy: Entropy;
   readonly logger: Logger;
   readonly link: Pick<ControllerLink, "registerBroker" | "heartbeat">;
-  /** See `BrokerCluster`. */
+  /** Returns false while an in-process controller knows no quorum leader, and so gets no new metadata. */
   readonly hasQuorumLeader: () => boolean;
   readonly logs: Pick<LogStore, "writeRejection" | "syncStall" | "onSyncStall">;
   readonly stallMonitor: Pick<StallMonitor, "problem" | "onChange">;
-  /** What each heartbeat says of this broker and its peers. */
+  /** Returns what the next heartbeat reports about this broker and its peers. */
   readonly report?: () => Pick<BrokerHeartbeat, "overdueBrokers" | "silentBrokers" | "observations" | "isStopping">;
-  /** Gets the committed index of each heartbeat's response. */
+  /** Called for each heartbeat response, with the metadata index that the controller has committed. */
   readonly onResponse?: (metadataIndex: number | undefined) => void;
   readonly heartbeatIntervalMs: number;
   /** Aborts when the broker closes. */
@@ -44,21 +47,21 @@ const leaderless: Failure = {
 const staleDirectory =
   "the data directory is an older copy; was it restored from a backup? Its replicas cannot lead until they have caught up, " +
   "and partitions without another replica have lost their newer records";
-/** Not retriable in the error table, but registration waits for them to clear. */
+/** The errors after which registration is retried, although the error table does not mark them as retriable. */
 const transientCodes: readonly ErrorCode[] = ["BROKER_NOT_AVAILABLE", "DUPLICATE_BROKER_REGISTRATION"];
 
 export class Membership {
   readonly #options: MembershipOptions;
-  /** Undefined before the first registration. */
+  /** What this broker registers with the controller. Undefined until `join` is called. */
   #registration: BrokerRegistration | undefined;
   #epoch = 0;
   #isDraining = false;
   #canPublishListeners = false;
   #lastResponseMs = Number.NEGATIVE_INFINITY;
-  /** The last problem logged, to suppress repeats. */
+  /** The last heartbeat problem that was logged, kept to suppress repeats. */
   #loggedProblem: ErrorCode | "fenced" | undefined;
   #timer: Timer | undefined;
-  /** Serializes heartbeats, so that a stale one cannot overtake a newer one. */
+  /** The latest queued heartbeat. The next waits for it, so that a stale heartbeat cannot overtake a newer one. */
   #last: Promise<unknown> = Promise.resolve();
   #next: Promise<boolean> | undefined;
 
@@ -91,20 +94,26 @@ export class Membership {
     this.#scheduleHeartbeat();
   }
 
-  /** @returns whether the controller acknowledged the state. Later heartbeats repeat it either way. */
+  /**
+   * Tells the controller whether this broker is draining. Later heartbeats repeat the state.
+   * @returns whether the controller acknowledged it.
+   */
   setDraining(isDraining: boolean): Promise<boolean> {
     this.#isDraining = isDraining;
     return this.#heartbeat();
   }
 
-  /** Heartbeats at once when the cluster reaches the level at which named listeners are stored. */
+  /**
+   * Notes the cluster's feature level. Sends a heartbeat at once when it reaches the level at which named
+   * listeners are stored.
+   */
   setFeatureLevel(level: number): void {
     if (this.#canPublishListeners || level < featureLevels.namedListeners) return;
     this.#canPublishListeners = true;
     if (this.#registration?.listeners?.length) void this.#heartbeat();
   }
 
-  /** Heartbeats at once, since `report` has changed. */
+  /** Sends a heartbeat at once. Call when the result of the `report` option has changed. */
   reportNow(): void {
     void this.#heartbeat();
   }

@@ -6,14 +6,14 @@ import { emptyImage, type MetadataImage } from "@varve/metadata";
 import { ImageHistory } from "./image-history.ts";
 
 /**
- * Resolves once roles match `image`; `settled` resolves after the disk work. Never rejects: the
- * applier reports and retries its own failures.
+ * Applies a metadata image to this broker, and resolves once the partitions' roles match it. `settled` resolves
+ * after the disk work. Never rejects: the applier reports and retries its own failures.
  */
 export type Applier = (image: MetadataImage) => Promise<{ readonly settled: Promise<void> }>;
 
 interface Waiter {
   readonly index: number;
-  /** Whether it waits for the logs, too. */
+  /** Whether the caller waits for the disk work on logs too, and not only for the image and roles. */
   readonly isForLogs: boolean;
   readonly resolve: () => void;
 }
@@ -27,31 +27,34 @@ export class AppliedMetadata {
   /** Changes with disk work pending, oldest first. `after` is the index applied before each. */
   readonly #unsettled = new Set<{ readonly after: number }>();
   #isApplying = false;
-  /** Bounded by the requests in flight. */
+  /** The callers that wait for a metadata index. The requests in flight bound their number. */
   readonly #waiters = new Set<Waiter>();
-  /** Bounded by the admin changes in flight. */
+  /** The histories that `withHistory` is recording. The admin changes in flight bound their number. */
   readonly #histories = new Set<ImageHistory>();
 
   constructor(apply: Applier) {
     this.#apply = apply;
   }
 
-  /** The image that requests are served from. */
+  /** The metadata image from which requests are served. */
   get image(): MetadataImage {
     return this.#image;
   }
 
-  /** The index of the last entry in `image`; 0 initially. */
+  /** The index of the last metadata log entry in `image`; 0 initially. */
   get index(): number {
     return this.#index;
   }
 
-  /** The highest committed index received. */
+  /** The highest committed metadata index that this broker has received. */
   get committedIndex(): number {
     return this.#committedIndex;
   }
 
-  /** Ignores images that are not newer, as after switching to a lagging controller. */
+  /**
+   * Accepts a committed metadata image for applying. Ignores one that is not newer, as after a switch to a lagging
+   * controller.
+   */
   commit(image: MetadataImage, index: number): void {
     if (index <= this.#committedIndex) return;
     this.#committed = image;
@@ -72,7 +75,7 @@ export class AppliedMetadata {
   }
 
   /**
-   * Resolves when everything up to `index` is applied, also to the logs.
+   * Resolves when the metadata up to `index` is applied, including the disk work on logs.
    * @throws the signal's reason when it aborts.
    */
   waitApplied(index: number, signal: AbortSignal): Promise<void> {
@@ -122,7 +125,10 @@ export class AppliedMetadata {
     this.#isApplying = false;
   }
 
-  /** Disk work can finish out of order, so the oldest pending change sets the index. */
+  /**
+   * The metadata index up to which all disk work is done. The work can finish out of order, so the oldest pending
+   * change decides.
+   */
   #settledIndex(): number {
     const [oldest] = this.#unsettled;
     return oldest === undefined ? this.#index : oldest.after;

@@ -9,7 +9,7 @@ export class Controllers {
   /** Connections to controllers that are missing from the settings or have moved. */
   readonly #connections = new Map<ControllerEndpoint, PeerConnection>();
   #endpoints: readonly ControllerEndpoint[] = [];
-  /** The index of the latest image seen. */
+  /** The index of the latest metadata image that `follow` has seen. */
   #index = 0;
   #all: readonly KnownController[];
 
@@ -18,7 +18,7 @@ export class Controllers {
     this.#all = cluster.controllers;
   }
 
-  /** Never empty. */
+  /** The controllers to which this broker can send requests. The list is never empty. */
   get all(): readonly KnownController[] {
     return this.#all;
   }
@@ -32,7 +32,10 @@ export class Controllers {
     ];
   }
 
-  /** Updates the members. Ignores older images, which a lagging or removed controller may send. */
+  /**
+   * Updates the list of controllers from a metadata image. Ignores older images, which a lagging or removed
+   * controller may send.
+   */
   follow({ controllers }: MetadataImage, index: number): void {
     if (index < this.#index) return;
     this.#index = index;

@@ -2,7 +2,10 @@
 
 import type { MetadataImage } from "@varve/metadata";
 
-/** Bounds the memory that one slow request retains, and the work of checking its history. */
+/**
+ * The most metadata images in one history. This bounds the memory that a slow request retains, and the work of
+ * checking it.
+ */
 const imagesMax = 256;
 
 export class ImageHistory {
@@ -14,13 +17,16 @@ export class ImageHistory {
     this.#images = [image];
   }
 
-  /** The history ends at the first gap, such as a snapshot, which could hide a change and its reversal. */
+  /**
+   * Appends a committed metadata image. The history ends at the first gap, such as a snapshot, which could hide a
+   * change and its reversal.
+   */
   add(image: MetadataImage, index: number): void {
     const { length } = this.#images;
     if (index === this.#firstIndex + length && length < imagesMax) this.#images.push(image);
   }
 
-  /** @returns the first image and every later one up to `index`, or undefined if one is missing. */
+  /** Returns the first recorded metadata image and every later one up to `index`, or undefined if one is missing. */
   through(index: number): readonly MetadataImage[] | undefined {
     const count = index - this.#firstIndex + 1;
     return count >= 1 && count <= this.#images.length ? this.#images.slice(0, count) : undefined;

@@ -8,7 +8,10 @@ import { anySignal } from "@varve/runtime";
 import type { BrokerCluster, MetadataListener } from "../cluster.ts";
 import { followMetadata, type MetadataFollowerOptions } from "./metadata-follower.ts";
 
-/** A healthy controller learns of a commit within one of Raft's heartbeats. */
+/**
+ * How long the in-process controller may lag before the broker also follows a remote one. A healthy controller
+ * learns of a commit within one Raft heartbeat.
+ */
 const localStallMsMax = 750;
 
 export interface MetadataFeedOptions extends Omit<MetadataFollowerOptions, "connect"> {
@@ -21,14 +24,20 @@ export class MetadataFeed {
   readonly #options: MetadataFeedOptions;
   #listener: MetadataListener | undefined;
   #localImage: MetadataImage | undefined;
-  /** The stream that stands in for the local controller, and the highest index that it has delivered. */
+  /**
+   * The metadata stream from a remote controller, used while the local one lags, and the highest index that it has
+   * delivered.
+   */
   #standIn: { readonly stop: AbortController; index: number } | undefined;
 
   constructor(options: MetadataFeedOptions) {
     this.#options = options;
   }
 
-  /** @param listener must ignore indexes below one that it has seen. */
+  /**
+   * Starts delivering committed metadata images to `listener`, which must ignore indexes below one that it has
+   * seen.
+   */
   start(listener: MetadataListener): void {
     const { cluster, closeSignal } = this.#options;
     const { metadata: followLocal, connect } = cluster;
@@ -48,7 +57,10 @@ export class MetadataFeed {
     closeSignal.addEventListener("abort", stop, { once: true });
   }
 
-  /** @param stalledMs see `ViewAge`. */
+  /**
+   * Starts following a remote controller if the in-process one lags.
+   * @param stalledMs how long the broker has lacked committed metadata without receiving any.
+   */
   check(stalledMs: number): void {
     if (stalledMs < localStallMsMax || this.#standIn !== undefined) return;
     const { nodeId, cluster, controllers, closeSignal, peerMonitor: _, ...options } = this.#options;

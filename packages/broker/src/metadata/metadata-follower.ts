@@ -10,13 +10,13 @@ import type { PeerMonitor } from "../observations/peer-monitor.ts";
 import type { Controllers } from "./controllers.ts";
 import { MetadataReplay } from "./metadata-replay.ts";
 
-/** The backoff between streams. */
+/** The bounds of the backoff before a metadata stream is opened again. */
 const [backoffMsMin, backoffMsMax] = [20, 1_000];
 /** A lagging controller that sends nothing for this long is presumed partitioned from the quorum. */
 export const stallMsMax = 2_000;
 /**
- * Switch after this long without a leader: the controller may have been removed and list stale
- * voters.
+ * The broker follows another controller once its current one has known no leader for this long. That controller
+ * may have been removed, and list stale voters.
  */
 const leaderlessMsMax = 20_000;
 
@@ -27,14 +27,17 @@ export interface MetadataFollowerOptions {
   readonly connect: ConnectPeer;
   readonly controllers: Pick<Controllers, "endpoints">;
   readonly clusterId: string;
-  /** Queries the active controller. */
+  /** Asks the active controller for its committed metadata index. */
   readonly committedIndex: ControllerApi["committedIndex"];
   readonly peerMonitor?: Pick<PeerMonitor, "heard" | "watchSource">;
 }
 
 type Voter = BrokerCluster["voters"][number];
 
-/** Resolves when `signal` aborts. */
+/**
+ * Streams metadata from the remote controllers to `listener`, and reconnects after failures. Resolves when
+ * `signal` aborts.
+ */
 export async function followMetadata(
   options: MetadataFollowerOptions,
   listener: MetadataListener,
@@ -57,7 +60,7 @@ export async function followMetadata(
   }
 }
 
-/** Resolves with the reason when the stream has ended. */
+/** Streams metadata from one controller. Resolves with the reason when the stream has ended. */
 async function followOne(
   options: MetadataFollowerOptions,
   voter: Voter,
@@ -111,7 +114,7 @@ async function followOne(
   return reason?.message ?? "the stream has ended";
 }
 
-/** Resolves with an error if the stream stalls behind the quorum, or with undefined on abort. */
+/** Resolves with an error if the metadata stream stalls behind the quorum, or with undefined on abort. */
 async function detectStall(
   { clock, committedIndex }: MetadataFollowerOptions,
   replay: MetadataReplay,

@@ -7,14 +7,20 @@ import type { Clock } from "@varve/runtime";
 import { TimeSlicer } from "@varve/runtime";
 import type { MetadataListener } from "../cluster.ts";
 
-/** The cap on the replay backlog. Beyond it the broker restarts from a snapshot, which is smaller. */
+/**
+ * The most bytes of received metadata that may wait to be replayed. Beyond this the broker restarts from a
+ * snapshot, which is smaller.
+ */
 export const waitingMetadataBytesMax = 67_108_864;
-/** The overhead charged per message. */
+/** The overhead that each waiting metadata message counts for, on top of its payload. */
 const messageBytes = 100;
 
 export interface MetadataReplayEvents {
   readonly image: MetadataListener;
-  /** The stream is invalid or its backlog too large; close it with this error. No image follows. */
+  /**
+   * Called if the metadata stream is invalid or its backlog too large. Close the stream with this error. No image
+   * follows.
+   */
   readonly rejected: (error: ClusterError) => void;
   readonly closed: (error: ClusterError | undefined) => void;
 }
@@ -32,9 +38,9 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
   #received = 0;
   #isReplaying = false;
   #isClosed = false;
-  /** Undefined until the first snapshot is complete. */
+  /** The latest replayed metadata image, with its index. Undefined until the first snapshot is complete. */
   #last: Version | undefined;
-  /** A partly received snapshot. */
+  /** The metadata snapshot that is being received, if any. */
   #snapshot: Version | undefined;
 
   constructor(clock: Clock, events: MetadataReplayEvents) {
@@ -42,12 +48,12 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
     this.#events = events;
   }
 
-  /** The index of the last image; 0 initially. */
+  /** The index of the last replayed metadata image; 0 initially. */
   get index(): number {
     return this.#last?.index ?? 0;
   }
 
-  /** The number of messages received. */
+  /** The number of messages that the metadata stream has delivered. */
   get received(): number {
     return this.#received;
   }
@@ -65,7 +71,7 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
     else if (!this.#isReplaying) void this.#replayWaiting();
   }
 
-  /** Nothing is sent on this stream. */
+  /** Does nothing, since the broker sends nothing on the metadata stream. */
   drained(): void {}
 
   closed(error: ClusterError | undefined): void {

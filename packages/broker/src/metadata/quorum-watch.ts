@@ -17,12 +17,15 @@ export class QuorumWatch {
     this.#logger = logger;
   }
 
-  /** Why this broker is orphaned. Never cleared. */
+  /**
+   * The error that says that the controllers have lost the metadata which this broker followed, if so. Never
+   * cleared.
+   */
   get failure(): Failure | undefined {
     return this.#failure;
   }
 
-  /** @returns whether the image may be applied. */
+  /** Whether a metadata image may be applied. An image from another quorum makes the broker read-only for good. */
   accepts({ quorumId }: MetadataImage): boolean {
     this.#quorumId ??= quorumId;
     if (quorumId !== undefined && quorumId !== this.#quorumId)
@@ -31,8 +34,9 @@ export class QuorumWatch {
   }
 
   /**
-   * Covers feature level 1, which has no quorum id, and controllers restored from a backup.
-   * @param known committed before the active controller was asked for `reported`.
+   * Makes the broker read-only if the active controller's log is shorter than what was committed. This check
+   * covers feature level 1, which has no quorum id, and controllers restored from a backup.
+   * @param known an index that was committed before the active controller was asked for `reported`.
    */
   checkIndex(known: number, reported: number): void {
     if (reported < known) this.#orphan(`their log ends at index ${reported}, but ${known} was committed`);

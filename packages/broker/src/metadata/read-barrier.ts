@@ -12,7 +12,7 @@ export interface BarrierContext {
   readonly metadata: Pick<AppliedMetadata, "waitImage">;
 }
 
-/** How long the barrier waits for the controllers. */
+/** How long a read barrier waits for the controllers. */
 export const leadershipDoubtMsMax = 10_000;
 
 /**
@@ -27,7 +27,8 @@ export function readBarrier({ clock, link, metadata }: BarrierContext, signal: A
 }
 
 /**
- * `readBarrier` for a partition leader.
+ * Waits until this broker's metadata is current, as `readBarrier` does, but returns the error instead of throwing
+ * it.
  * @returns OFFSET_NOT_AVAILABLE if no controller responds in time.
  */
 export async function awaitCurrentMetadata(context: BarrierContext, signal: AbortSignal): Promise<Failure | undefined> {

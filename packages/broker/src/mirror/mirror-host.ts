@@ -36,7 +36,7 @@ import { readBarrier } from "../metadata/read-barrier.ts";
 import { TransactionPeers } from "../transactions/transaction-peers.ts";
 import { endTransactions, rewindGroups } from "./rewind-groups.ts";
 
-/** The offsets of one group, on its coordinator. */
+/** A mirror's access to the offsets of one consumer group, on the broker that coordinates the group. */
 export interface HostedGroup {
   offsets(): Promise<readonly CommittedOffset[]>;
   /**
@@ -47,7 +47,7 @@ export interface HostedGroup {
   commit(offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]>;
   /** Commits offsets for a group that has members, but skips the topics that those members read. */
   commitUnread(offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]>;
-  /** Adds what the source's group has subscribed to, also if the group has members here. */
+  /** Adds the topics to which the source cluster's group has subscribed, even if the group has members here. */
   addHistory(history: GroupHistory): Promise<void>;
   /** Removes the group's members, which join again and continue at these offsets. */
   reset(offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]>;
@@ -67,7 +67,7 @@ export interface MirrorHost extends MirrorChanges, Pick<BrokerContext, "metadata
   readonly nodeId: NodeId;
   readonly settings: ServerConfig;
   readonly partitions: Pick<BrokerContext["partitions"], "get" | "all">;
-  /** For the fetched batches and the compared keys of all mirrors. */
+  /** The memory for the fetched batches and the compared keys of all mirrors on this broker. */
   readonly memory: Allowance;
   /** The heap for the keys of one partition, while they are compared with the source's. */
   readonly comparedBytesMax: number;
@@ -108,7 +108,7 @@ export interface BrokerMirrors {
 }
 
 const callMsMax = 8_000;
-/** On a large node. See `MirrorHost`. */
+/** The memory that all mirrors may use on a large node. See `MirrorHost.memory`. */
 const mirrorBytesMax = 268_435_456;
 const comparedBytesMax = 67_108_864;
 

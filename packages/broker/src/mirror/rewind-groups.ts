@@ -62,7 +62,7 @@ export async function rewindGroups(
   return redriveGroups;
 }
 
-/** Implements `MirrorHost.endTransactions`. */
+/** Aborts those of the transactions that are undecided. Implements `MirrorHost.endTransactions`. */
 export async function endTransactions(
   { metadata }: BrokerContext,
   peers: TransactionPeers,

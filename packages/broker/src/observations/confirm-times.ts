@@ -4,7 +4,7 @@ import type { FollowerLatency } from "@varve/api";
 import type { NodeId } from "@varve/model";
 import { LatencyWindow } from "./latency-window.ts";
 
-/** While every follower is quicker than this, heartbeats leave the times out. */
+/** Heartbeats report the followers' latencies only if some follower takes at least this long to confirm records. */
 const notableMs = 200;
 
 export class ConfirmTimes {
@@ -23,7 +23,10 @@ export class ConfirmTimes {
     this.#followers.delete(follower);
   }
 
-  /** @param waits from `AwaitedFollowers.collect`. */
+  /**
+   * Samples the followers' latencies.
+   * @param waits how long a commit has been waiting for each follower, from `AwaitedFollowers.collect`.
+   */
   tick(elapsedMs: number, waits: ReadonlyMap<NodeId, number | undefined>): void {
     for (const [id, waitMs = 0] of waits) {
       const follower = this.#followers.get(id) ?? { window: new LatencyWindow(), longestMs: 0 };

@@ -3,18 +3,18 @@
 import type { RecentLatency } from "@varve/api";
 
 export const windowSeconds = 10;
-/** An older second says nothing about the present. */
+/** How many seconds a latency sample is kept. An older one says nothing about the present. */
 const ageSecondsMax = 30;
-/** The positions of the two results among the seconds, fastest first. */
+/** The ranks of the sustained and the peak latency among the last ten per-second means, counted from the fastest. */
 const [sustainedAt, peakAt] = [3, 7];
 
 export class LatencyWindow {
-  /** The mean of each recent second, oldest first; undefined for one without samples. */
+  /** The mean latency of each recent second, oldest first; undefined for a second without samples. */
   readonly #seconds: (number | undefined)[] = [];
   #totalMs = 0;
   #count = 0;
 
-  /** Undefined until enough seconds have samples. */
+  /** The sustained and the peak latency of the last ten seconds with samples. Undefined until there are ten. */
   get latency(): RecentLatency | undefined {
     const means = this.#seconds.filter((meanMs) => meanMs !== undefined).slice(-windowSeconds);
     if (means.length < windowSeconds) return undefined;
@@ -33,7 +33,10 @@ export class LatencyWindow {
     this.#count += count;
   }
 
-  /** @param pendingMs the age of an operation in progress, which stands for a second in which none ended. */
+  /**
+   * Closes the current second, and records its mean latency.
+   * @param pendingMs the age of an operation in progress, which stands for a second in which none ended.
+   */
   endSecond(pendingMs = 0): void {
     this.#seconds.push(this.#count > 0 ? this.#totalMs / this.#count : pendingMs || undefined);
     if (this.#seconds.length > ageSecondsMax) this.#seconds.shift();

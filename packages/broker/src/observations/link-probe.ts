@@ -4,20 +4,20 @@
 
 import { failureOf } from "@varve/model";
 
-/** Fills a jumbo frame, in the request and in the response. */
+/** The payload of a large link probe, which fills a jumbo frame in the request and in the response. */
 const largePadding = new Uint8Array(9_216);
 const noPadding = new Uint8Array();
-/** Every so many routine probes, one is large. */
+/** One in this many routine link probes is large. */
 const routineProbesPerLarge = 16;
-/** The interval between the probes of a link that is in doubt. */
+/** The interval between the probes of a link that is suspected of failing. */
 const doubtIntervalMs = 500;
 /** After two large probes have returned slowly, probes stay small for this many times as long, to spare a slow link. */
 const restFactor = 30;
 const restMsMax = 10_000;
 
 /**
- * - `routine`: it is this peer's turn for a probe.
- * - `doubt`: real work is late or one end is demoted, so the probes are large and frequent.
+ * Why the link to a peer should be probed now, if it should. With `routine`, it is this peer's turn. With `doubt`,
+ * real work is late or one end is demoted, so the probes are large and frequent.
  */
 export type ProbeReason = "routine" | "doubt" | undefined;
 
@@ -30,10 +30,13 @@ export class LinkProbe {
   /** The round trip of the previous large probe. A single slow one has probably waited out an outage. */
   #lastLargeMs = 0;
   #sinceSentMs = doubtIntervalMs;
-  /** Since the first unanswered probe was sent; undefined if the last probe has returned. */
+  /** The time since the first unanswered probe was sent; undefined if the last probe has returned. */
   #failingMs: number | undefined;
 
-  /** @param send rejects if no response arrives. */
+  /**
+   * Creates the prober of the link to one peer.
+   * @param send sends one probe, and rejects if no response arrives.
+   */
   constructor(send: (padding: Uint8Array) => Promise<unknown>) {
     this.#send = send;
   }
@@ -48,7 +51,10 @@ export class LinkProbe {
     if (this.#failingMs !== undefined) this.#failingMs = Math.max(0, this.#failingMs - durationMs);
   }
 
-  /** @param awakeMs from `tickWhileAwake`. */
+  /**
+   * Advances time, and sends a probe if one is due.
+   * @param awakeMs the elapsed time without this process's own stalls, from `tickWhileAwake`.
+   */
   tick(awakeMs: number, reason: ProbeReason): void {
     this.#sinceSentMs += Math.abs(awakeMs);
     this.#restMs -= Math.abs(awakeMs);

@@ -11,7 +11,10 @@ export interface Observers {
   readonly stallMonitor: StallMonitor;
   readonly resourceMonitor: ResourceMonitor;
   readonly peerMonitor: PeerMonitor;
-  /** See `BrokerOptions.clockErrorMs`. */
+  /**
+   * Returns this node's wall clock minus that of most other nodes, or undefined while the error is tolerable or
+   * unknown.
+   */
   readonly clockErrorMs: (() => number | undefined) | undefined;
 }
 

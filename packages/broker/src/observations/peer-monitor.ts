@@ -18,15 +18,18 @@ import {
 import { ConfirmTimes } from "./confirm-times.ts";
 import { LinkProbe } from "./link-probe.ts";
 
-/** Two, since the report of the active controller's own node does not count. */
+/**
+ * How many of the next brokers by id each broker watches even when idle. It takes two, since the report of the
+ * active controller's own node does not count.
+ */
 const neighbourCount = 2;
 /** The interval between routine link probes, each of which goes to the next broker. */
 const routineIntervalMs = 1_000;
-/** A commit that has waited this long for a follower puts their link in doubt. */
+/** The link to a follower is suspected, and probed more often, once a commit has waited this long for the follower. */
 const doubtfulWaitMs = 400;
 /** A link is blocked when its probes have failed for this much longer than it takes to find a peer silent. */
 const blockedExtraMs = 2_000;
-/** Paces the probes and reports of links where there is no silence timeout to do so. */
+/** The timeout that paces link probes and reports when `broker.silence.timeout.ms` is 0. */
 const linksOnlyTimeoutMs = 1_000;
 
 export interface PeerMonitorOptions {
@@ -34,9 +37,12 @@ export interface PeerMonitorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** Undefined in a cluster of one node. */
+  /** Opens a connection to another node. Undefined in a cluster of one node. */
   readonly connect: ConnectPeer | undefined;
-  /** `broker.silence.timeout.ms`. With 0 no peer is silent, and a link may fail for a whole session timeout. */
+  /**
+   * How long a peer may go unheard before it counts as silent (`broker.silence.timeout.ms`). With 0 no peer is
+   * silent, and a link may fail for a whole session timeout.
+   */
   readonly timeoutMs: number;
   readonly sessionTimeoutMs: number;
   readonly image: () => MetadataImage;
@@ -44,7 +50,7 @@ export interface PeerMonitorOptions {
   readonly waits: () => ReadonlyMap<NodeId, number | undefined>;
   /** Called when the set of silent followers that have held up a commit changes. */
   readonly onSilentFollowers: (followers: readonly NodeId[]) => void;
-  /** Asks for a heartbeat, which carries `report` and `observations`. */
+  /** Called to request a heartbeat, which carries the monitor's `report` and `observations` to the controller. */
   readonly onReport: () => void;
 }
 
@@ -54,20 +60,20 @@ export type SilenceReport = Pick<BrokerHeartbeat, "overdueBrokers" | "silentBrok
 export interface MetadataSource {
   readonly nodeId: NodeId;
   readonly address: string;
-  /** Called on every tick while it is silent. */
+  /** Called on every tick while the controller that streams the metadata is silent. */
   readonly onSilent: () => void;
 }
 
 interface Peer {
   readonly address: string;
-  /** Undefined unless it is an unfenced broker. */
+  /** The peer's broker epoch. Undefined unless the peer is an unfenced broker. */
   readonly brokerEpoch: number | undefined;
   readonly detector: SilenceDetector;
   readonly link: LinkProbe;
   readonly close: () => void;
-  /** As of the last tick. */
+  /** Whether the peer was responsive, overdue or silent at the last tick. */
   state: PeerSilence;
-  /** A commit has waited for it during this silence. */
+  /** Whether a commit has waited for the peer during its current silence. */
   isBlocking: boolean;
 }
 
@@ -122,7 +128,10 @@ export class PeerMonitor {
     this.#peers.get(nodeId)?.detector.heard();
   }
 
-  /** @param source undefined between streams. */
+  /**
+   * Sets the remote controller that streams the metadata, so that it is watched too. Pass undefined between
+   * streams.
+   */
   watchSource(source: MetadataSource | undefined): void {
     this.#source = source;
   }
@@ -175,7 +184,10 @@ export class PeerMonitor {
     return this.#ring[this.#routineProbes++ % this.#ring.length];
   }
 
-  /** Starts over when a broker registers again, is fenced or is unfenced. */
+  /**
+   * Returns the state of a watched peer. The state starts over when a broker registers again, is fenced or is
+   * unfenced.
+   */
   #currentPeer(nodeId: NodeId, brokers: MetadataImage["brokers"]): Peer | undefined {
     const registered = brokers.get(nodeId);
     const broker = registered?.isFenced === false ? registered : undefined;
@@ -223,8 +235,8 @@ export class PeerMonitor {
   }
 
   /**
-   * After an outage of this node, its links recover one by one, and the peer of the last one would get the
-   * blame. So the time for which a recovered link had failed does not count against the others.
+   * Deducts the time for which a recovered link had failed from the links that still fail. After an outage of this
+   * node its links recover one by one, and the peer of the last one would otherwise get the blame.
    */
   #excuseSharedOutage(): void {
     const recovered = this.#failingLinks.filter(({ brokerId }) => this.#peers.get(brokerId)?.link.failingMs === 0);
@@ -234,8 +246,9 @@ export class PeerMonitor {
   }
 
   /**
-   * @param isWaiting a commit is late. Heartbeats are then repeated, since a new active controller
-   * demotes no broker until most have reported.
+   * Updates the report on the peers, and requests a heartbeat if needed.
+   * @param isWaiting whether a commit is late. Heartbeats are then repeated, since a new active controller demotes
+   * no broker until most have reported.
    */
   #publish(isWaiting: boolean): void {
     const { clock, onReport, onSilentFollowers } = this.#options;

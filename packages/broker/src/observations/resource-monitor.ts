@@ -6,12 +6,12 @@ import type { Clock, Timer } from "@varve/runtime";
 import { LatencyWindow, windowSeconds } from "./latency-window.ts";
 
 /**
- * The delays of the timer whose lateness is measured; together they make a second. They vary, since
- * a regular timer would fall into step with the period of a CPU quota, and never be late.
+ * The delays of the timer whose lateness shows how busy the event loop is; together they make a second. They vary,
+ * since a regular timer would fall into step with the period of a CPU quota, and never be late.
  */
 const sampleDelaysMs = [131, 94, 156, 119, 81, 144, 106, 169];
 
-/** What the process has used since it started. */
+/** The CPU time and disk I/O that the process has used since it started. */
 export interface ProcessUsage {
   readonly cpuMs: number;
   /** Bytes read from and written to the device. Reads from the page cache do not count. */
@@ -21,7 +21,7 @@ export interface ProcessUsage {
 export interface ResourceMonitorOptions {
   readonly clock: Clock;
   readonly commits: () => CommitTotals;
-  /** Absent where the process is not the broker's own. */
+  /** Returns the CPU and disk use of the process. Undefined if the broker shares its process, as in tests. */
   readonly usage: (() => ProcessUsage) | undefined;
 }
 
@@ -36,7 +36,7 @@ export class ResourceMonitor {
   readonly #options: ResourceMonitorOptions;
   readonly #commit = new LatencyWindow();
   readonly #loopDelay = new LatencyWindow();
-  /** The totals at the end of each recent second, oldest first. */
+  /** The resource counters at the end of each recent second, oldest first. */
   readonly #totals: Totals[] = [];
   #samples = 0;
   #timer: Timer | undefined;

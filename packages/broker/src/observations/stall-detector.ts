@@ -2,13 +2,13 @@
 // process is not taken for a slow disk, and resets on progress, so that a busy disk is not either.
 
 /**
- * Blocked checks without progress that make a stall. The first may come right after blocking
- * starts.
+ * How many checks must find an operation blocked and without progress before it counts as stalled. The first may
+ * come right after blocking starts.
  */
 export const blockedChecksMax = 6;
 /**
- * Consecutive unblocked checks that end a stall. A failing operation looks unblocked between
- * retries.
+ * How many checks in a row must find an operation unblocked to end its stall. A failing operation looks unblocked
+ * between retries.
  */
 export const unblockedChecksMax = 5;
 
@@ -18,18 +18,22 @@ export class StallDetector {
   #unblockedChecks = 0;
   #matters = false;
 
-  /** @param progress any number that changes when the operation advances. */
+  /**
+   * Starts watching one operation for stalls.
+   * @param progress any number that changes when the operation advances.
+   */
   constructor(progress: number) {
     this.#progress = progress;
   }
 
-  /** Whether the detector can be discarded. */
+  /** Whether no blocked check is on record, so that the detector can be discarded. */
   get isClear(): boolean {
     return this.#blockedChecks === 0;
   }
 
   /**
-   * @param matters whether to report a stall. Once true, it is latched until the stall ends.
+   * Records one periodic check of the operation.
+   * @param matters returns whether a stall is worth reporting. Once true, the result is kept until the stall ends.
    * @returns whether there is a stall to report.
    */
   check(isBlocked: boolean, progress: number, matters: () => boolean): boolean {

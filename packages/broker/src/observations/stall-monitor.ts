@@ -9,13 +9,16 @@ import type { Clock, Logger, Timer } from "@varve/runtime";
 import type { Partitions } from "../partitions.ts";
 import { StallDetector } from "./stall-detector.ts";
 
-/** Each check looks only at partitions with recent disk work, and keeps state only for blocked ones. */
+/**
+ * The interval between checks for a stalled disk. Each check looks only at partitions with recent disk work, and
+ * keeps state only for blocked ones.
+ */
 export const checkIntervalMs = 1_000;
-/** Consecutive healthy checks needed to clear a problem. */
+/** How many checks in a row must find the disk healthy before a reported stall is cleared. */
 export const healthyChecksMin = 30;
 /**
- * A problem that recurs within this many checks doubles the healthy checks needed, up to this cap.
- * That damps leadership churn when every broker has the problem.
+ * The most healthy checks needed to clear a reported stall. A stall that recurs within this many checks doubles
+ * the number needed, which damps leadership churn when every broker has the problem.
  */
 const healthyChecksMax = 600;
 
@@ -25,9 +28,9 @@ export interface StallMonitorOptions {
   readonly logger: Logger;
   readonly partitions: Pick<Partitions, "get" | "count">;
   readonly logs: Pick<LogStore, "takeBusy" | "oldestPendingRead">;
-  /** Partitions that may still need to be created. */
+  /** Returns the partitions whose logs may still need to be created. */
   readonly pending: () => Iterable<PartitionId>;
-  /** Partitions being created right now. */
+  /** Returns the partitions whose logs are being created right now. */
   readonly creating: () => Iterable<PartitionId>;
   /** Looks up a partition in the latest image. */
   readonly stateOf: (id: PartitionId) => PartitionImage | undefined;
@@ -35,7 +38,7 @@ export interface StallMonitorOptions {
 
 export class StallMonitor {
   readonly #options: StallMonitorOptions;
-  /** Partitions found blocked in a recent check. */
+  /** The partitions whose disk work a recent check found blocked. */
   readonly #blocked = new Map<Partition, StallDetector>();
   /** Logs being created at the last check, by partition key. */
   readonly #creating = new Map<string, StallDetector>();
@@ -43,7 +46,7 @@ export class StallMonitor {
   readonly #reads = new StallDetector(0);
   #problem: Failure | undefined;
   #stall: string | undefined;
-  /** Checks since a stall was last found. */
+  /** The number of checks since a disk stall was last found. */
   #healthyChecks = Number.POSITIVE_INFINITY;
   #healthyChecksNeeded = healthyChecksMin;
   #onChange: () => void = () => {};
@@ -58,7 +61,10 @@ export class StallMonitor {
     return this.#problem;
   }
 
-  /** What the last check found stalled. It names no topic, since any caller of health may see it. `problem` outlasts it. */
+  /**
+   * A description of what the last check found stalled, if anything. It names no topic, since any caller of health
+   * may see it. `problem` stays set for longer.
+   */
   get stall(): string | undefined {
     return this.#stall;
   }
@@ -105,7 +111,7 @@ export class StallMonitor {
     this.#onChange();
   }
 
-  /** @returns a description of the first stalled log, if any. */
+  /** Checks the logs with recent disk work, and returns a description of the first stalled one, if any. */
   #checkLogs(busy: readonly PartitionId[]): string | undefined {
     const { partitions } = this.#options;
     for (const id of busy) {
@@ -123,13 +129,16 @@ export class StallMonitor {
     return found;
   }
 
-  /** Catches one read that hangs while appends and other reads complete. In a long queue, the oldest read keeps changing. */
+  /**
+   * Detects one disk read that hangs while appends and other reads complete. A long queue is no stall, since its
+   * oldest read keeps changing.
+   */
   #checkReads(): string | undefined {
     const serial = this.#options.logs.oldestPendingRead;
     return this.#reads.check(serial !== undefined, serial ?? 0, () => true) ? "a read of a segment hangs" : undefined;
   }
 
-  /** Queued creations do not count as stalled while others complete. */
+  /** Detects that the creation of logs is stalled. Queued creations do not count as stalled while others complete. */
   #checkCreations(): string | undefined {
     const { nodeId, partitions, pending, stateOf } = this.#options;
     let [isBlocked, canFailOver] = [false, false];

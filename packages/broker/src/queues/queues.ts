@@ -40,7 +40,7 @@ export interface Queues {
    * needs one.
    */
   readonly expiryGateOf: (id: PartitionId) => ExpiryGate | undefined;
-  /** See `BrokerContext.backlogRejection`. */
+  /** The error for all writes to the partition, or for this batch, if a queue's backlog is too large to accept them. */
   rejectionOf(partition: Partition, batch?: Uint8Array): Failure | undefined;
   groupsOn(topicId: TopicId, signal: AbortSignal): Promise<string[]>;
   ratesOf(groupId: string, topicName: string): QueueRates;

@@ -9,12 +9,18 @@ import type { Clock, Logger, Timer } from "@varve/runtime";
 import { attempt } from "../calls/attempt.ts";
 import { ReplicaSource } from "./replica-source.ts";
 
-/** Bounds of the exponential backoff between attempts on one log. */
+/** The bounds of the exponential backoff between attempts to repair one log. */
 export const repairBackoffMsMin = 1_000;
 export const repairBackoffMsMax = 60_000;
-/** A source that takes longer is left out for the rest of the attempt. */
+/**
+ * The timeout of a request for intact batches. A replica that takes longer is left out for the rest of the repair
+ * attempt.
+ */
 export const sourceTimeoutMs = 5_000;
-/** New findings and retries each have this many slots, so that retries never delay a new finding. */
+/**
+ * How many repairs of newly found corruption run at once. Retries have as many slots of their own, so they never
+ * delay a new repair.
+ */
 export const concurrentRepairsMax = 4;
 
 export interface RepairsOptions {
@@ -22,9 +28,12 @@ export interface RepairsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly logs: Pick<LogStore, "get" | "isCorrupt" | "onCorruption">;
-  /** `NodeApi.readIntactBatches` on any broker, this one included. */
+  /** Reads intact batches from any broker, including this one. See `NodeApi.readIntactBatches`. */
   readonly readFrom: (nodeId: NodeId, query: IntactBatchesQuery, signal: AbortSignal) => Promise<IntactCopies>;
-  /** Leaves the ISR, so that another replica leads. This one keeps its log, and rejoins. */
+  /**
+   * Asks the controller to remove this replica from the ISR, so that another leads. The replica keeps its log, and
+   * rejoins.
+   */
   readonly resign: (replica: CorruptReplica, signal: AbortSignal) => Promise<unknown>;
   /** Looks up a partition in the latest image. */
   readonly stateOf: (id: PartitionId) => PartitionImage | undefined;
@@ -33,20 +42,20 @@ export interface RepairsOptions {
   readonly closeSignal: AbortSignal;
 }
 
-/** What the latest attempt left corrupt. */
+/** The ranges of a log that the latest repair attempt left corrupt, and why. */
 export interface FailedRepair {
   readonly ranges: readonly OffsetRange[];
-  /** What got in the way. Empty if every replica responded, and none has the ranges. */
+  /** The errors that hindered the repair. Empty if every replica responded, and none has the ranges intact. */
   readonly problems: readonly string[];
-  /** Whether an in-sync replica may have them. */
+  /** Whether an in-sync replica may have the corrupt ranges intact. */
   readonly mayBeInSyncElsewhere: boolean;
-  /** Whether any source may have them, including an out-of-sync replica or a quarantined copy. */
+  /** Whether any source may have the corrupt ranges intact, including an out-of-sync replica or a quarantined copy. */
   readonly mayBeElsewhere: boolean;
 }
 
 interface Repair {
   readonly id: PartitionId;
-  /** Corruption was found since the latest attempt began. */
+  /** Whether more corruption was found since the latest repair attempt began. */
   hasNewFinding: boolean;
   isRunning: boolean;
   backoffMs: number;
@@ -62,7 +71,7 @@ interface Lane {
 
 export class Repairs {
   readonly #options: RepairsOptions;
-  /** By partition key. */
+  /** The repairs that are running or await a retry, by partition key. */
   readonly #repairs = new Map<string, Repair>();
   readonly #findings: Lane = { waiting: new Set(), running: 0 };
   readonly #retries: Lane = { waiting: new Set(), running: 0 };
@@ -91,7 +100,10 @@ export class Repairs {
     });
   }
 
-  /** Call when a partition's replicas, leader or ISR may have changed: a source may be back. */
+  /**
+   * Brings the retry of a partition's repair forward. Call when its replicas, leader or ISR may have changed,
+   * since a replica with intact data may be back.
+   */
   retrySoon(id: PartitionId): void {
     const repair = this.#repairs.size === 0 ? undefined : this.#repairs.get(partitionKey(id));
     if (repair === undefined || repair.backoffMs <= 2 * repairBackoffMsMin) return;
@@ -99,7 +111,7 @@ export class Repairs {
     if (repair.timer !== undefined) this.#retryLater(repair);
   }
 
-  /** Undefined until an attempt has failed. */
+  /** What the latest attempt to repair the partition left corrupt. Undefined until an attempt has failed. */
   failureOf(id: PartitionId): FailedRepair | undefined {
     return this.#repairs.get(partitionKey(id))?.failure;
   }
@@ -195,7 +207,10 @@ export class Repairs {
     return !isQuarantined && nodeId !== this.#options.nodeId && inSyncReplicas.includes(nodeId);
   }
 
-  /** Logs before quarantined copies, and in-sync replicas before others. */
+  /**
+   * The sources of intact batches, in the order to try them: logs before quarantined copies, and in-sync replicas
+   * before others.
+   */
   #sourcesOf(id: PartitionId, { replicas, inSyncReplicas, leaderEpoch }: PartitionImage): readonly ReplicaSource[] {
     const { nodeId: localId, clock, readFrom, highWatermarkOf, closeSignal } = this.#options;
     const peers = [...new Set([...inSyncReplicas, ...replicas])].filter((nodeId) => nodeId !== localId);
@@ -217,7 +232,10 @@ export class Repairs {
     ];
   }
 
-  /** Lets clients read from a replica whose batches this leader cannot get or store. */
+  /**
+   * Gives up the leadership of a log that cannot be repaired yet, so that clients can read from a replica whose
+   * batches this leader cannot get or store.
+   */
   async #resign(repair: Repair): Promise<void> {
     const { nodeId, clock, logger, stateOf, resign, closeSignal } = this.#options;
     const { id } = repair;

@@ -8,10 +8,13 @@ export interface ReplicaSourceOptions {
   readonly id: PartitionId;
   readonly nodeId: NodeId;
   readonly isQuarantined: boolean;
-  /** Rejects after a timeout. */
+  /** Asks the replica for intact batches. Rejects after a timeout. */
   readonly call: (query: IntactBatchesQuery) => Promise<IntactCopies>;
   readonly isCommitted: RepairSource["isCommitted"];
-  /** Brokers whose call has failed in this attempt, and which are not asked again. Shared by its sources. */
+  /**
+   * The brokers whose call has failed in this repair attempt, and which are not asked again. The attempt's sources
+   * share the set.
+   */
   readonly failed: Set<NodeId>;
 }
 
@@ -19,13 +22,13 @@ export class ReplicaSource implements RepairSource {
   readonly nodeId: NodeId;
   readonly isQuarantined: boolean;
   readonly isCommitted: RepairSource["isCommitted"];
-  /** Why it did not help, unless it merely lacks the range. */
+  /** Why this replica could not supply batches for the repair, unless it merely lacks the range. */
   problem: string | undefined;
-  /** Whether it may have batches that it could not supply. */
+  /** Whether this replica may have intact batches that it could not supply. */
   mayHaveMore = false;
-  /** Whether it runs a release that cannot supply batches. */
+  /** Whether this replica runs an older release that cannot supply batches for a repair. */
   isOlderRelease = false;
-  /** Whether it has responded with batches. */
+  /** Whether this replica has responded with any batches. */
   hasBatches = false;
   readonly #options: ReplicaSourceOptions;
   /** Which of several quarantined copies to offer. It advances when the log rejects one. */

@@ -3,7 +3,7 @@
 import type { NodeId, Offset } from "@varve/model";
 import type { Leadership } from "@varve/partition";
 
-/** One record per follower, whose confirmation is timed. */
+/** One log position that a follower has yet to confirm, with the time since which a commit has waited for it. */
 interface Sample {
   readonly leadership: Leadership;
   readonly end: Offset;
@@ -16,7 +16,10 @@ export class AwaitedFollowers {
   readonly #uncommitted = new Set<Leadership>();
   readonly #samples = new Map<NodeId, Sample>();
 
-  /** Call for a new leadership, and again whenever its ISR changes. */
+  /**
+   * Starts watching a partition's commits for slow followers. Call for a new leadership, and again whenever its
+   * ISR changes.
+   */
   watch(leadership: Leadership): void {
     this.#uncommitted.add(leadership);
     if (this.#listened.has(leadership)) return;

@@ -14,11 +14,11 @@ import {
 import { type Clock, type Counter, forEachInSlices, type Logger, sleep, type Timer } from "@varve/runtime";
 import { AwaitedFollowers } from "./awaited-followers.ts";
 
-/** Partitions in one request. */
+/** The most partitions whose ISR changes go to the controller in one request. */
 export const inSyncChangesMax = 1_000;
-/** After this timeout a request's outcome is unknown. */
+/** The timeout of a request to change ISRs. After it, the request's outcome is unknown. */
 export const inSyncTimeoutMs = 10_000;
-/** Bounds of the backoff after a rejected or lost request. It doubles while no response arrives. */
+/** The bounds of the backoff after a rejected or lost ISR change. It doubles while no response arrives. */
 export const inSyncRetryMsMin = 100;
 export const inSyncRetryMsMax = 2_000;
 
@@ -29,7 +29,10 @@ export interface IsrUpdaterOptions {
   readonly changes: Counter;
   /** Counts the changes that drop a silent follower. */
   readonly silentRemovals?: Counter;
-  /** The fallback for ISR members that have not reported to the leader. */
+  /**
+   * Returns a broker's registered incarnation, which is used for ISR members that have not reported theirs to the
+   * leader.
+   */
   readonly incarnationOf: (node: NodeId) => string | undefined;
   readonly alterInSync: (
     changes: readonly InSyncChange[],
@@ -48,7 +51,7 @@ interface PendingChange {
 export class IsrUpdater {
   readonly awaited: AwaitedFollowers = new AwaitedFollowers();
   readonly #options: IsrUpdaterOptions;
-  /** Partitions led here that have followers. */
+  /** The partitions that this broker leads and that have followers. */
   readonly #watched = new PartitionMap<Partition>();
   /** Partitions whose ISR needs evaluating. */
   readonly #dirty = new Set<Partition>();
@@ -56,10 +59,10 @@ export class IsrUpdater {
   #fenced: readonly NodeId[] = [];
   #silent: readonly NodeId[] = [];
   #demoted: readonly NodeId[] = [];
-  /** Stays set while its check runs. */
+  /** The timer of the periodic check for lagging followers. It stays set while the check runs. */
   #lagTimer: Timer | undefined;
   #isSending = false;
-  /** Consecutive requests without a response. */
+  /** How many ISR change requests in a row have had no response. */
   #failures = 0;
 
   constructor(options: IsrUpdaterOptions) {
@@ -96,8 +99,8 @@ export class IsrUpdater {
   }
 
   /**
-   * Re-evaluates all ISRs when a broker is unfenced: it may be caught up and send no further
-   * progress.
+   * Sets the fenced brokers. All ISRs are evaluated again when one is unfenced, since it may be caught up and send
+   * no further progress.
    */
   setFenced(fenced: readonly NodeId[]): void {
     const isAnyUnfenced = this.#fenced.some((node) => !fenced.includes(node));
@@ -105,14 +108,20 @@ export class IsrUpdater {
     if (isAnyUnfenced) this.#evaluateAll();
   }
 
-  /** Sets the brokers that give up their ISR seats. One that is readmitted may send no further progress. */
+  /**
+   * Sets the demoted brokers, which are to leave the ISRs. A change evaluates all ISRs again, since a readmitted
+   * broker may send no further progress.
+   */
   setDemoted(demoted: readonly NodeId[]): void {
     const isChanged = demoted.join() !== this.#demoted.join();
     this.#demoted = demoted;
     if (isChanged) this.#evaluateAll();
   }
 
-  /** Sets the followers that hang. One that is back may be caught up and send no further progress. */
+  /**
+   * Sets the followers that hang, and evaluates all ISRs again. A follower that is back may be caught up and send
+   * no further progress.
+   */
   setSilent(silent: readonly NodeId[]): void {
     this.#silent = silent;
     this.#evaluateAll();
@@ -185,7 +194,10 @@ export class IsrUpdater {
     return batch;
   }
 
-  /** @returns whether every change was accepted. */
+  /**
+   * Sends a batch of ISR changes to the controller.
+   * @returns whether every change was accepted.
+   */
   async #send(batch: readonly PendingChange[]): Promise<boolean> {
     const { clock, logger, changes, alterInSync } = this.#options;
     const waiting = new AbortController();
@@ -225,8 +237,8 @@ export class IsrUpdater {
 }
 
 /**
- * Only INELIGIBLE_REPLICA is a definite rejection. Requests are retried, so a stale epoch may mean
- * that an earlier attempt succeeded.
+ * Classifies the controller's response to an ISR change. Only INELIGIBLE_REPLICA is a definite rejection. Requests
+ * are retried, so a stale epoch may mean that an earlier attempt succeeded.
  */
 function toIsrResponse(outcome: Outcome<{ readonly partitionEpoch: number }> | undefined): IsrResponse {
   if (outcome?.kind === "ok") return { kind: "changed", partitionEpoch: outcome.value.partitionEpoch };

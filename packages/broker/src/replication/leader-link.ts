@@ -27,7 +27,7 @@ export class LeaderLink {
   #connection: PeerConnection | undefined;
   #stream: FollowerStream | undefined;
   #openedMs = 0;
-  /** Consecutive short-lived streams. */
+  /** How many replication streams in a row have closed soon after opening. The count sets the reconnect backoff. */
   #failures = 0;
   #reopening: Timer | undefined;
 

@@ -22,30 +22,30 @@ import { LeaderLink } from "./leader-link.ts";
 import { createThrottle, outpacedFinding } from "./throttle.ts";
 import { ThrottledReplicas, type ThrottleSettings } from "./throttled-replicas.ts";
 
-/** The size of `ReplicationOptions.memory` on a large node. */
+/** The memory for batches in transit between replicas (`ReplicationOptions.memory`) on a large node. */
 export const replicationBytesMax = 268_435_456;
 
 export interface ReplicationOptions {
   readonly nodeId: NodeId;
-  /** Identifies this start of the broker. */
+  /** A unique id of this start of the broker's process. */
   readonly incarnation: string;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** Undefined in a cluster of one. */
+  /** Opens a connection to another node. Undefined in a cluster of one node. */
   readonly connect: ConnectPeer | undefined;
   readonly partitions: Partitions;
-  /** The controller call, bound to this broker. */
+  /** Asks the controller, in this broker's name, to change ISRs. */
   readonly alterInSync: (
     changes: readonly InSyncChange[],
     signal: AbortSignal,
   ) => Promise<readonly Outcome<{ readonly partitionEpoch: number }>[]>;
-  /** `replica.lag.time.max.ms` */
+  /** How long a follower may lag before it is removed from the ISR (`replica.lag.time.max.ms`). */
   readonly lagTimeMaxMs: number;
   /** Called for each message from a leader. */
   readonly heard?: (leader: NodeId) => void;
   readonly settings: ThrottleSettings;
-  /** For the batches on their way to followers and from leaders. */
+  /** The memory for the batches on their way to followers and from leaders. */
   readonly memory: Allowance;
 }
 
@@ -54,7 +54,7 @@ export class Replication {
   readonly #isrUpdater: IsrUpdater;
   readonly #throttle: CopyThrottle;
   readonly #throttled: ThrottledReplicas;
-  /** Outgoing links, by leader. */
+  /** The replication links that this broker has opened to its leaders, by leader. */
   readonly #links = new Map<NodeId, LeaderLink>();
   /** The link that each followed partition uses. */
   readonly #linkOf = new PartitionMap<LeaderLink>();
@@ -92,7 +92,7 @@ export class Replication {
     );
   }
 
-  /** As `AwaitedFollowers.collect`, without this broker. */
+  /** How long a commit has been waiting for each follower. This is `AwaitedFollowers.collect` without this broker. */
   followerWaits(): ReadonlyMap<NodeId, number | undefined> {
     const waits = this.#isrUpdater.awaited.collect(this.#options.clock.monotonicMs());
     waits.delete(this.#options.nodeId);
@@ -147,7 +147,7 @@ export class Replication {
     this.#isrUpdater.forget(id);
   }
 
-  /** See `PeerApi.acceptReplication`. */
+  /** Serves a replication stream that a follower has opened. Implements `PeerApi.acceptReplication`. */
   accept(from: PeerIdentity, stream: PeerStream<LeaderMessage>): PeerStreamEvents<FollowerMessage> {
     const { clock, partitions } = this.#options;
     if (this.#isClosed) throw new ClusterError("BROKER_NOT_AVAILABLE", "the broker shuts down");
@@ -185,8 +185,8 @@ export class Replication {
   }
 
   /**
-   * Returns an error unless the incarnation is the registered one. An old one may still run on
-   * another disk, so its progress must not count. A new one retries until its registration arrives.
+   * Returns an error unless a follower's incarnation is the registered one. An old one may still run on another
+   * disk, so its progress must not count. A new one retries until its registration arrives.
    */
   #checkIncarnation(nodeId: NodeId, incarnation: string): ClusterError | undefined {
     if (this.#image?.brokers.get(nodeId)?.incarnation === incarnation) return undefined;

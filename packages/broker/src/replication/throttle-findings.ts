@@ -7,7 +7,10 @@ import type { ThrottleSettings } from "./throttled-replicas.ts";
 
 const sides = ["leader", "follower"] as const;
 
-/** Of the live brokers that have a rate, only the first reports. */
+/**
+ * Reports replication throttles that are left on topics which are not moving. Of the live brokers that have a
+ * throttle rate, only the first reports.
+ */
 export function* leftoverThrottleFindings(
   image: MetadataImage,
   settings: ThrottleSettings,

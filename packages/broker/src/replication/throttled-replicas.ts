@@ -7,7 +7,7 @@ import type { CopyRates } from "@varve/partition";
 import type { Clock } from "@varve/runtime";
 
 const unlimited = Number.POSITIVE_INFINITY;
-/** The leaders that share a follower's rate are counted at most this often. */
+/** How often, at most, the leaders that share a throttled follower's rate are counted again. */
 const recountMs = 250;
 
 type Side = "leader" | "follower";
@@ -20,7 +20,10 @@ export class ThrottledReplicas {
   readonly #nodeId: NodeId;
   readonly #clock: Clock;
   readonly #settings: ThrottleSettings;
-  /** Images share unchanged topics and lists, so each is scanned once. */
+  /**
+   * The throttled follower-leader pairs of each topic. Metadata images share unchanged topics and lists, so each
+   * is scanned once.
+   */
   readonly #routes = new WeakMap<TopicImage, readonly Route[]>();
   readonly #lists = new WeakMap<readonly string[], ReadonlySet<string>>();
   #leadersOf = new Map<NodeId, Set<NodeId>>();
@@ -33,8 +36,8 @@ export class ThrottledReplicas {
   }
 
   /**
-   * Undefined unless the replica is throttled. Leaders push, so those that copy to one follower
-   * each take an equal share of its incoming rate.
+   * The rate limits for copying a partition to a follower, or undefined unless that replica is throttled. Leaders
+   * push, so those that copy to one follower each take an equal share of its incoming rate.
    */
   ratesOf(image: MetadataImage, { topicId, partition }: PartitionId, follower: NodeId): CopyRates | undefined {
     const topic = image.topics.get(topicId);

@@ -17,16 +17,22 @@ const callTimeoutMs = 20_000;
 const searchStepBytes = 262_144;
 const unfinishedSearchesMax = 10_000;
 
-/** How far a search got without a match. The log below `from` stays as it is within a leader epoch. */
+/**
+ * How far a search of the log for a batch of ticks got without a match. The log below `from` does not change
+ * within a leader epoch.
+ */
 interface Progress {
   readonly epoch: number | undefined;
   readonly from: Offset;
 }
 
-/** By producer id and sequence. A long search outlasts its call, and the next attempt continues it. */
+/**
+ * The progress of unfinished searches for a batch, by partition and then by producer id and sequence. A long
+ * search outlasts its call, and the next attempt continues it.
+ */
 const unfinishedSearches = new WeakMap<Partition, Map<string, Progress>>();
 
-/** The partition would take these records under a new producer id and timestamp. */
+/** The errors after which the partition would accept the same records under a new producer id and timestamp. */
 export const staleBatchCodes: readonly ErrorCode[] = [
   "UNKNOWN_PRODUCER_ID",
   "OUT_OF_ORDER_SEQUENCE_NUMBER",
@@ -38,17 +44,20 @@ const rejectionCodes: readonly ErrorCode[] = [
   "RECORD_LIST_TOO_LARGE",
   "INVALID_RECORD",
 ];
-/** The batch was not appended. After any other failure, it may still commit. */
+/** The errors which prove that a batch of ticks was not appended. After any other failure, it may still commit. */
 const unappendedCodes: readonly ErrorCode[] = [...rejectionCodes, "NOT_ENOUGH_REPLICAS", "THROTTLING_QUOTA_EXCEEDED"];
 
-/** One attempt at the partition's leader. @throws as `QueuePeerApi.appendTicks` */
+/**
+ * Sends a batch of schedule ticks to its partition's leader, without retries.
+ * @throws as `QueuePeerApi.appendTicks`
+ */
 export function sendTicks(broker: BrokerContext, ticks: TickBatch, signal: AbortSignal): Promise<Outcome<Offset>> {
   return callTickLeader(broker, ticks.id, signal, (peer, within) =>
     peer === undefined ? appendTicks(broker, ticks, within) : peer.queues.appendTicks(ticks, within),
   );
 }
 
-/** Makes one attempt at the partition's leader. `call` gets no peer if that is this broker. */
+/** Calls a partition's leader once on behalf of the scheduler. `call` gets no peer if the leader is this broker. */
 export function callTickLeader<Result>(
   broker: BrokerContext,
   { topicId, partition }: PartitionId,
@@ -62,7 +71,7 @@ export function callTickLeader<Result>(
   );
 }
 
-/** Serves `QueuePeerApi.appendTicks`. */
+/** Appends a batch of schedule ticks at most once, however often it is sent. Serves `QueuePeerApi.appendTicks`. */
 export async function appendTicks(
   broker: BrokerContext,
   { id, batch: borrowed, isRetry }: TickBatch,
@@ -92,14 +101,21 @@ export async function appendTicks(
   return offset === undefined ? result : { kind: "ok", value: offset };
 }
 
-/** @throws {ClusterError} unless this broker leads the partition. */
+/**
+ * Looks up a partition that this broker leads.
+ * @throws {ClusterError} if it does not lead it.
+ */
 export function ledPartition({ partitions }: BrokerContext, id: PartitionId): Partition {
   const led = partitions.led(id, undefined);
   if (led.kind === "failed") throw new ClusterError(led.failure.code, led.failure.message);
   return led.partition;
 }
 
-/** @returns the offset of the batch, if the log has it. @throws {ClusterError} while it is not committed. */
+/**
+ * Searches the log for a batch of ticks that an earlier attempt may have appended.
+ * @returns the offset of the batch, if the log has it.
+ * @throws {ClusterError} while it is not committed.
+ */
 async function search(
   broker: BrokerContext,
   id: PartitionId,

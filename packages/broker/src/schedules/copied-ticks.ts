@@ -12,42 +12,51 @@ import { cursorOf, type Intent, type Progress, searchedCodec, searchedKey } from
 
 const callsMax = 8;
 const retryMs = 250;
-/** The partitions of a promoted cluster take a few seconds to get their leaders, which is no news. */
+/**
+ * How many attempts to search a partition fail before that is reported. The partitions of a promoted cluster take
+ * a few seconds to get their leaders.
+ */
 const quietFailures = 40;
 
 interface TopicSearch {
-  /** The earliest tick that the catalog does not know to be written. */
+  /** The time of the earliest tick that the catalog does not know to be written. */
   sinceMs: number;
-  /** By schedule: the time up to which its progress covers its ticks. */
+  /** By schedule name, the time up to which the schedule's stored progress covers its ticks. */
   readonly cursors: Map<string, number>;
-  /** By partition: the stored intent, and its first tick. */
+  /** By partition, the stored batch of ticks that awaits delivery (an `Intent`), and its first tick. */
   readonly intents: Map<number, { readonly intent: Intent; readonly first: FoundTick | undefined }>;
 }
 
 export interface SearchEvents {
-  /** The schedule's topic is searched, so it may fire. */
+  /** Called when a schedule's topic has been searched for copied ticks, so that the schedule may fire. */
   searched(name: string): void;
-  /** The intent's partition is searched. Resolves once a written intent is removed from the catalog. */
+  /**
+   * Called when the partition of an undelivered batch has been searched. If the partition has the batch already,
+   * resolves once the batch is removed from the catalog.
+   */
   resume(intent: Intent, isWritten: boolean): Promise<void>;
-  /** The partition no longer waits for the search of its topic. */
+  /** Called when a partition no longer waits for the search of its topic. */
   unblocked(id: PartitionId): void;
-  /** The search of this partition keeps failing, and holds back these schedules. */
+  /** Called when the search of a partition keeps failing, and so holds back these schedules. */
   blocked(id: PartitionId, names: Iterable<string>, cause: string): Promise<void>;
   /** Whether the schedule was deleted, or has given up its earlier ticks, since its progress was at `cursorMs`. */
   hasMoved(name: string, cursorMs: number): boolean;
-  /** Whether the schedule has yet to pass this time. */
+  /** Whether the schedule's progress has yet to pass the time `tickMs`. */
   isBefore(name: string, tickMs: number): boolean;
 }
 
 export class CopiedTicks {
-  /** Whether the cluster was promoted or restored since the last complete search. */
+  /** Whether the cluster was promoted or restored since its topics were last searched in full for copied ticks. */
   readonly needsSearch: boolean;
   readonly #context: ScheduleContext;
   readonly #table: HostedTable;
   readonly #promotedEpoch: number;
   readonly #searches = new Map<TopicId, TopicSearch>();
   readonly #unsearched = new Set<string>();
-  /** By schedule: one run for each partition that has any of its ticks, oldest first. */
+  /**
+   * By schedule name, the copied ticks that the search found: one run for each partition that has any, oldest
+   * first.
+   */
   readonly #runs = new Map<string, TickRun[]>();
   readonly #calls = new Semaphore(callsMax);
 
@@ -59,7 +68,7 @@ export class CopiedTicks {
     this.needsSearch = this.#promotedEpoch !== (entry === undefined ? 0 : searchedCodec.decode(entry.value));
   }
 
-  /** Holds a schedule back until `search` has read its topic. */
+  /** Keeps a schedule from firing until `search` has read its topic. */
   addSchedule(schedule: Schedule, progress: Progress): void {
     const { name, spec } = schedule;
     const tickMs = schedule.nextTickMs(progress);
@@ -68,7 +77,10 @@ export class CopiedTicks {
     this.#unsearched.add(name);
   }
 
-  /** Holds an intent back likewise, because the source may have written it under another producer id. */
+  /**
+   * Keeps a stored batch of ticks from being delivered until `search` has read its partition, because the source
+   * cluster may have written it under another producer id.
+   */
   addIntent(intent: Intent): void {
     const [first] = ticksOfBatch(this.#context.broker, intent.batch, 0);
     const sinceMs = first?.tickMs ?? this.#context.broker.clock.wallMs();
@@ -79,12 +91,15 @@ export class CopiedTicks {
     return this.#unsearched.has(name);
   }
 
-  /** The first run of copied ticks that the progress does not cover. */
+  /** The first run of ticks that a mirror or restore has copied, and that the schedule's progress does not cover. */
   nextRun({ name, spec }: Schedule, progress: Progress): TickRun | undefined {
     return this.#runs.get(name)?.find(({ lastMs }) => lastMs > cursorOf(spec, progress));
   }
 
-  /** Resolves once the catalog covers every copied tick. Until then, each leader of the shard searches again. */
+  /**
+   * Searches the topics for ticks that a mirror or restore has copied, and resolves once the catalog covers them
+   * all. Until then, each new leader of the schedules' shard searches again.
+   */
   async search(events: SearchEvents): Promise<void> {
     const { broker } = this.#context;
     const { signal } = this.#table;
@@ -142,7 +157,10 @@ export class CopiedTicks {
     if (intent !== undefined) await events.resume(intent, isWritten);
   }
 
-  /** Retries until the leader responds, the partition is gone, or an operator has waived the search of an unreadable log. */
+  /**
+   * Reads one page of a partition's copied ticks. Retries until the leader responds, the partition is gone, or an
+   * operator has waived the search of an unreadable log.
+   */
   async #readPage(
     query: TickQuery,
     cursors: TopicSearch["cursors"],

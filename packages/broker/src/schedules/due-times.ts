@@ -7,12 +7,12 @@ export class DueTimes {
   readonly #times = new Map<string, number>();
   #firstMs = Number.POSITIVE_INFINITY;
 
-  /** Infinite if no name is due at any time. */
+  /** The earliest time at which a schedule is due; Infinity if none is. */
   get firstMs(): number {
     return this.#firstMs;
   }
 
-  /** Replaces the name's time. */
+  /** Sets when the named schedule is next due, replacing any earlier entry. */
   set(name: string, timeMs: number): void {
     this.delete(name);
     this.#times.set(name, timeMs);
@@ -33,7 +33,7 @@ export class DueTimes {
     this.#firstMs = this.#namesByTime.keys().next().value ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Removes each name that is due at `nowMs` as it yields it, earliest first. */
+  /** Yields and removes the names of the schedules that are due at `nowMs`, earliest first. */
   *take(nowMs: number): Generator<string> {
     while (this.#firstMs <= nowMs) {
       for (const name of this.#namesByTime.get(this.#firstMs)!) {

@@ -30,7 +30,10 @@ const pageBytes = 262_144;
 const decoder = new TextDecoder();
 const noBytes = new Uint8Array();
 
-/** One attempt at the partition's leader. @throws as `QueuePeerApi.findTicks` */
+/**
+ * Asks a partition's leader for one page of copied ticks, without retries.
+ * @throws as `QueuePeerApi.findTicks`
+ */
 export function requestTicks(broker: BrokerContext, query: TickQuery, signal: AbortSignal): Promise<TickPage> {
   return callTickLeader(broker, query.id, signal, async (peer, within) => {
     if (peer === undefined) return findTicks(broker, query, within);
@@ -43,7 +46,10 @@ export function requestTicks(broker: BrokerContext, query: TickQuery, signal: Ab
   });
 }
 
-/** An older release cannot search, so this reads its log with the calls of a repair, and without the time index. */
+/**
+ * Finds copied ticks on a leader that runs an older release, which cannot search. Reads its log with the calls of
+ * a repair, and without the time index.
+ */
 async function scanOlderLeader(
   broker: BrokerContext,
   peer: NodeApi,
@@ -69,7 +75,8 @@ async function scanOlderLeader(
 }
 
 /**
- * Batches of higher epochs are this cluster's own, so its catalog knows their ticks. Negative if all are.
+ * The highest leader epoch that a batch copied from another cluster can have; negative if none was copied. Batches
+ * of higher epochs are this cluster's own, so its catalog knows their ticks.
  * @throws {ClusterError} until the copy has ended.
  */
 function copiedEpochMax({ metadata }: BrokerContext, { topicId, partition }: PartitionId): number {
@@ -79,7 +86,7 @@ function copiedEpochMax({ metadata }: BrokerContext, { topicId, partition }: Par
   return (topic.partitions.get(partition)?.leaderEpoch ?? 0) - epochMargin;
 }
 
-/** Serves `QueuePeerApi.findTicks`. */
+/** Lists one page of the ticks that a mirror or restore has copied to a partition. Serves `QueuePeerApi.findTicks`. */
 export async function findTicks(
   broker: BrokerContext,
   { id, sinceMs, fromOffset }: TickQuery,

@@ -7,7 +7,7 @@ import type { LocalFinding } from "../health-sources.ts";
 import type { ScheduleContext } from "./context.ts";
 import type { Scheduler } from "./scheduler.ts";
 
-/** How long a missed tick is reported. */
+/** How long health keeps reporting a schedule's missed tick. */
 const missedReportMs = 86_400_000;
 
 export async function scheduleFindings(

@@ -25,7 +25,10 @@ import {
 
 const firstBackoffMs = 50;
 const backoffMsMax = 2_000;
-/** A change of leader fails an attempt or two, which is no news. */
+/**
+ * How many attempts to deliver a batch of ticks fail before that is reported. A change of leader fails an attempt
+ * or two.
+ */
 const quietFailures = 3;
 const sequencesMax = 10_000;
 const decoder = new TextDecoder();
@@ -34,12 +37,15 @@ export class Outbox {
   readonly #context: ScheduleContext;
   readonly #table: HostedTable;
   readonly #onFree: () => void;
-  /** Not shared with any other leader of the shard. */
+  /** The producer id for new batches of ticks. It is not shared with any other leader of the schedules' shard. */
   #producerId: number | undefined;
   /** The next sequence of `#producerId`, by `partitionKey`. */
   readonly #sequences = new Map<string, number>();
 
-  /** @param onFree is called when a partition can take another intent. */
+  /**
+   * Creates the outbox of one loaded schedule shard.
+   * @param onFree is called when a partition can take another batch of ticks.
+   */
   constructor(context: ScheduleContext, table: HostedTable, onFree: () => void) {
     this.#context = context;
     this.#table = table;
@@ -55,24 +61,30 @@ export class Outbox {
     return entry && failureCodec.decode(entry.value);
   }
 
-  /** Whether `intentOf` may be called. */
+  /** Whether the outbox has a producer id, so that `intentOf` may be called. */
   get isReady(): boolean {
     return this.#producerId !== undefined;
   }
 
-  /** @throws {ClusterError} if no controller responds. */
+  /**
+   * Gets a new producer id for the batches of ticks.
+   * @throws {ClusterError} if no controller responds.
+   */
   async prepare(): Promise<void> {
     const producerId = await this.#context.broker.producerIds.next();
     this.#sequences.clear();
     this.#producerId = producerId;
   }
 
-  /** Ends the producer's sequences, because one has a gap. */
+  /** Gives up the current producer id, because one of its sequences has a gap. `prepare` must then be called again. */
   retireProducer(): void {
     this.#producerId = undefined;
   }
 
-  /** Takes the partition's next sequences. If the intent is not stored, call `retireProducer`. */
+  /**
+   * Finishes a batch of ticks with the partition's next sequence numbers. If the result is not stored, call
+   * `retireProducer`.
+   */
   intentOf(id: PartitionId, records: BatchBuilder): Intent {
     const key = partitionKey(id);
     const producer: BatchProducer = { id: this.#producerId!, epoch: 0, baseSequence: this.#sequences.get(key) ?? 0 };
@@ -80,7 +92,10 @@ export class Outbox {
     return { ...id, batch: records.finish({ producer }) };
   }
 
-  /** Sends a committed intent until it is resolved, or the shard unloads. */
+  /**
+   * Sends a stored batch of ticks to its partition, and retries until it is written or abandoned, or the shard
+   * unloads.
+   */
   deliver(intent: Intent, isRetry: boolean): void {
     if (this.#sequences.size > sequencesMax) this.retireProducer();
     this.#deliver(intent, isRetry).catch(failureOf);
@@ -114,7 +129,7 @@ export class Outbox {
     }
   }
 
-  /** Removes an intent that its partition is known to hold. Retries until the shard unloads. */
+  /** Removes a stored batch of ticks that its partition is known to hold. Retries until the shard unloads. */
   async discard(intent: Intent): Promise<void> {
     while (await this.#remove(intent, []).catch(failureOf))
       await sleep(this.#context.broker.clock, backoffMsMax, this.#table.signal);
@@ -127,7 +142,7 @@ export class Outbox {
     this.#onFree();
   }
 
-  /** Replaces an intent that the partition lacks and will not take. */
+  /** Replaces a stored batch of ticks that the partition lacks and will not accept as it is. */
   async #reissue(stale: Intent): Promise<Intent> {
     const { clock, compression, producerIds } = this.#context.broker;
     this.retireProducer();
@@ -141,7 +156,7 @@ export class Outbox {
     return intent;
   }
 
-  /** Counts the ticks of an intent that can never be written as missed. */
+  /** Gives up a stored batch that can never be written, and counts its ticks as missed. */
   async #abandon(intent: Intent, reason: string): Promise<void> {
     this.retireProducer();
     const records = this.#recordsOf(intent);
@@ -167,7 +182,7 @@ export class Outbox {
     this.#context.logger.warn("dropped the ticks of schedules", { ticks: records.length, reason });
   }
 
-  /** Removes what `report` has stored. The delivery of an intent does so too. */
+  /** Removes the failure that `report` has stored for a partition. Delivering a batch to the partition does so too. */
   async clearFailure(id: PartitionId): Promise<void> {
     if (this.failureOf(id) !== undefined)
       await this.#table.write([{ kind: "delete", key: failurePrefix + partitionKey(id) }]);

@@ -42,10 +42,13 @@ import { checkDefinition, checkName, checkRange, checkTiming } from "./validate.
 
 const askForPermission = "ask for the alter permission on the cluster";
 const attemptsMax = 20;
-/** Later attempts do not depend on the progress, since a schedule can tick faster than a call completes. */
+/**
+ * How many attempts to change a schedule are conditional on its stored progress. Later attempts are not, since a
+ * schedule can tick faster than a call completes.
+ */
 const progressAttemptsMax = 3;
 const pageBytesTarget = 1_048_576;
-/** A hundred years, which bounds the work for an expression with rare ticks. */
+/** How far ahead a preview looks for ticks: a hundred years. This bounds the work for an expression with rare ticks. */
 const previewMsMax = 3_155_760_000_000;
 
 interface Found {
@@ -56,7 +59,7 @@ interface Found {
 
 interface Entries {
   readonly found?: Found;
-  /** The progress. That of a deleted schedule remains for a while. */
+  /** The catalog entry with the schedule's progress. That of a deleted schedule remains for a while. */
   readonly stored: CatalogEntry | undefined;
 }
 
@@ -91,7 +94,10 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
     return found;
   }
 
-  /** Reads, decides and writes, until no other write came between. */
+  /**
+   * Reads a schedule's catalog entries, decides on a change and writes it. Repeats that if another write came in
+   * between.
+   */
   async function change<Result>(
     name: string,
     signal: AbortSignal,
@@ -116,7 +122,10 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
     throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `other calls keep changing schedule ${name}; try again`);
   }
 
-  /** The schedule may have been stored through a broker that knew its topic before this one. */
+  /**
+   * Brings the metadata up to date if it lacks a schedule's topic. The schedule may have been stored through a
+   * broker that knew the topic before this one.
+   */
   async function learnTopics(schedules: readonly Found[], signal: AbortSignal): Promise<void> {
     if (schedules.some(({ schedule }) => !metadata.image.topics.has(schedule.spec.topicId)))
       await readBarrier(broker, signal);

@@ -9,9 +9,12 @@ import type { ScheduleContext } from "./context.ts";
 import { cursorOf, type Progress, type Spec } from "./stored.ts";
 import { listTicks, type MissedRule, missedTicks, type NextTick, ticksOf } from "./ticks.ts";
 
-/** Clocks that differ by more than this are wrong. */
+/**
+ * The largest difference between two nodes' clocks that schedules tolerate. A larger one means that a clock is
+ * wrong.
+ */
 export const clockSkewMsMax = 300_000;
-/** Has as many digits as any real tick. */
+/** A time with as many digits as any real tick, for estimating the size of a schedule's record. */
 const widestTickMs = 9_999_999_999_999;
 const encoder = new TextEncoder();
 
@@ -20,7 +23,7 @@ export interface Target {
   readonly batchBytesMax: number;
 }
 
-/** Ticks of one schedule that a partition holds. */
+/** The ticks of one schedule that were found in one partition: the first, the last and their count. */
 export interface TickRun {
   readonly firstMs: number;
   readonly lastMs: number;
@@ -32,7 +35,7 @@ export class Schedule {
   readonly spec: Spec;
   readonly #context: ScheduleContext;
   readonly #next: NextTick;
-  /** Set if this broker cannot read the timing, as when its Node lacks a new zone. */
+  /** The error if this broker cannot parse the schedule's timing, as when its Node.js lacks a new time zone. */
   readonly #unreadable: Failure | undefined;
   #recordBytes: number | undefined;
 
@@ -49,7 +52,7 @@ export class Schedule {
     }
   }
 
-  /** At least the size of a record in a batch. */
+  /** An upper bound on the size of one of the schedule's records in a batch. */
   get recordBytes(): number {
     const { key = null, value = null } = this.spec.definition;
     this.#recordBytes ??= recordBytesBound(key, value, this.headersAt(widestTickMs, true));
@@ -62,12 +65,15 @@ export class Schedule {
     return listTicks(this.#next, cursorOf(this.spec, progress), untilMs, Math.min(count, left));
   }
 
-  /** Undefined if it has finished. */
+  /** The time of the schedule's next unwritten tick, or undefined if the schedule has finished. */
   nextTickMs(progress: Progress): number | undefined {
     return this.ticksAfter(progress, Number.MAX_SAFE_INTEGER, 1)[0];
   }
 
-  /** Counts the ticks that a rule gives up at `nowMs`. Returns `progress` itself if there are none. */
+  /**
+   * Returns the progress after counting the late ticks that `rule` skips at `nowMs`, or `progress` itself if there
+   * are none.
+   */
   withMissed(progress: Progress, nowMs: number, rule: MissedRule = this.spec.definition): Progress {
     const { definition, isPaused } = this.spec;
     if (isPaused || progress.runs >= (definition.limit ?? Number.POSITIVE_INFINITY)) return progress;
@@ -103,7 +109,7 @@ export class Schedule {
     return fields;
   }
 
-  /** Why the topic can never take the record as they both are. */
+  /** The error if the topic, with its current settings, can never accept the schedule's record. */
   checkRecord({ name, config }: TopicImage): Failure | undefined {
     if (isInternal(this.#context.broker.metadata.image, name)) return internalTopicFailure(name);
     if (this.spec.definition.key === undefined && config["cleanup.policy"].includes("compact"))
@@ -115,7 +121,7 @@ export class Schedule {
     return { code: "MESSAGE_TOO_LARGE", message };
   }
 
-  /** Where the next record goes, or why this broker's metadata says that it cannot be written now. */
+  /** The partition for the schedule's next record, or why this broker's metadata says that it cannot be written now. */
   target(): Target | Failure {
     const { image } = this.#context.broker.metadata;
     const { definition, topicId, user, userId } = this.spec;
@@ -154,7 +160,10 @@ export class Schedule {
     return appendFailureOf(target.id) ?? "";
   }
 
-  /** Without a key the name chooses the partition, which keeps a schedule's records in order. */
+  /**
+   * The bytes that choose a record's partition: its key, or else the schedule's name, which keeps its records in
+   * order.
+   */
   #partitionKey(): Uint8Array {
     return this.spec.definition.key ?? encoder.encode(this.name);
   }

@@ -27,30 +27,36 @@ import {
 } from "./stored.ts";
 import { Usage } from "./usage.ts";
 
-/** Timers run on the monotonic clock, so this bounds how long a step of the wall clock goes unnoticed. */
+/**
+ * The longest that the scheduler sleeps. Timers run on the monotonic clock, so this bounds how long a step of the
+ * wall clock goes unnoticed.
+ */
 const sleepMsMax = 1_000;
 const retryMs = 250;
 const retryMsMax = 10_000;
-/** A change of leader or controller can delay a write this long, which is no news. */
+/**
+ * How long the scheduler's catalog write may stall before that is reported. A change of leader or controller can
+ * take this long.
+ */
 const quietStallMs = 5_000;
-/** Each schedule adds up to two changes to a catalog write. */
+/** The most schedules that fire in one catalog write. Each adds up to two changes to the write. */
 const schedulesPerWriteMax = 450;
 const ticksPerWriteMax = 2_000;
-/** A write takes no more schedules once its records have this size, nor does a batch exceed it. */
+/** A catalog write takes no more schedules once their records have this size. No batch of ticks exceeds it either. */
 const writeBytesTarget = 524_288;
 
 interface Loaded {
   readonly schedule: Schedule;
-  /** Of its spec in the catalog. */
+  /** The version of the catalog entry that holds the schedule's spec. */
   readonly version: number;
   readonly bytes: number;
 }
 
-/** One catalog write in the making. */
+/** The due ticks and updated progress that are being collected for one catalog write. */
 interface Firing {
   readonly nowMs: number;
   readonly progress: Map<string, Progress>;
-  /** By `partitionKey`. */
+  /** The batch of ticks for each partition, by `partitionKey`. */
   readonly batches: Map<string, { readonly id: PartitionId; readonly records: BatchBuilder }>;
   bytes: number;
   written: number;
@@ -64,12 +70,12 @@ export class Scheduler implements CatalogService {
   readonly #loaded = new Map<string, Loaded>();
   readonly #copied: CopiedTicks;
   readonly #due = new DueTimes();
-  /** By `partitionKey`, the due schedules that wait for that partition's intent to be delivered. */
+  /** By `partitionKey`, the due schedules that wait until that partition's previous batch of ticks is delivered. */
   readonly #waiting = new Map<string, Set<string>>();
   readonly usage: Usage = new Usage((key) => this.#table.get(key) !== undefined);
   #timer: Timer | undefined;
   #timerMs = Number.POSITIVE_INFINITY;
-  /** Loading or firing. It sets the timer when it ends. */
+  /** Whether the scheduler is loading or firing schedules. It sets its timer when that work ends. */
   #isBusy = true;
   /** The attempts at the current write: when the first began, on the monotonic clock, and why the last failed. */
   #attempts: { readonly sinceMs: number; failure?: string } | undefined;
@@ -87,12 +93,12 @@ export class Scheduler implements CatalogService {
     return this.#loaded.size;
   }
 
-  /** When the next tick is due or tried again; infinite if never. */
+  /** The time at which the next tick is due or tried again; Infinity if never. */
   get nextDueMs(): number {
     return this.#due.firstMs;
   }
 
-  /** Why no schedule can fire, if that has lasted. */
+  /** Why no schedule can fire, if the scheduler's write has been stalled for a while. */
   get problem(): string | undefined {
     const attempts = this.#attempts;
     if (attempts === undefined) return undefined;
@@ -172,7 +178,7 @@ export class Scheduler implements CatalogService {
     });
   }
 
-  /** The schedule as the table has it now, which may be ahead of `updated`. */
+  /** The named schedule as the catalog table has it now, which may be ahead of what `updated` has reported. */
   #current(name: string): Schedule | undefined {
     const entry = this.#table.get(specKey(name));
     const known = this.#loaded.get(name);
@@ -196,13 +202,16 @@ export class Scheduler implements CatalogService {
     else this.#due.set(name, tickMs);
   }
 
-  /** When `#fire` next has work. */
+  /** The time at which the scheduler next has a schedule to fire. */
   #nextWorkMs(): number {
     for (const partition of this.#waiting.keys()) if (!this.outbox.isBusy(partition)) return 0;
     return this.usage.nextChange() === undefined ? this.#due.firstMs : 0;
   }
 
-  /** Removes each schedule as it yields it: first those whose partition is free again, then those that are due. */
+  /**
+   * Yields and removes the schedules that can fire: first those whose partition is free again, then those that are
+   * due.
+   */
   *#takeReady(nowMs: number): Generator<string> {
     for (const [partition, names] of this.#waiting) {
       if (this.outbox.isBusy(partition)) continue;
@@ -253,7 +262,10 @@ export class Scheduler implements CatalogService {
     this.#setTimer();
   }
 
-  /** Reads and writes the table in one turn, so no other write comes between. */
+  /**
+   * Stores the due ticks and their schedules' progress in one catalog write. It reads and writes the table in one
+   * event loop turn, so that no other write comes in between.
+   */
   async #fire(): Promise<void> {
     const { broker, ticks } = this.#context;
     const slicer = new TimeSlicer(broker.clock);
@@ -289,7 +301,10 @@ export class Scheduler implements CatalogService {
     for (const intent of intents) this.outbox.deliver(intent, false);
   }
 
-  /** Adds a schedule's due ticks, or queues it again for when it may be able to write. */
+  /**
+   * Adds a schedule's due ticks to the pending write, or queues the schedule again for when it may be able to
+   * write.
+   */
   #add(firing: Firing, name: string): void {
     const { nowMs, batches } = firing;
     const schedule = this.#current(name);

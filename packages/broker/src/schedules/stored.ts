@@ -11,7 +11,10 @@ import type {
 import { schema } from "@varve/coordinators";
 import { type PartitionId, scheduleLimits, type TopicId } from "@varve/model";
 
-/** One shard, so that one write covers all ticks that are due together. The limits leave space for those. */
+/**
+ * The catalog table of schedules. It has one shard, so that one write covers all ticks that are due together. Its
+ * limits leave space for those ticks.
+ */
 export const scheduleTable: CatalogTable = {
   name: "schedules",
   shardBy: "table",
@@ -19,16 +22,19 @@ export const scheduleTable: CatalogTable = {
   bytesMax: 4 * scheduleLimits.bytesMax,
 };
 
-/** What users have asked for. Only their calls write it. */
+/** A schedule as its user has defined it. Only users' calls write it, never the scheduler. */
 export interface Spec {
   readonly definition: ScheduleDefinition;
   readonly topicId: TopicId;
   readonly user: string;
   readonly host: string;
-  /** Of a stored user; empty for one who logs in with a token or a certificate. */
+  /**
+   * The id of the schedule's owner if that is a stored user; empty for one who logs in with a token or a
+   * certificate.
+   */
   readonly userId: string;
   readonly isPaused: boolean;
-  /** Only later ticks count. */
+  /** The Unix time from which the schedule runs. Only later ticks count. */
   readonly sinceMs: number;
   readonly lastUpsert?: LastUpsert | undefined;
 }
@@ -39,7 +45,7 @@ interface LastUpsert {
   readonly change: ScheduleChange;
 }
 
-/** What the scheduler has done. Times are 0 until there is such a tick. */
+/** The ticks that the scheduler has written or missed for one schedule. A time is 0 until there is such a tick. */
 export interface Progress {
   readonly runs: number;
   readonly lastTickMs: number;
@@ -49,12 +55,12 @@ export interface Progress {
 
 export const noProgress: Progress = { runs: 0, lastTickMs: 0, missedTicks: 0, lastMissedTickMs: 0 };
 
-/** Every tick up to this time is written, missed or irrelevant. */
+/** The time up to which every tick of a schedule is written, missed or from before the schedule's start. */
 export function cursorOf({ sinceMs }: Pick<Spec, "sinceMs">, { lastTickMs, lastMissedTickMs }: Progress): number {
   return Math.max(sinceMs, lastTickMs, lastMissedTickMs);
 }
 
-/** Ticks that are counted as written, and must reach their partition exactly once. */
+/** A stored batch of ticks that already count as written, and must reach their partition exactly once. */
 export interface Intent extends PartitionId {
   readonly batch: Uint8Array;
 }
@@ -62,11 +68,17 @@ export interface Intent extends PartitionId {
 export const schedulePrefix = "schedule ";
 export const intentPrefix = "intent ";
 export const failurePrefix = "failure ";
-/** Holds the catalog's `promotedEpoch`, once the progress covers the ticks that were copied before it. */
+/**
+ * The key of the entry that holds the catalog's `promotedEpoch`, once the schedules' progress covers the ticks
+ * that were copied before that promotion.
+ */
 export const searchedKey = "searched";
-/** Exists while the schedules exceed their limits. */
+/** The key of an entry that exists while the cluster's schedules exceed their limits. */
 export const fullKey = "full";
-/** The same for one owner's share. The name is shortened to fit a key. */
+/**
+ * The key of an entry that exists while one user's schedules exceed that user's share. The name is shortened to
+ * fit a key.
+ */
 export const ownerFullKey = (user: string): string => `${fullKey} ${user.slice(0, 1_000).toWellFormed()}`;
 
 // A space sorts before every character of a name. So keys are in order of name, and progress precedes its spec.
@@ -75,7 +87,7 @@ export const progressKey = (name: string): string => `${prefixOf(name)}progress`
 export const specKey = (name: string): string => `${prefixOf(name)}spec`;
 export const partitionKey = ({ topicId, partition }: PartitionId): string => `${topicId} ${partition}`;
 
-/** Undefined for any other key than a spec's. */
+/** The schedule's name in the catalog key of a spec, or undefined for any other key. */
 export function nameOfSpec(key: string): string | undefined {
   return key.startsWith(schedulePrefix) && key.endsWith(" spec")
     ? key.slice(schedulePrefix.length, -" spec".length)

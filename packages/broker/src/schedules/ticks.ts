@@ -3,16 +3,26 @@
 import type { ScheduleDefinition, ScheduleTiming } from "@varve/api";
 import { scheduleDefaults } from "@varve/model";
 
-/** The first tick after a time; infinite if there is none. */
+/** Returns the time of a schedule's first tick after `afterMs`; Infinity if there is none. */
 export type NextTick = (afterMs: number) => number;
 
-/** @throws {ClusterError} INVALID_CONFIG for a bad expression or zone, or an expression without ticks. */
+/**
+ * Parses a cron expression in a time zone.
+ * @throws {ClusterError} INVALID_CONFIG for a bad expression or zone, or an expression without ticks.
+ */
 export type ParseCron = (expression: string, timeZone: string) => NextTick;
 
-/** Late ticks beyond this many are counted from the mean distance of these, so that a long outage costs little. */
+/**
+ * The most late ticks that are counted one by one. The rest are estimated from the mean distance of these, so that
+ * a long outage costs little.
+ */
 const countedTicksMax = 2_000;
 
-/** @param timing is valid, except perhaps for its expression and zone. @throws as `parseCron` */
+/**
+ * Turns a schedule's timing into the function that computes its ticks.
+ * @param timing is valid, except perhaps for its expression and zone.
+ * @throws as `parseCron`
+ */
 export function ticksOf(timing: ScheduleTiming, parseCron: ParseCron): NextTick {
   const { cron, timeZone = scheduleDefaults.timeZone, everyMs = 0, startAtMs = 0, endAtMs } = timing;
   const next: NextTick =
@@ -39,11 +49,11 @@ export type MissedRule = Pick<ScheduleDefinition, "missed" | "graceMs" | "catchU
 
 export interface MissedTicks {
   readonly count: number;
-  /** The last of them. The schedule continues after it. */
+  /** The time of the last missed tick. The schedule continues after it. */
   readonly lastMs: number;
 }
 
-/** The ticks after `afterMs` that the schedule's rule gives up at `nowMs`, if any. */
+/** The late ticks after `afterMs` that the schedule's rule for missed ticks skips at `nowMs`, if any. */
 export function missedTicks(next: NextTick, rule: MissedRule, afterMs: number, nowMs: number): MissedTicks | undefined {
   const { missed, graceMs = scheduleDefaults.graceMs, catchUpMax = scheduleDefaults.catchUpMax } = rule;
   const kept = { skip: 0, once: 1, all: catchUpMax }[missed ?? scheduleDefaults.missed];

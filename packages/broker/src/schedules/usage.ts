@@ -7,9 +7,12 @@ import type { LimitUse } from "@varve/runtime";
 import { fullKey, ownerFullKey } from "./stored.ts";
 
 export class Usage {
-  /** By the key of its marker. */
+  /**
+   * The number and size of the schedules of the cluster and of each user, by the key of the entry that marks them
+   * as full.
+   */
   readonly #totals = new Map<string, { schedules: number; bytes: number }>();
-  /** The markers that may be out of date. */
+  /** The keys of the "full" marker entries that may be out of date. */
   readonly #unchecked = new Set<string>();
   readonly #isMarked: (key: string) => boolean;
 
@@ -17,7 +20,10 @@ export class Usage {
     this.#isMarked = isMarked;
   }
 
-  /** @param schedules 1 for a schedule that was added, and -1 for one that was removed. */
+  /**
+   * Counts a schedule for its owner and for the cluster.
+   * @param schedules 1 for a schedule that was added, and -1 for one that was removed.
+   */
   count(owner: string, schedules: 1 | -1, bytes: number): void {
     for (const key of [fullKey, ownerFullKey(owner)]) {
       const total = this.#totals.get(key) ?? { schedules: 0, bytes: 0 };
@@ -29,7 +35,7 @@ export class Usage {
     }
   }
 
-  /** The cluster's use of one of its two limits. */
+  /** How much of the limit on the number or the size of schedules the cluster uses. */
   limitUse(unit: "schedules" | "bytes"): LimitUse {
     const totals = this.#totals;
     return {
@@ -43,12 +49,12 @@ export class Usage {
     };
   }
 
-  /** Call for each marker that a load finds. */
+  /** Notes that a "full" marker entry may be out of date. Call for each marker that a load of the table finds. */
   check(key: string): void {
     this.#unchecked.add(key);
   }
 
-  /** A change to a marker that is out of date. It is returned until the table has it. */
+  /** The next catalog change that sets or removes an outdated "full" marker. It is returned until the table has it. */
   nextChange(): CatalogChange | undefined {
     for (const key of this.#unchecked) {
       const share = key === fullKey ? 1 : scheduleLimits.ownerShare;

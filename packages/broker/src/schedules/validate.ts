@@ -11,9 +11,12 @@ import {
 } from "@varve/model";
 
 const { nameLengthMax, cronLengthMax, everyMsMin, graceMsMin, recordBytesMax } = scheduleLimits;
-/** 2200-01-01. It also bounds durations, so that sums stay exact. */
+/** The latest time that a schedule may name: 2200-01-01. It also bounds durations, so that sums stay exact. */
 const timeMsMax = 7_258_118_400_000;
-/** 1973. As seconds, every date up to the year 5000 is below it. */
+/**
+ * The earliest time that a schedule may name, in 1973. A time that was given in seconds by mistake is below it, up
+ * to the year 5000.
+ */
 const timeMsMin = 100_000_000_000;
 
 /** Headers that a schedule's record must not have, with the reason. */
@@ -28,7 +31,10 @@ const reservedHeaders = new Map<string, string>([
 const invalid = (message: string) => new ClusterError("INVALID_CONFIG", message);
 const quoted = (text: string) => JSON.stringify(text.slice(0, 100));
 
-/** @throws {ClusterError} INVALID_CONFIG, as do the other checks. */
+/**
+ * Checks a schedule's name.
+ * @throws {ClusterError} INVALID_CONFIG, as do the other checks.
+ */
 export function checkName(name: string): void {
   if (name.length <= nameLengthMax && /^\w[\w.:-]*$/.test(name)) return;
   const rule = `1 to ${nameLengthMax} letters, digits, "_", ".", ":" or "-", and start with none of the last three`;
@@ -40,7 +46,7 @@ export function checkRange(name: string, value: number | undefined, min: number,
     throw invalid(`${name} is ${value}; it must be a whole number from ${min} to ${max}`);
 }
 
-/** Leaves the expression and the zone to `ParseCron`. */
+/** Checks a schedule's timing, except for the cron expression and time zone, which `ParseCron` checks. */
 export function checkTiming(timing: ScheduleTiming): ScheduleTiming {
   const { cron, timeZone, everyMs, startAtMs, endAtMs } = timing;
   if ((cron === undefined) === (everyMs === undefined))
@@ -59,7 +65,10 @@ export function checkTiming(timing: ScheduleTiming): ScheduleTiming {
   return cron === undefined ? timing : { ...timing, timeZone: timeZone ?? scheduleDefaults.timeZone };
 }
 
-/** @throws also MESSAGE_TOO_LARGE */
+/**
+ * Checks a schedule's definition, and fills in its defaults.
+ * @throws {ClusterError} INVALID_CONFIG or MESSAGE_TOO_LARGE
+ */
 export function checkDefinition(definition: ScheduleDefinition): ScheduleDefinition {
   const { key, value, headers, missed = scheduleDefaults.missed, graceMs = scheduleDefaults.graceMs } = definition;
   const timing = checkTiming(definition.timing);

@@ -20,12 +20,12 @@ import { attempt } from "../calls/attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import { readBarrier } from "../metadata/read-barrier.ts";
 
-/** How long a description waits for the latest metadata. Without a quorum it shows what is applied here. */
+/** How long a description of settings waits for the latest metadata. Without a quorum it shows what is applied here. */
 const barrierMsMax = 1_000;
 
 type Texts = Pick<ReadonlyMap<string, string>, "get">;
 
-/** Implements `SettingsApi.describeSettings`. */
+/** Describes settings with their values and sources. Implements `SettingsApi.describeSettings`. */
 export async function describeSettings(
   context: BrokerContext,
   resource: SettingResource,
@@ -57,7 +57,7 @@ export async function describeSettings(
   });
 }
 
-/** Implements `InspectionApi.inheritedValues`. */
+/** Returns the values that apply where a setting is not set. Implements `InspectionApi.inheritedValues`. */
 export function inheritedValues(
   image: MetadataImage,
   { name, configTexts }: Pick<TopicView, "name" | "configTexts">,
@@ -73,8 +73,8 @@ export function inheritedValues(
 }
 
 /**
- * The brokers that were set to another value than the one in force, or whose file disagrees with `layers`.
- * The latter also if a value set for the cluster overrides the files.
+ * The brokers on which a setting was set to another value than the one in force, or whose settings file disagrees
+ * with `layers`. A file is listed even if a value set for the cluster overrides the files.
  */
 function differingBrokers(
   image: MetadataImage,
@@ -93,7 +93,10 @@ function differingBrokers(
   });
 }
 
-/** @param file a topic default comes from the files that agree instead. */
+/**
+ * The cluster-wide sources of a setting's value: what was set for the cluster, and then the settings file.
+ * @param file is ignored for a topic default, which comes from the brokers' files where they agree.
+ */
 function clusterLayers(image: MetadataImage, key: string, file: Texts | undefined): readonly SettingLayer[] {
   const files = isTopicDefaultKey(key) ? settingsOf(image, "cluster-file") : file;
   return [...layer("cluster", settingsOf(image, "cluster"), key), ...layer("file", files, key)];

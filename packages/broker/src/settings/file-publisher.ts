@@ -21,7 +21,7 @@ import type { ControllerLink } from "../controller-link/controller-link.ts";
 import type { LocalFinding } from "../health-sources.ts";
 
 const retryIntervalMs = 1_000;
-/** Other brokers that a finding names. */
+/** The most other brokers that a finding about differing settings files names. */
 const namedBrokersMax = 10;
 
 export interface FilePublisherOptions {
@@ -37,12 +37,15 @@ export interface FilePublisherOptions {
 export class FilePublisher {
   readonly #options: FilePublisherOptions;
   readonly #texts: ReadonlyMap<string, string>;
-  /** The texts that are sent. An older controller would reject the whole file for a key that it does not know. */
+  /**
+   * The values of this broker's settings file that are sent to the controller. Keys that an older controller does
+   * not know are left out, since it would reject the whole file.
+   */
   #known: ReadonlyMap<string, string> = new Map();
   #handledLevel = 0;
-  /** The broker epoch for which the file was last sent or found current. */
+  /** The broker epoch for which the settings file was last sent or found current. */
   #handledEpoch = 0;
-  /** The first attempt in that epoch, if it changes a topic default. */
+  /** The first attempt to send the settings file in this broker epoch, if the file changes a topic default. */
   #firstAttempt: Promise<unknown> | undefined;
 
   constructor(options: FilePublisherOptions) {
@@ -50,7 +53,10 @@ export class FilePublisher {
     this.#texts = fileSettings(options.file);
   }
 
-  /** Call with each committed image. Publishes once per registration and feature level. */
+  /**
+   * Sends the settings file to the controller, once per registration and feature level. Call with each committed
+   * image.
+   */
   follow(image: MetadataImage): void {
     const { nodeId, incarnation } = this.#options;
     const broker = image.brokers.get(nodeId);
@@ -140,7 +146,10 @@ export class FilePublisher {
     }
   }
 
-  /** @returns false if another attempt can help. */
+  /**
+   * Sends the settings file to the controller once.
+   * @returns false if another attempt can help.
+   */
   async #publish(epoch: number): Promise<boolean> {
     const { nodeId, link, logger, closeSignal } = this.#options;
     try {

@@ -4,7 +4,10 @@
 import { inheritsDefault, type MetadataImage, settingsOf, type TopicImage } from "@varve/metadata";
 import { type ServerConfig, serverConfigTable, type TopicConfig, topicKeyOfDefault } from "@varve/model";
 
-/** The limits that replace those of a topic that inherits `key`. Empty in a cluster whose files agree. */
+/**
+ * The retention limits from this broker's settings file that keep more than the cluster's defaults. Each replaces
+ * those of a topic that inherits `key`. Empty in a cluster whose files agree.
+ */
 export type RetentionFloor = readonly (readonly [key: FloorKey, limits: Partial<TopicConfig>])[];
 
 type FloorKey = "retention.ms" | "retention.bytes" | "cleanup.policy";
@@ -29,7 +32,7 @@ export function retentionFloor(image: MetadataImage, file: ServerConfig): Retent
   return floor;
 }
 
-/** The config for the topic's local logs. A topic's own settings outrank the floor. */
+/** The config for a topic's local logs: its inherited retention is raised to the floor, while its own settings stay. */
 export function localConfig(topic: TopicImage, floor: RetentionFloor): TopicConfig {
   let { config } = topic;
   for (const [key, limits] of floor)

@@ -3,10 +3,13 @@
 import type { StateMemory } from "@varve/runtime";
 
 const bytesMax = 67_108_864;
-/** Two of the largest remote reads. */
+/** The smallest size of the cache of remote blocks, which holds two of the largest remote reads. */
 const bytesMin = 16_777_216;
 
-/** @returns the cache's size, which counts as held for the rest of the node's lifetime. */
+/**
+ * Reserves memory for the cache of remote blocks, for the rest of the node's lifetime.
+ * @returns the cache's size in bytes.
+ */
 export function reserveBlockCache(memory: StateMemory): number {
   const bytes = Math.max(bytesMin, memory.cacheBytes(bytesMax));
   memory.allowance(bytes).held = bytes;

@@ -26,7 +26,11 @@ export class BucketGate {
     this.#inheritedEnd = tier.log.logEnd;
   }
 
-  /** Call it without holding an upload or cleanup slot. @throws {ClusterError} and can be called again. */
+  /**
+   * Resolves once the leader may write to and delete from the bucket without destroying unknown history. Call it
+   * without holding an upload or cleanup slot.
+   * @throws {ClusterError} and can be called again.
+   */
   pass(): Promise<void> {
     this.#opening ??= this.#open().catch((error: unknown) => {
       this.#opening = undefined;

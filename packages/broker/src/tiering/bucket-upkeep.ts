@@ -18,18 +18,30 @@ import {
 } from "@varve/tiered";
 import type { TieringContext } from "./context.ts";
 
-/** A put that was given up may land much later, so listings repeat, at doubling intervals. */
+/**
+ * The shortest interval between listings of a partition's objects. An upload that was given up may land much
+ * later, so listings repeat, at doubling intervals.
+ */
 const listingMsMin = 10_000;
 const listingMsMax = 3_600_000;
-/** While something is reported, listings repeat at least this often. */
+/** While health reports a problem with a partition's objects, they are listed at least this often. */
 const recheckMs = 60_000;
-/** Each copy holds the whole manifest, so a long one is written less often. */
+/**
+ * The delay, per remote segment, before the manifest is copied to the bucket again. Each copy holds the whole
+ * manifest, so a long one is written less often.
+ */
 const copyDelayMsPerSegment = 1;
 
 export class BucketUpkeep {
-  /** See `collectLeftovers`. */
+  /**
+   * Whether the bucket has segments from before the manifest began, which are left in place. See
+   * `collectLeftovers`.
+   */
   hasUnknownSegments = false;
-  /** See `Archive.keptTopics`. */
+  /**
+   * The topics that exist only in the bucket, and hold segments that this partition cannot serve. See
+   * `Archive.keep`.
+   */
   keptTopics: readonly TopicId[] = [];
   readonly #context: TieringContext;
   readonly #tier: Tier;
@@ -39,7 +51,10 @@ export class BucketUpkeep {
   #listingMs = listingMsMin;
   #listingDueMs: number;
 
-  /** @param checkStore see `BucketGate.pass`. */
+  /**
+   * Creates the bucket upkeep for one led partition.
+   * @param checkStore resolves once the leader may change the bucket; see `BucketGate.pass`.
+   */
   constructor(context: TieringContext, tier: Tier, checkStore: () => Promise<void>) {
     this.#context = context;
     this.#tier = tier;
@@ -57,7 +72,10 @@ export class BucketUpkeep {
     this.#missing = this.#missing.filter((other) => other !== segment);
   }
 
-  /** The next listing forgets it, since the object may have been put back. */
+  /**
+   * Counts a remote segment as missing because it is corrupt. The next listing forgets that, since the object may
+   * have been put back.
+   */
   noteCorrupt(segment: RemoteSegment): void {
     this.#missing = [...this.#missing, segment].sort((one, other) => one.baseOffset - other.baseOffset);
     this.#listingDueMs = Math.min(this.#listingDueMs, this.#context.clock.monotonicMs() + recheckMs);
@@ -68,7 +86,11 @@ export class BucketUpkeep {
     this.#listingDueMs = Math.min(this.#listingDueMs, this.#context.clock.monotonicMs() + listingMsMin);
   }
 
-  /** @throws {ClusterError} */
+  /**
+   * Runs one due manifest copy, deletion or listing.
+   * @returns "more" if it ran one.
+   * @throws {ClusterError}
+   */
   async step(): Promise<"more" | undefined> {
     const work = this.#dueWork();
     if (work === undefined) return undefined;

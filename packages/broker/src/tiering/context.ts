@@ -18,7 +18,7 @@ export interface TieringContext {
     readonly peers: PeerLinks;
     readonly health: HealthSources;
     readonly memory: Pick<StateMemory, "allowance">;
-    /** Undefined on a node that has no peers. */
+    /** Tells whether a corrupt record is lost on all replicas. Undefined on a node that has no peers. */
     readonly repairs: Pick<Repairs, "isLost"> | undefined;
   };
   readonly clock: Clock;
@@ -27,9 +27,12 @@ export interface TieringContext {
   readonly catalog: CatalogApi;
   readonly archive: Archive;
   readonly uploads: Semaphore;
-  /** For listings, deletions and manifest copies, so that they never wait for an upload. */
+  /**
+   * Limits concurrent listings, deletions and manifest copies. They have their own slots, so that they never wait
+   * for an upload.
+   */
   readonly cleanups: Semaphore;
-  /** See `LogStore.gateExpiry`. */
+  /** Returns the check that keeps retention from deleting records that queues still need. See `LogStore.gateExpiry`. */
   readonly expiryGateOf: (id: PartitionId) => ExpiryGate | undefined;
   /** Assigns the partition its role again. */
   readonly refreshRole: (id: PartitionId) => void;

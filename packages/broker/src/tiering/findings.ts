@@ -11,7 +11,7 @@ const putBack =
   "put the object back, or read past it with --skip-damaged; DeleteRecords also deletes all older records";
 const skipGap = "no object was uploaded for them; read past them with --skip-damaged, or seek past them";
 
-/** A partition's most urgent finding, if it has any. */
+/** A tiered partition's most urgent health finding, if it has any. */
 export function replicaFinding(nodeId: NodeId, replica: TieredReplica): LocalFinding | undefined {
   const { partition, leader, restoreFailure } = replica;
   const resources = [{ type: "topic", name: partition.topicName }] as const;

@@ -15,14 +15,20 @@ import type { BucketUpkeep } from "./bucket-upkeep.ts";
 import type { TieringContext } from "./context.ts";
 import { RetriedTask, type RetriedTaskOptions } from "./retried-task.ts";
 
-/** An upload or a verification vouches for a segment's objects for this long. */
+/**
+ * How long after an upload or a verification a segment's remote objects count as intact, so that its local copy
+ * may be deleted.
+ */
 const trustMs = 60_000;
 
 export interface LocalRetentionSource {
-  /** @throws {ClusterError} unless this broker leads. */
+  /**
+   * Returns the partition's leader state.
+   * @throws {ClusterError} unless this broker leads.
+   */
   leadership(): Leadership;
   retentionInput(): RetentionInput;
-  /** See `BucketGate.pass`. */
+  /** Resolves once the leader may change the bucket. See `BucketGate.pass`. */
   checkStore(): Promise<void>;
 }
 
@@ -54,12 +60,15 @@ export class LocalRetention {
     this.tasks = [upload, this.#verification, this.#deletion];
   }
 
-  /** Call after an upload. */
+  /** Starts deleting the local segments that retention allows. Call after an upload. */
   request(): void {
     this.#deletion.request();
   }
 
-  /** @returns the offset below which records may leave the disk now, and the segment that may follow once it is verified. */
+  /**
+   * Returns the offset below which local records may be deleted now, and the segment that may follow once its
+   * objects are verified.
+   */
   #plan(): { readonly start: Offset; readonly unverified?: RemoteSegment } {
     const { log, manifest } = this.#tier;
     const { current } = manifest;

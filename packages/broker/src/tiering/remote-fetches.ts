@@ -7,18 +7,18 @@ import { batchSize, lastOffsetOf } from "@varve/record";
 import { type Allowance, type Clock, releaseAll, type Timer } from "@varve/runtime";
 import type { TieredHistory } from "@varve/tiered";
 
-/** Bytes of all reads that are running, or waiting to be taken. */
+/** The most memory for reads from the object store that are running, or whose results wait for a fetch. */
 export const remoteFetchBytesMax = 134_217_728;
-/** Bounds of what one read reserves. */
+/** The bounds of the memory that one read from the object store reserves. */
 export const remoteReadBytesMax = 8_388_608;
 const reservedBytesMin = 65_536;
-/** A result that no fetch takes is dropped after this long. */
+/** The result of a remote read is dropped after this long if no fetch takes it. */
 const keepMs = 5_000;
 
 export interface RemoteFetch {
   readonly id: PartitionId;
   readonly from: Offset;
-  /** The client's limit for the partition. */
+  /** The client's limit on the bytes fetched from this partition. */
   readonly maxBytes: number;
   readonly isCommitted: boolean;
   readonly memory: ReadMemory | undefined;
@@ -27,7 +27,7 @@ export interface RemoteFetch {
 export type RemoteOutcome =
   | CommittedReadResult
   | { readonly kind: "failed"; readonly error: ClusterError }
-  /** Ask again once `ready` resolves. */
+  /** The remote read has not finished. Ask again once `ready` resolves. */
   | { readonly kind: "pending"; readonly ready: Promise<void> };
 
 interface Slot {
@@ -48,7 +48,10 @@ export class RemoteFetches {
     this.#clock = clock;
   }
 
-  /** @param bytesMax only the first batch may exceed it. */
+  /**
+   * Returns the result of a fetch's read from the object store, and starts that read if needed.
+   * @param bytesMax only the first batch may exceed it.
+   */
   take(history: TieredHistory, fetch: RemoteFetch, bytesMax: number): RemoteOutcome {
     const key = `${partitionKey(fetch.id)} ${fetch.from} ${fetch.isCommitted} ${fetch.memory}`;
     const slot = this.#slots.get(key);

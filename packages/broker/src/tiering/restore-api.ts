@@ -8,7 +8,7 @@ import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 export interface RestoreApiOptions extends Pick<RestorerOptions, "clock" | "logger" | "closed"> {
   readonly nodeId: NodeId;
   readonly metadata: Pick<AppliedMetadata, "image" | "index" | "waitImage">;
-  /** Undefined without `remote.storage.url`. */
+  /** The object store with the tiered segments. Undefined without `remote.storage.url`. */
   readonly archive: BucketArchive | undefined;
 }
 

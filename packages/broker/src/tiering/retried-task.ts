@@ -15,14 +15,17 @@ export interface RetriedTaskOptions extends Pick<TieringContext, "clock" | "entr
 }
 
 export class RetriedTask {
-  /** As in "cannot upload segments". */
+  /** What the task does, as the words that follow "cannot" in a message, such as "upload segments". */
   readonly action: string;
   readonly #options: RetriedTaskOptions;
   readonly #step: () => Promise<unknown>;
   #isRunning = false;
   #failing: { failure: Failure; count: number; sinceMs: number; retryAtMs: number; isLogged: boolean } | undefined;
 
-  /** @param step returns "more" to run again at once. It may throw `ClusterError`. */
+  /**
+   * Creates a background task that is retried with a backoff.
+   * @param step returns "more" to run again at once. It may throw `ClusterError`.
+   */
   constructor(action: string, options: RetriedTaskOptions, step: () => Promise<unknown>) {
     this.action = action;
     this.#options = options;

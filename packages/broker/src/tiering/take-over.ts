@@ -23,6 +23,8 @@ const diskRetryMs = 1_000;
 const surveyMsMax = 5_000;
 
 /**
+ * Prepares the new leader of a tiered partition before it accepts writes: fences its predecessors, and makes its
+ * log continue the remote segments.
  * @param mayBeRestored whether the replica may have just come from a backup.
  * @throws {ClusterError} and can be called again.
  */
@@ -69,8 +71,8 @@ export async function takeOver(
 }
 
 /**
- * Continues from a bucket that is ahead, before a write can take one of its offsets. If the store does
- * not respond, the leader starts anyway, and `BucketGate` protects the bucket.
+ * Moves the log forward if the bucket has later segments, before a write can take one of their offsets. If the
+ * store does not respond, the leader starts anyway, and `BucketGate` protects the bucket.
  */
 async function catchUp(context: TieringContext, tier: Tier): Promise<void> {
   const { log, clock, signal } = tier;

@@ -27,10 +27,10 @@ import type { TieringContext } from "./context.ts";
 import { LocalRetention } from "./local-retention.ts";
 import { RetriedTask, type RetriedTaskOptions } from "./retried-task.ts";
 
-/** Health reports a backlog that has lasted this long, and either is large or does not move. */
+/** Health reports a backlog of segments to upload that has lasted this long, and either is large or does not move. */
 const backlogMsMax = 30_000;
 const backlogSegmentsMax = 4;
-/** Health reports a failed read for this long. */
+/** Health reports a failed read from the object store for this long. */
 const readFailureMs = 60_000;
 
 export class TierLeader {
@@ -43,7 +43,7 @@ export class TierLeader {
   readonly #localRetention: LocalRetention;
   readonly #gate: BucketGate;
   #retentionDueMs = 0;
-  /** When the backlog was last empty, and when it last was empty or shrank. */
+  /** When the backlog of segments to upload was last empty. `#progressMs` is when it last was empty or shrank. */
   #caughtUpMs: number;
   #progressMs: number;
   #readFailure: { readonly failure: ReadFailure; readonly atMs: number } | undefined;
@@ -131,7 +131,10 @@ export class TierLeader {
     return { manifest: manifest.current, config: this.#partition.config, nowMs: deletionTimeMs(clock), tailBytes };
   }
 
-  /** Only time clears the report of a corrupt object. */
+  /**
+   * Records the outcome of a remote read, for health. A success clears an earlier failure, but only time clears a
+   * corrupt object.
+   */
   #noteRead(failure: ReadFailure | undefined): void {
     if (failure !== undefined) this.#readFailure = { failure, atMs: this.#context.clock.monotonicMs() };
     else if (this.#readFailure?.failure.code !== "CORRUPT_MESSAGE") this.#readFailure = undefined;
@@ -186,7 +189,10 @@ export class TierLeader {
     this.#retentionDueMs = clock.monotonicMs() + broker.settings["log.retention.check.interval.ms"];
   }
 
-  /** Once every remote segment has expired, those that await their upload follow, so that an outage fills no disk. */
+  /**
+   * The log start offset that retention calls for. Once every remote segment has expired, segments that await
+   * their upload expire too, so that an outage of the store fills no disk.
+   */
   async #retentionStart(byAge: Offset, bySize: Offset): Promise<Offset> {
     const input = this.#retentionInput;
     const start = retentionStart(input, { byAge, bySize });

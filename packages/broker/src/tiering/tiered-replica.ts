@@ -10,9 +10,12 @@ import { RetriedTask, type RetriedTaskOptions } from "./retried-task.ts";
 import { takeOver } from "./take-over.ts";
 import { TierLeader } from "./tier-leader.ts";
 
-/** The leader may have to scan a whole segment. */
+/** How long a follower waits for the producer state from its leader, which may have to scan a whole segment. */
 const producerStateMsMax = 30_000;
-/** The nodes of a restored cluster elect their first leaders within this time. */
+/**
+ * How long after it opens a replica may count as fresh from a backup. The nodes of a restored cluster elect their
+ * first leaders within this time.
+ */
 const startupMs = 300_000;
 
 interface Term {
@@ -41,7 +44,10 @@ export class TieredReplica {
     partition.setProducerRestorer((state) => this.#restoreProducers(state));
   }
 
-  /** Defined once this broker has taken over. */
+  /**
+   * The partition's uploads and remote retention. Defined only once this broker leads it and has taken over its
+   * remote segments.
+   */
   get leader(): TierLeader | undefined {
     return this.#term?.leader;
   }
@@ -51,15 +57,18 @@ export class TieredReplica {
     return term === undefined ? [this.#roll] : [this.#roll, ...(term.leader?.tasks ?? [term.takeOver])];
   }
 
-  /** @returns whether the partition may lead now. If not, its role is refreshed once it may. */
+  /**
+   * Starts taking over the partition's remote segments for a leader epoch.
+   * @returns whether the partition may lead now. If not, its role is refreshed once it may.
+   */
   lead(leaderEpoch: number): boolean {
     if (this.#term?.leaderEpoch !== leaderEpoch) this.#startTerm(leaderEpoch);
     return this.leader !== undefined || this.partition.led(leaderEpoch).kind === "leader";
   }
 
   /**
-   * The caller ends the partition's leadership in the same turn. Its history stays, so that a read still
-   * under way does not take the local start for the log start.
+   * Stops the leader's tiering work. The caller ends the partition's leadership in the same turn. The remote
+   * history stays, so that a read still under way does not take the local start for the log start.
    */
   resign(): void {
     this.#term?.lifetime.abort(this.#endedError());
@@ -71,7 +80,10 @@ export class TieredReplica {
     this.#lifetime.abort(this.#endedError());
   }
 
-  /** A replica that has grown or run for a while is not fresh from a backup, so its failover skips the store. */
+  /**
+   * Whether the replica may be fresh from a backup. One that has grown or run for a while is not, so its failover
+   * skips the object store.
+   */
   get #mayBeRestored(): boolean {
     const { atMs, logEnd } = this.#opened;
     return this.partition.log.logEnd <= logEnd && this.#context.clock.monotonicMs() - atMs < startupMs;
@@ -95,7 +107,10 @@ export class TieredReplica {
     task.request();
   }
 
-  /** Asks the leader, so that an outage of the store keeps no replica out of the ISR. */
+  /**
+   * Gets the producer state for a follower that starts with an empty log. It asks the leader, so that an outage of
+   * the object store keeps no replica out of the ISR.
+   */
   async #restoreProducers({ leader, leaderEpoch }: FollowerState): Promise<Offset | undefined> {
     const { broker, clock } = this.#context;
     const { id, log } = this.partition;

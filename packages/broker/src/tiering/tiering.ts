@@ -22,7 +22,7 @@ const concurrentCleanupsMax = 8;
 
 export interface TieringOptions extends Omit<TieringContext, "catalog" | "archive" | "uploads" | "cleanups"> {
   readonly catalog: Catalog;
-  /** Undefined without `remote.storage.url`. */
+  /** The object store with the tiered segments. Undefined without `remote.storage.url`. */
   readonly archive: Archive | undefined;
   readonly metrics: Metrics;
 }
@@ -55,7 +55,7 @@ export class Tiering {
   }
 
   /**
-   * Call it right before the partition gets the role that `state` gives it.
+   * Starts or stops a partition's tiering work. Call right before the partition gets its new role.
    * @returns false if the partition must stay idle instead of leading, until its role is refreshed.
    */
   assign(partition: Partition, { leader, leaderEpoch }: PartitionImage): boolean {
@@ -73,13 +73,16 @@ export class Tiering {
     return true;
   }
 
-  /** Call when a partition is removed from this broker. */
+  /** Stops a partition's tiering work. Call when the partition is removed from this broker. */
   forget(id: PartitionId): void {
     this.#replicas.get(id)?.close();
     this.#replicas.delete(id);
   }
 
-  /** Undefined unless the partition is tiered, and this broker has taken it over. */
+  /**
+   * The tiering state of a partition that this broker leads. Undefined unless the partition is tiered and taken
+   * over.
+   */
   leaderOf(id: PartitionId): TierLeader | undefined {
     return this.#replicas.get(id)?.leader;
   }

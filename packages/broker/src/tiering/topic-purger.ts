@@ -8,14 +8,20 @@ import type { TieringContext } from "./context.ts";
 import { RetriedTask } from "./retried-task.ts";
 
 const checkIntervalMs = 1_000;
-/** An upload that was under way may land after a purge, so a second one follows this much later. */
+/**
+ * The delay before a deleted topic's objects are purged a second time. An upload that was under way may land after
+ * the first purge.
+ */
 const secondPurgeMs = 60_000;
 
 export class TopicPurger {
   readonly task: RetriedTask;
   readonly #context: TieringContext;
   readonly #tombstones: HostedTable;
-  /** When each tombstone, by key and version, was first purged. */
+  /**
+   * When the objects of each deleted topic were first purged, by the key and version of its tombstone in the
+   * catalog.
+   */
   readonly #purgedAtMs = new Map<string, { readonly version: number; readonly atMs: number }>();
   #timer: Timer | undefined;
 

@@ -12,7 +12,10 @@ import type { MarkerWriter, OrphanListener } from "./marker-writer.ts";
 import type { ProducerGuards } from "./producer-guards.ts";
 import type { TransactionPeers } from "./transaction-peers.ts";
 
-/** A transaction is checked once it has been open for one to two of these intervals. */
+/**
+ * The interval between searches for hanging transactions. A transaction is checked once it has been open for one
+ * to two intervals.
+ */
 export const backstopIntervalMs = 10_000;
 const checksPerRequestMax = 1_000;
 
@@ -27,12 +30,15 @@ export interface BackstopOptions {
 
 interface Suspect {
   readonly open: OpenTransaction;
-  /** Tells the producer's transactions in a partition apart. */
+  /** Where the open transaction began, which tells it apart from the producer's other transactions in the partition. */
   readonly start: number;
   abort(): void;
 }
 
-/** Runs until `signal` aborts. @throws the signal's reason. */
+/**
+ * Periodically aborts the open transactions that no coordinator will end, until `signal` aborts.
+ * @throws the signal's reason.
+ */
 export async function runBackstop(options: BackstopOptions, signal: AbortSignal): Promise<never> {
   const keyOf = ({ open, start }: Suspect) => `${partitionKey(open.id)}/${open.producerId}/${start}`;
   for (let seen = new Set<string>(); ; ) {

@@ -12,7 +12,7 @@ import { readBarrier } from "../metadata/read-barrier.ts";
 interface Hold {
   readonly ended: Promise<void>;
   end(): void;
-  /** The shards that it covers, once their earlier commits are complete. */
+  /** The transaction shards whose commits this hold delays. Set once their earlier commits are complete. */
   shards: ReadonlyMap<number, TransactionShard> | undefined;
 }
 
@@ -29,7 +29,7 @@ export class CommitHolds implements Pick<BackupApi, "holdCommits" | "releaseComm
     this.#coordinator = coordinator;
   }
 
-  /** As `TransactionShardOptions.commitHold`. */
+  /** A promise for the end of a backup's hold on transaction commits, or undefined if there is no hold. */
   get pending(): Promise<void> | undefined {
     return this.#holds.size === 0 ? undefined : this.#holds.values().next().value?.ended;
   }
@@ -56,13 +56,16 @@ export class CommitHolds implements Pick<BackupApi, "holdCommits" | "releaseComm
     return hold?.shards !== undefined && this.#areStillLed(hold.shards, signal);
   }
 
-  /** A successor on another broker would have decided commits that this one does not know. */
+  /**
+   * Whether this broker still runs all these transaction shards. A successor on another broker would have decided
+   * commits that this one does not know.
+   */
   async #areStillLed(shards: ReadonlyMap<number, TransactionShard>, signal: AbortSignal): Promise<boolean> {
     await readBarrier(this.#context, signal);
     return [...shards].every(([partition, shard]) => this.#coordinator.loadedShard(partition) === shard);
   }
 
-  /** Waits for the commits that are decided now. */
+  /** Waits until the transaction commits that are already decided have completed. */
   async #awaitCommits(shards: Iterable<TransactionShard>, signal: AbortSignal): Promise<void> {
     const { clock } = this.#context;
     const untilMs = clock.monotonicMs() + commitHoldMsMax;

@@ -9,7 +9,7 @@ import type { BrokerContext } from "../context.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import type { TransactionPeers } from "./transaction-peers.ts";
 
-/** Markers in one request to a broker. */
+/** The most transaction markers in one request to a broker. */
 const markersPerRequestMax = 1_000;
 const backoffMsMin = 10;
 const backoffMsMax = 500;
@@ -22,7 +22,7 @@ interface MarkerBatch {
 export class MarkerSender {
   readonly #context: BrokerContext;
   readonly #peers: TransactionPeers;
-  /** The requests that leave at the end of this event loop turn. */
+  /** The marker requests that will be sent at the end of this event loop turn. */
   readonly #batches = new Map<string, MarkerBatch>();
 
   constructor(context: BrokerContext, peers: TransactionPeers) {
@@ -30,7 +30,10 @@ export class MarkerSender {
     this.#peers = peers;
   }
 
-  /** As `TransactionShardOptions.writeMarkers`. */
+  /**
+   * Sends a transaction's commit or abort markers to its partitions' leaders. Implements
+   * `TransactionShardOptions.writeMarkers`.
+   */
   async send({ partitions, ...order }: MarkerOrder, coordinatorEpoch: number, signal: AbortSignal): Promise<void> {
     const { clock, metadata } = this.#context;
     const stateOf = ({ topicId, partition }: PartitionId) =>
@@ -74,7 +77,10 @@ export class MarkerSender {
     return [...topicIds].slice(0, outputTopicsMax + 1);
   }
 
-  /** Retries travel separately, so that a stalled partition does not keep delaying other transactions. */
+  /**
+   * Adds a marker to the next request to a broker. Retries travel separately, so that a stalled partition does not
+   * keep delaying other transactions.
+   */
   async #enqueue(nodeId: NodeId, marker: TransactionMarker, isRetry: boolean): Promise<Outcome<void>> {
     const key = `${nodeId}/${isRetry}`;
     let batch = this.#batches.get(key);

@@ -33,7 +33,7 @@ export class MarkerWriter {
     this.#onOrphan = onOrphan;
   }
 
-  /** As `TransactionPeerApi.writeMarkers`. */
+  /** Appends transaction markers to partitions that this broker leads. Implements `TransactionPeerApi.writeMarkers`. */
   write(markers: readonly TransactionMarker[]): Promise<Outcome<void>[]> {
     const failure: Failure = {
       code: "REQUEST_TIMED_OUT",
@@ -122,8 +122,8 @@ export class MarkerWriter {
   }
 
   /**
-   * Appends even if no transaction is open here. A deposed leader may lack its batches, and only a
-   * commit proves that this one is current.
+   * Appends a transaction marker unless it was appended before. It does so even if no transaction is open here: a
+   * deposed leader may lack the batches, and only a commit proves that this one is current.
    */
   #appendOnce(partition: Partition, leadership: Leadership, marker: TransactionMarker): Failure | undefined {
     const { producerId, producerEpoch, coordinatorEpoch, transactionNumber } = marker;
@@ -143,9 +143,10 @@ export class MarkerWriter {
   }
 
   /**
-   * With `durability=replicated`, a committed marker can be lost. If an abort keeps the producer's
-   * epoch (protocol 1), the aborted records would then commit with its next transaction, and nothing
-   * could tell. The coordinator therefore retries such a marker until the ISR has fsynced it.
+   * The retriable error for an abort marker that the ISR has yet to fsync. With `durability=replicated`, a
+   * committed marker can be lost. If an abort keeps the producer's epoch (protocol 1), the aborted records would
+   * then commit with its next transaction, and nothing could tell. The coordinator therefore retries such a marker
+   * until it is fsynced.
    */
   #unsyncedAbort(
     { config, log }: Partition,

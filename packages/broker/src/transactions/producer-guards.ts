@@ -8,17 +8,23 @@ import type { Leadership, Partition } from "@varve/partition";
 
 export interface ProducerGuard {
   verified: (TransactionStamp & { readonly transactionalId: string; readonly producerEpoch: number }) | undefined;
-  /** Of the last marker appended. */
+  /** The transaction that the producer's last appended marker ended, and the offset after that marker. */
   ended: (TransactionStamp & { readonly endOffset: Offset }) | undefined;
-  /** The lowest sequence sent in an epoch, while the log does not know the producer. */
+  /** The lowest sequence that the producer has sent in an epoch, kept while the log does not know the producer. */
   first: { readonly producerEpoch: number; readonly sequence: number } | undefined;
-  /** Resolves when the batches that wait for a verification have gone on. Undefined if there are none. */
+  /**
+   * Resolves when the producer's batches that wait for a transaction's verification have proceeded. Undefined if
+   * there are none.
+   */
   queue: Promise<void> | undefined;
-  /** Set by each use and cleared by each sweep. */
+  /** Whether this producer's state was used since the last sweep for idle producers. */
   isRecent: boolean;
 }
 
-/** Beyond this many guards in a partition, one that a coordinator never confirmed is dropped at once. */
+/**
+ * Once a partition tracks more transactional producers than this, one that no coordinator has confirmed is dropped
+ * at once.
+ */
 const unconfirmedGuardsMax = 100;
 
 export function isAfter(one: TransactionStamp, other: TransactionStamp | undefined): boolean {
@@ -43,7 +49,10 @@ export class ProducerGuards {
     return guard;
   }
 
-  /** Call after a failed verification. Keeps made-up producer ids from taking memory until a sweep. */
+  /**
+   * Forgets a producer whose transaction failed verification, if the partition tracks many. This keeps made-up
+   * producer ids from taking memory until a sweep.
+   */
   release(leadership: Leadership, producerId: number): void {
     const guards = this.#guards.get(leadership);
     if (guards === undefined || guards.size <= unconfirmedGuardsMax) return;

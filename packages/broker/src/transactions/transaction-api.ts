@@ -28,7 +28,10 @@ export interface TransactionApiOptions {
   readonly peers: TransactionPeers;
 }
 
-/** @param listener selects which of a broker's addresses these clients can reach. */
+/**
+ * Creates the handlers of transaction requests for one client listener.
+ * @param listener selects which of a broker's addresses these clients can reach.
+ */
 export function transactionApi(
   { context, coordinator, groups, peers }: TransactionApiOptions,
   listener: ListenerId,
@@ -37,7 +40,10 @@ export function transactionApi(
   const exists = ({ topicId, partition }: PartitionId) =>
     metadata.image.topics.get(topicId)?.partitions.has(partition) === true;
 
-  /** Closes the shards of a deposed coordinator, and shows topics that were created a moment ago. */
+  /**
+   * Brings this broker's metadata up to date. That closes the shards of a deposed coordinator, and shows topics
+   * that were created a moment ago.
+   */
   async function refreshMetadata(signal: AbortSignal): Promise<void> {
     const failure = await awaitCurrentMetadata(context, signal);
     if (failure !== undefined) throw new ClusterError("COORDINATOR_NOT_AVAILABLE", failure.message);

@@ -4,11 +4,14 @@ import type { TransactionDescription } from "@varve/api";
 import { commandAdvice, offsetsTopicName } from "@varve/model";
 import type { LocalFinding } from "../health-sources.ts";
 
-/** A transaction that is incomplete for this long is reported. */
+/** Health reports a transaction that has been incomplete for this long. */
 export const longTransactionMs = 10_000;
 const namedPartitionsMax = 5;
 
-/** @param incomplete began at least `longTransactionMs` before `nowMs`. */
+/**
+ * Reports the transactions that have held back their partitions for long.
+ * @param incomplete those that began at least `longTransactionMs` before `nowMs`.
+ */
 export function* transactionFindings(
   incomplete: readonly TransactionDescription[],
   nowMs: number,

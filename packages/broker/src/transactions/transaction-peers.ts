@@ -10,7 +10,10 @@ import { callLeader } from "../coordinators/call-leader.ts";
 /** How long a broker waits for another's response about a transaction. It exceeds every wait there. */
 export const peerCallMsMax = 4_000;
 
-/** The errors that a retry cannot change. Any other means that no coordinator has decided. */
+/**
+ * The errors of a transaction's verification that a retry cannot change. Any other means that no coordinator has
+ * decided.
+ */
 const verdicts: readonly Failure["code"][] = [
   "INVALID_PRODUCER_EPOCH",
   "INVALID_PRODUCER_ID_MAPPING",
@@ -59,7 +62,10 @@ export class TransactionPeers {
     }
   }
 
-  /** Fails with the coordinator's verdict, or else with COORDINATOR_NOT_AVAILABLE. */
+  /**
+   * Asks the coordinator whether a transaction is open and includes the partition. Fails with the coordinator's
+   * error, or else with COORDINATOR_NOT_AVAILABLE.
+   */
   async verify(request: VerifyRequest): Promise<Outcome<TransactionStamp>> {
     const partitions = stateTopicOf(this.#context.metadata.image, transactionTopicName)?.partitions;
     const leader = partitions?.get(partitionForId(request.transactionalId, partitions.size))?.leader;

@@ -13,11 +13,17 @@ export interface GatedBatch {
   readonly partition: Partition;
   readonly leadership: Leadership;
   readonly batch: Uint8Array;
-  /** Called once, in the order of the producer's batches for the partition. */
+  /**
+   * Continues the write, or fails it, after its transaction's verification. Called once, in the order of the
+   * producer's batches for the partition.
+   */
   proceed(failure: Failure | undefined): void;
 }
 
-/** Every Kafka client retries a write after this code, and takes it to mean that nothing was stored. */
+/**
+ * The error for a transactional write that could not be verified. Every Kafka client retries after this code, and
+ * takes it to mean that nothing was stored.
+ */
 const retryCode = "NOT_ENOUGH_REPLICAS";
 
 export class WriteGate {
@@ -31,7 +37,10 @@ export class WriteGate {
     this.#markers = markers;
   }
 
-  /** Verifies one request's batches, which share a producer id and epoch. Verified ones proceed at once. */
+  /**
+   * Verifies the transaction of one request's batches, which share a producer id and epoch. Batches that are
+   * verified already proceed at once.
+   */
   admit(transaction: TransactionalWrite, batches: readonly GatedBatch[]): void {
     const producerId = producerIdOf(batches[0]!.batch, 0);
     const producerEpoch = producerEpochOf(batches[0]!.batch, 0);
@@ -60,7 +69,10 @@ export class WriteGate {
     }
   }
 
-  /** Call just before the append: a marker or an election may have voided the verification. */
+  /**
+   * Returns an error if a batch's transaction is no longer verified. Call just before the append, since a marker
+   * or an election may have voided the verification.
+   */
   check(
     partition: Partition,
     leadership: Leadership,

@@ -41,7 +41,10 @@ export function brokerView(options: BrokerViewOptions): BrokerView {
   return { feed, view, redirects };
 }
 
-/** A gateway needs a link to every leader. Of a cut link's two ends, the demoted one has to give its clients up. */
+/**
+ * Why this broker must turn its gateways' clients away, if it cannot reach another broker. A gateway needs a link
+ * to every leader. Of a broken link's two ends, the demoted one gives up its clients.
+ */
 function linkProblem({ nodeId, metadata, peerMonitor }: BrokerViewOptions): string | undefined {
   const own = metadata.image.brokers.get(nodeId);
   const cause = own?.demotion?.cause;

@@ -7,17 +7,29 @@ import type { RequestDeadlines } from "../calls/request-deadlines.ts";
 import { type Staleness, viewTickMs } from "./view-monitor.ts";
 
 const sweepIntervalMs = 1_000;
-/** A short outage of the network should not cost every client its connection. */
+/**
+ * How long the broker's metadata must be stale before it disconnects clients. A short network outage should not
+ * cost every client its connection.
+ */
 const disconnectAfterMs = 2_500;
-/** Clients that are still here by then have found no other broker. This one may be the last, so it serves them. */
+/**
+ * How long a broker with stale metadata turns clients away. Clients that are still here by then have found no
+ * other broker. This one may be the last, so it serves them.
+ */
 const redirectMsMax = 13_000;
-/** Clients also arrive later, and subscribers notice nothing. So the broker turns them away briefly at this interval. */
+/**
+ * The interval at which a broker with stale metadata briefly turns clients away again. Clients also arrive later,
+ * and subscribers would notice nothing.
+ */
 const repeatIntervalMs = 60_000;
 const repeatMs = 2_000;
 /** A gateway's request that has taken this long on an unready node is taken to wait for another node. */
 const gatewayWaitMsMax = 3_000;
 
-/** Kafka clients can choose among brokers. A gateway's clients depend on its node for everything. */
+/**
+ * The two kinds of client that a stale broker turns away. Kafka clients can choose among brokers, while a
+ * gateway's clients depend on its node for everything.
+ */
 export type ClientKind = "kafka" | "gateway";
 
 interface GatewayRequest {
@@ -27,15 +39,15 @@ interface GatewayRequest {
 
 export class ClientRedirects {
   readonly #deadlines: Pick<RequestDeadlines, "failOverdue">;
-  /** Fails each coordinator request that is waiting. */
+  /** One function per waiting coordinator request, which fails that request. */
   readonly #held = new Set<(error: ClusterError) => void>();
   readonly #listeners: Record<ClientKind, ((reason: string) => void)[]> = { kafka: [], gateway: [] };
   readonly #rejections: Partial<Record<ClientKind, string | undefined>> = {};
   #gatewayRequests = new Set<GatewayRequest>();
-  /** The sum of all ticks. */
+  /** The current time, as the sum of the durations of all ticks. */
   #nowMs = 0;
   #staleMs = 0;
-  /** Whether a request has failed because of the present staleness. */
+  /** Whether a request has been failed since the broker's metadata last became stale. */
   #hasRedirected = false;
   #unreadiness: string | undefined;
   #failure: Failure | undefined;
@@ -49,28 +61,34 @@ export class ClientRedirects {
     return this.#unreadiness;
   }
 
-  /** Whether a successor may have records and group state that this broker lacks. */
+  /** Whether the broker sends readers elsewhere, because a successor may have records and group state that it lacks. */
   get isRedirecting(): boolean {
     return this.#failure !== undefined;
   }
 
-  /** The error for a reader that has found nothing new. Call it only while `isRedirecting`. */
+  /**
+   * The error that sends a reader which has found nothing new to another broker. Call it only while
+   * `isRedirecting`.
+   */
   redirectReader(): Failure {
     this.#hasRedirected = true;
     return this.#failure!;
   }
 
-  /** Why such clients are turned away at present, if they are. */
+  /** Why the broker turns clients of this kind away at present, if it does. */
   rejectionOf(kind: ClientKind): string | undefined {
     return this.#rejections[kind];
   }
 
-  /** Calls `disconnect` each time that the broker begins to turn such clients away. */
+  /** Calls `disconnect` each time that the broker begins to turn clients of this kind away. */
   onRejection(kind: ClientKind, disconnect: (reason: string) => void): void {
     this.#listeners[kind].push(disconnect);
   }
 
-  /** @throws {ClusterError} also NOT_COORDINATOR, if the view is stale while the response is pending. */
+  /**
+   * Awaits a coordinator's response, unless this broker's metadata turns out to be stale.
+   * @throws {ClusterError} also NOT_COORDINATOR, if the metadata is stale while the response is pending.
+   */
   whileCoordinating<T>(response: T | Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#held.add(reject);
@@ -94,7 +112,7 @@ export class ClientRedirects {
   }
 
   /**
-   * Call it on each tick of the `ViewMonitor`.
+   * Updates which clients are turned away. Call on each tick of the `ViewMonitor`.
    * @param linkProblem another reason to turn the gateways' clients away.
    */
   tick(staleness: Staleness | undefined, linkProblem: string | undefined): void {

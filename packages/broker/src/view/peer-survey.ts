@@ -7,7 +7,10 @@ import { anySignal, type Clock } from "@varve/runtime";
 import { attempt } from "../calls/attempt.ts";
 
 const responseMsMax = 1_000;
-/** Besides the controllers. Every broker surveys while the quorum is down, so none asks all others. */
+/**
+ * The most brokers that a survey asks, besides the controllers. Every broker surveys while the quorum is down, so
+ * none asks all others.
+ */
 const brokersMax = 4;
 
 export interface SurveyOptions {
@@ -19,17 +22,17 @@ export interface SurveyOptions {
 }
 
 export interface Survey {
-  /** The highest index among the peers that are in touch with an active controller. */
+  /** The highest metadata index among the peers that are in touch with an active controller. */
   readonly committedIndex: number | undefined;
-  /** Set if the cluster can be working without this broker. */
+  /** The nodes that this broker cannot reach. Set only if the cluster can be working without this broker. */
   readonly separation: Separation | undefined;
 }
 
 /** The nodes that a broker cannot reach. They include most controllers, and some live broker. */
 export interface Separation {
-  /** These have lost power, or the network drops their packets. */
+  /** The unreachable nodes that do not respond at all: they have lost power, or the network drops their packets. */
   readonly silent: readonly NodeId[];
-  /** These are stopped, or a firewall rejects the connections. */
+  /** The unreachable nodes that reject connections: they are stopped, or a firewall is in the way. */
   readonly rejecting: readonly NodeId[];
   /** Whether the silent controllers alone are a majority. */
   readonly isQuorumSilent: boolean;
@@ -72,7 +75,10 @@ export async function surveyPeers(options: SurveyOptions, image: MetadataImage, 
   };
 }
 
-/** Asks twice, because one failure proves nothing: a connection may just have timed out. */
+/**
+ * Asks a node about its view of the cluster. It tries twice, because one failure proves nothing: a connection may
+ * just have timed out.
+ */
 async function ask(
   { clock, connect }: SurveyOptions,
   nodeId: NodeId,

@@ -3,20 +3,29 @@
 
 /** A broker that lacks committed metadata and receives none for this long has a stale view. */
 const behindMsMax = 2_000;
-/** After this long without a report, the quorum may be down. Then no broker can catch up, and all keep serving. */
+/**
+ * How long the active controller's last report of its committed index counts. After that the quorum may be down,
+ * so no broker can catch up, and all keep serving.
+ */
 const reportMsMax = 10_000;
 
-/** Pure: time passes only in `advance`. */
+/**
+ * Tracks how far a broker's metadata (its view) lags behind what the controller has committed. It is pure: time
+ * passes only in `advance`.
+ */
 export class ViewAge {
   #index = 0;
   #reportedIndex = 0;
   #sinceReportMs = 0;
-  /** The oldest report that the metadata has not reached. */
+  /**
+   * The oldest committed index that the controller has reported and this broker's metadata has not reached, with
+   * its age.
+   */
   #awaited: { readonly index: number; ageMs: number } | undefined;
   #ageMs = 0;
   #stalledMs = 0;
 
-  /** The time since the view was last known to be current. */
+  /** The time since this broker's metadata was last known to be current. */
   get ageMs(): number {
     return this.#ageMs;
   }
@@ -26,7 +35,7 @@ export class ViewAge {
     return this.#stalledMs;
   }
 
-  /** The evidence that the view is stale, if there is any. */
+  /** This broker's metadata index and the higher committed one, if they show that its view is stale. */
   get lag(): { readonly index: number; readonly committedIndex: number } | undefined {
     const isBehind = this.#stalledMs >= behindMsMax && this.#sinceReportMs < reportMsMax;
     return isBehind ? { index: this.#index, committedIndex: this.#reportedIndex } : undefined;
@@ -39,7 +48,10 @@ export class ViewAge {
     this.#awaited ??= { index: this.#reportedIndex, ageMs: 0 };
   }
 
-  /** @param index of the last entry that the broker has received. */
+  /**
+   * Lets time pass.
+   * @param index the index of the last metadata entry that the broker has received.
+   */
   advance(elapsedMs: number, index: number): void {
     this.#stalledMs = index > this.#index || index >= this.#reportedIndex ? 0 : this.#stalledMs + elapsedMs;
     this.#index = index;

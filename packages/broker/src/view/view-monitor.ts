@@ -9,20 +9,26 @@ import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { type Separation, type SurveyOptions, surveyPeers } from "./peer-survey.ts";
 import { ViewAge } from "./view-age.ts";
 
-/** Time is counted in ticks, so that a stall of this process is no evidence. */
+/**
+ * The interval at which the broker checks whether its metadata is stale. Time is counted in these ticks, so that a
+ * stall of this process is no evidence.
+ */
 export const viewTickMs = 250;
 /** The peers are surveyed once a heartbeat's response is this late, and then at this interval. */
 const heartbeatLateMs = 750;
 
 export interface ViewMonitorOptions extends Pick<Ports, "clock" | "logger" | "metrics">, Pick<SurveyOptions, "voters"> {
   readonly nodeId: NodeId;
-  /** Undefined in a cluster of one node, whose view is always current. */
+  /** Opens a connection to another node. Undefined in a cluster of one node, whose metadata is always current. */
   readonly connect: ConnectPeer | undefined;
   readonly metadata: Pick<AppliedMetadata, "image" | "committedIndex">;
-  /** Asks the active controller. */
+  /** Asks the active controller for its committed metadata index. */
   readonly committedIndex: (signal: AbortSignal) => Promise<number>;
   readonly heartbeatIntervalMs: number;
-  /** An orphaned broker's indexes are those of another log. */
+  /**
+   * Whether the controllers have lost the metadata that this broker followed. Their indexes then belong to another
+   * log.
+   */
   readonly isOrphaned: () => boolean;
   readonly onTick: () => void;
   readonly closeSignal: AbortSignal;
@@ -30,11 +36,10 @@ export interface ViewMonitorOptions extends Pick<Ports, "clock" | "logger" | "me
 
 export interface Staleness {
   /**
-   * Only `behind` is certain.
-   * - `behind`: committed metadata does not arrive.
-   * - `cut-off`: the majority is silent, as it also is after its machines have lost power.
-   * - `rejected`: the majority rejects connections. It is probably stopped, but a firewall looks the same.
-   * - `divided`: most brokers reach each other, but neither the quorum nor the other brokers.
+   * Why the broker's metadata may be stale. Only `behind` is certain: committed metadata does not arrive. With
+   * `cut-off`, the majority is silent, as it also is after its machines have lost power. With `rejected`, the
+   * majority rejects connections; it is probably stopped, but a firewall looks the same. With `divided`, most
+   * brokers reach each other, but neither the quorum nor the other brokers.
    */
   readonly kind: "behind" | "cut-off" | "rejected" | "divided";
   /** The nodes that were silent in the last survey. */
@@ -67,17 +72,20 @@ export class ViewMonitor {
     );
   }
 
-  /** See `ViewAge`. */
+  /** The time since this broker's metadata was last known to be current. */
   get ageMs(): number {
     return this.#age.ageMs;
   }
 
-  /** See `ViewAge`. */
+  /** How long this broker has lacked committed metadata without receiving any. */
   get stalledMs(): number {
     return this.#age.stalledMs;
   }
 
-  /** Undefined while the view is current, and while all live brokers reach each other without a quorum. */
+  /**
+   * Why this broker's metadata may be stale. Undefined while it is current, and while all live brokers reach each
+   * other without a quorum.
+   */
   get staleness(): Staleness | undefined {
     return this.#staleness;
   }
@@ -97,7 +105,10 @@ export class ViewMonitor {
     this.#timer = clock.setTimer(viewTickMs, tick);
   }
 
-  /** @param committedIndex an older controller reports none, and is asked for it. */
+  /**
+   * Records a heartbeat response from the active controller.
+   * @param committedIndex an older controller reports none, and is then asked for it.
+   */
   onHeartbeat(committedIndex: number | undefined): void {
     this.#sinceHeartbeatMs = 0;
     this.#separation = undefined;

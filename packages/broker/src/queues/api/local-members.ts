@@ -28,7 +28,10 @@ export class LocalMembers {
   readonly #busy = new Set<NodeId>();
   #timer: Timer | undefined;
 
-  /** @param send sends one heartbeat to its group's coordinator, and creates the queue state topic if needed. */
+  /**
+   * Creates the heartbeat sender for this node's gateways.
+   * @param send sends one heartbeat to its group's coordinator, and creates the queue state topic if needed.
+   */
   constructor(
     context: QueueContext,
     send: (heartbeat: QueueHeartbeatRequest, signal: AbortSignal) => Promise<unknown>,

@@ -3,12 +3,21 @@
 
 import { type JobQueue, queueLimits } from "@varve/coordinators";
 
-/** The memory of a packed blocked job, at its leader and its coordinator together. */
+/**
+ * The memory of one job that waits for an earlier job with its key, in packed form, at its leader and coordinator
+ * together.
+ */
 const blockedJobBytes = 16;
-/** The length of a sample, in multiples of `uncountedRecordsMax`. It spans several reads. */
+/**
+ * How many records each sample of the share of blocked jobs covers, in multiples of `uncountedRecordsMax`. A
+ * sample spans several reads.
+ */
 const sampleLength = 4;
 
-/** Assumes that the unread records are like the latest ones that the queue has read. */
+/**
+ * Estimates the memory that a queue's unread records will take as jobs that wait for earlier jobs with the same
+ * key. It assumes that they are like the latest records that the queue has read.
+ */
 export class BlockedForecast {
   readonly #jobs: JobQueue;
   #sample: { readonly readOffset: number; readonly blocked: number } | undefined;
@@ -19,7 +28,10 @@ export class BlockedForecast {
     this.#jobs = jobs;
   }
 
-  /** Takes a sample if one is due, and returns the estimate for the records below the offset `end`. */
+  /**
+   * Returns the estimated memory of the blocked jobs among the unread records below the offset `end`. Takes a new
+   * sample if one is due.
+   */
   update(end: number): number {
     const { readOffset } = this.#jobs.head;
     const { blocked, blockedKeys, locked } = this.#jobs.counts;

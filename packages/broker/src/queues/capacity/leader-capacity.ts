@@ -37,7 +37,7 @@ export class LeaderCapacity {
     );
   }
 
-  /** Call after a queue's jobs have changed, and when it is unloaded. */
+  /** Notes whether a queue is full. Call after its jobs have changed, and when it is unloaded. */
   update(queue: QueueCapacity): void {
     const isLoaded = !queue.place.signal.aborted;
     const before = this.#uses.get(queue) ?? nothing;

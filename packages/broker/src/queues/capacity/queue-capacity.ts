@@ -26,9 +26,9 @@ interface Place {
 export interface QueueCapacityOptions {
   readonly clock: Clock;
   readonly gate: MemoryGate;
-  /** How much more state fits into the node's memory budget. */
+  /** Returns how many more bytes of state fit into the node's memory budget. */
   freeBytes(): number;
-  /** The delayed jobs that the queue has accepted but not read. */
+  /** The cost of the delayed jobs that the queue has accepted but not read. */
   readonly unread: { readonly cost: Readonly<UnreadCost> };
   /** When a job was last locked, or else the queue was loaded, in monotonic time. */
   lastServedMs(): number;
@@ -44,7 +44,10 @@ type SpaceStage = (typeof spaceStages)[number];
 
 /** An overfull queue is stalled if none of its jobs starts or falls due for this long. */
 const stallMs = 60_000;
-/** A key is stalled if its packed backlog has not moved for this long, or its first job is delayed for longer. */
+/**
+ * A record key counts as stalled if its packed backlog of jobs has not moved for this long, or its first job is
+ * delayed for longer.
+ */
 const keyStallMs = 10_000;
 /** The most due jobs that are unpacked at a time while the node is short of memory. */
 const dueJobsMaxWhenFull = 65_536;
@@ -52,11 +55,11 @@ const dueJobsMaxWhenFull = 65_536;
 const dueJobBytes = heapBytesOf.job + heapBytesOf.block + heapBytesOf.rules + heapBytesOf.key;
 
 /**
- * Three limits apply to the jobs that wait in a partition: their number, their coordinator's space and
- * their leader's memory. The fullest decides, in the stages of `queueFills`.
- *
- * Delayed jobs count from when they are accepted, whether they are read or not. Accepted jobs can still exceed
- * a limit, as when they turn into retries. The queue then rejects new jobs, but reads on to reach the due ones.
+ * Decides whether a queue partition is too full to read or accept more jobs. Three limits apply to the jobs that
+ * wait: their number, their coordinator's space and their leader's memory. The fullest decides, in the stages of
+ * `queueFills`. Delayed jobs count from when they are accepted, whether they are read or not. Accepted jobs can
+ * still exceed a limit, as when they turn into retries. The queue then rejects new jobs, but reads on to reach the
+ * due ones.
  */
 export class QueueCapacity {
   readonly place: Place;
@@ -78,7 +81,7 @@ export class QueueCapacity {
     this.#forecast = new BlockedForecast(jobs);
   }
 
-  /** The blocked and delayed jobs that are not packed, or will not be once they are read. */
+  /** The number of blocked and delayed jobs that are not kept in packed form, or will not be once they are read. */
   get waiting(): number {
     return this.jobs.counts.waiting + this.#options.unread.cost.waiting;
   }
@@ -103,8 +106,9 @@ export class QueueCapacity {
   }
 
   /**
-   * A queue that waits for its workers will reach a new job, and their outage must not become the producers'.
-   * Only a queue that is full of far-off or stuck jobs rejects jobs that are due.
+   * Which new jobs the queue rejects now. Only a queue that is full of far-off or stuck jobs rejects jobs that are
+   * due. One that merely waits for its workers will reach a new job, and an outage of the workers must not stop
+   * the producers.
    */
   get rejected(): RejectedJobs {
     if (this.fill < queueFills.rejectsDelayed) return "none";
@@ -196,7 +200,10 @@ export class QueueCapacity {
     return this.#isThrottled || this.#exceeds("outOfMemory", this.#readBytes);
   }
 
-  /** Whether the leader or the coordinator has reached the stage, and `bytes` are more than the queue was granted. */
+  /**
+   * Whether the leader's memory or the coordinator has filled up to `stage`, and `bytes` exceed what the queue had
+   * before that.
+   */
   #exceeds(stage: SpaceStage, bytes: number): boolean {
     const bytesMax = (this.#grantedBytes[stage] ?? 0) + queueLimits.smallQueueBytesMax;
     return this.#spaceFill >= queueFills[stage] && bytes >= bytesMax;
@@ -216,7 +223,10 @@ export class QueueCapacity {
     return this.#options.isThrottled() && this.jobs.counts.blocks >= queueLimits.guaranteedBlocks / 2;
   }
 
-  /** What to do if most jobs wait for keys that no worker is running, so that more workers would not help. */
+  /**
+   * The advice for a full queue in which most jobs wait for keys that no worker is running, so that more workers
+   * would not help.
+   */
   get #adviceForBlocked(): string | undefined {
     const { jobs, blocked, blockedKeys, locked } = this.jobs.counts;
     if (2 * blocked <= jobs || 2 * locked >= blockedKeys) return undefined;

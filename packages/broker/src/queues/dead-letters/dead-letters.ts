@@ -45,7 +45,10 @@ export class DeadLetters {
   #triedPartitions = 0;
   readonly #warnings: ThrottledLogger;
 
-  /** @param commit stores the queue's state and refreshes its settings. */
+  /**
+   * Creates the dead-letter writer of one queue partition.
+   * @param commit stores the queue's state and refreshes its settings.
+   */
   constructor(
     context: QueueContext,
     place: QueuePlace,

@@ -322,8 +322,9 @@ function isAbandoned(acquire: PartitionAcquire): boolean {
 }
 
 /**
- * A new coordinator rejects a write that its predecessor has stored, so the reloaded queue may have this
- * request's locks. The member must get the error, since only then does it ask for its lost jobs to be freed.
+ * Whether a failed acquire request may still have stored its locks. A new coordinator rejects a write that its
+ * predecessor has stored, so the reloaded queue may have them. The member must get the error, since only then does
+ * it ask for its lost jobs to be freed.
  */
 function mayHaveStoredLocks({ error, acquired }: PartitionAcquire): boolean {
   return error !== undefined && acquired.length > 0;

@@ -92,7 +92,7 @@ export class PartitionAcquire {
    * requeued again.
    */
   #listings = 0;
-  /** The same count when this request arrived. */
+  /** How many times the member had reported which jobs it has received, when this request arrived. */
   readonly #listingsAtStart: number;
   /** Whether `lookAhead` has stopped early, so that an unread record may still cancel a job. */
   #mayMissCancels = false;

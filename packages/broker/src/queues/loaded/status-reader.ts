@@ -116,7 +116,7 @@ export class StatusReader {
     return this.#nameOf(job.offset);
   }
 
-  /** Undefined for a job without a name, or whose record cannot be read. */
+  /** Reads the name of the job at `offset`. Undefined for a job without a name, or whose record cannot be read. */
   async #nameOf(offset: number): Promise<string | undefined> {
     const { source } = this.#queue;
     if (source.cachedRun(offset) === undefined) await (async () => source.fetch(offset))().catch(failureOf);

@@ -11,16 +11,22 @@ import type { QueueContext } from "../queue-context.ts";
 import { jobHeaderEndsOf } from "../records/job-header-ends.ts";
 import type { LoadedQueue } from "./loaded-queue.ts";
 
-/** What a leader has accepted since it was elected, or since one of the partition's queues was unloaded. */
+/**
+ * The delayed jobs that a leader has accepted without knowing whether the partition's queues are full. The count
+ * starts at its election, or when one of those queues is unloaded.
+ */
 interface Credit {
   state: "unknown" | "counting" | "counted";
-  /** The records of the batches that may have delayed jobs. */
+  /** The number of records in the accepted batches that may have delayed jobs. */
   records: number;
   readonly delays: UnreadDelays;
 }
 
 const delayHeaders = [queueHeaders.deliverAt];
-/** A leader loads a partition's queues after this many records. For fewer, asking every coordinator is not worth it. */
+/**
+ * A leader loads a partition's queues, to see whether they are full, after this many records that may be delayed
+ * jobs. For fewer, asking every coordinator is not worth it.
+ */
 const unaskedRecordsMax = 1_024;
 const pollMs = 20;
 const retryMs = 1_000;
@@ -30,13 +36,16 @@ export class UncountedDelays {
   readonly #load: (groupId: string, partition: Partition) => Promise<LoadedQueue>;
   readonly #credits = new WeakMap<Leadership, Credit>();
 
-  /** @param load loads a group's queue in a partition. @throws {ClusterError} as `QueueRegistry.get`. */
+  /**
+   * Creates the limit on delayed jobs for queues that are not loaded.
+   * @param load loads a group's queue in a partition, and throws as `QueueRegistry.get`.
+   */
   constructor(context: QueueContext, load: (groupId: string, partition: Partition) => Promise<LoadedQueue>) {
     this.#context = context;
     this.#load = load;
   }
 
-  /** Call when one of the partition's queues is unloaded. */
+  /** Restarts the count of the partition's unchecked delayed jobs. Call when one of its queues is unloaded. */
   unloaded(leadership: Leadership): void {
     if (this.#credits.get(leadership)?.state === "counted") this.#credits.delete(leadership);
   }
@@ -62,7 +71,10 @@ export class UncountedDelays {
     };
   }
 
-  /** Adds the batch's delayed jobs to the credit. @returns true if the batch has one, and the credit was used up. */
+  /**
+   * Counts the batch's delayed jobs against what the leader may accept unchecked.
+   * @returns true if the batch has such a job, and that allowance was used up.
+   */
   #charge(credit: Credit, batch: Uint8Array): boolean {
     const { clock, compression, metadata } = this.#context.broker;
     const nowMs = clock.wallMs();

@@ -4,37 +4,47 @@ import type { Backlog } from "@varve/api";
 
 export type QueueRates = Pick<Backlog, "acceptedRate" | "failedRate">;
 
-/** A queue's totals in one topic. NaN if a partition is unknown. */
+/** The accepted and failed deliveries of a queue in one topic so far. They are NaN if a partition is unknown. */
 export interface DeliveryTotals {
   readonly labels: { readonly topic: string };
   readonly accepted: number;
   readonly failed: number;
 }
 
-/** Two passes last as long as the interval of the charts' history, so a rate misses no burst. */
+/**
+ * How many polling passes a delivery rate covers. Two last as long as the interval of the charts' history, so a
+ * rate misses no burst.
+ */
 const passesMax = 2;
 
 export class DeliveryRates {
   /**
-   * Oldest first, when each pass began, and the totals before it of the groups that it polled. An idle group
-   * has no entry, so it costs nothing.
+   * The recent polling passes, oldest first: when each began, and the earlier totals of the groups that it polled.
+   * An idle group has no entry, so it costs nothing.
    */
   readonly #passes: { readonly sinceMs: number; readonly before: ReadonlyMap<string, readonly DeliveryTotals[]> }[] =
     [];
   #lastPassMs: number;
 
-  /** @param nowMs by the monotonic clock, as in `endPass`. */
+  /** Starts measuring delivery rates at the monotonic time `nowMs`. */
   constructor(nowMs: number) {
     this.#lastPassMs = nowMs;
   }
 
-  /** @param before by group that the pass has polled, its earlier totals. They are empty for a new group. */
+  /**
+   * Records the end of a polling pass.
+   * @param before the earlier delivery totals of each group that the pass has polled, which are empty for a new
+   * group.
+   */
   endPass(nowMs: number, before: ReadonlyMap<string, readonly DeliveryTotals[]>): void {
     if (this.#passes.push({ sinceMs: this.#lastPassMs, before }) > passesMax) this.#passes.shift();
     this.#lastPassMs = nowMs;
   }
 
-  /** Empty unless the totals were known throughout, and no leader change has lowered them. */
+  /**
+   * A queue's recent deliveries per second in one topic. Empty unless its totals were known throughout, and no
+   * leader change has lowered them.
+   */
   of(groupId: string, latest: DeliveryTotals): QueueRates {
     const totals = this.#passes.find(({ before }) => before.has(groupId))?.before.get(groupId) ?? [latest];
     const earlier = totals.find(({ labels }) => labels.topic === latest.labels.topic);

@@ -8,22 +8,25 @@ import type { LocalFinding } from "../../health-sources.ts";
 
 /** The time without a worker after which a queue is reported. It outlasts a deploy, and a poller's pause. */
 const unattendedMsMin = 120_000;
-/** The setting that makes a queue a dead-letter queue belongs to another queue, on any broker, so the name must tell. */
+/**
+ * Matches the usual names of dead-letter queues. The name must tell, since the setting that makes a queue one
+ * belongs to another queue, on any broker.
+ */
 const deadLetterName = /dl[qx](?![a-z])|dead[._-]?letter/i;
-/** The queues that keep messages for subscribers while those are offline. */
+/** Matches the names of the queues that keep messages for subscribers while those are offline. */
 const sessionName = /^mqtt\.|stomp-subscription/;
 
 interface Backlog {
   readonly groupId: string;
   readonly topicName: string;
   readonly readyJobs: number;
-  /** When a pass first found ready jobs and no worker (monotonic). */
+  /** The monotonic time at which the queue was first seen with ready jobs and no worker. */
   readonly sinceMs: number;
 }
 
 export class UnattendedQueues {
   readonly #context: Pick<BrokerContext, "clock" | "metadata">;
-  /** The backlogs of the last complete pass, by topic and group. */
+  /** The backlogs without workers that the last complete polling pass found, by topic and group. */
   #current = new Map<string, Backlog>();
   #next = new Map<string, Backlog>();
 
@@ -31,7 +34,7 @@ export class UnattendedQueues {
     this.#context = context;
   }
 
-  /** Call it once in a pass for each queue that has jobs and no members. */
+  /** Notes a queue that has jobs and no members. Call once for each such queue in a polling pass. */
   observe(groupId: string, config: QueueConfig, partitions: QueueDescription["partitions"]): void {
     const { clock, metadata } = this.#context;
     const owner = config.get("share.owner") ?? "";
@@ -82,7 +85,7 @@ export class UnattendedQueues {
     }
   }
 
-  /** The backlogs to report, largest first. */
+  /** The backlogs that have lacked a worker for long enough to be reported, largest first. */
   #overdue(): Backlog[] {
     const latestMs = this.#context.clock.monotonicMs() - unattendedMsMin;
     return [...this.#current.values()]

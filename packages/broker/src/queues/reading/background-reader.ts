@@ -18,7 +18,9 @@ export class BackgroundReader {
   #retryAtMs = 0;
 
   /**
-   * @param shouldRead whether to read on. It must be false if nothing can be read, or the reader would spin.
+   * Creates an idle reader.
+   * @param shouldRead returns whether to read on. It must be false if nothing can be read, or the reader would
+   * spin.
    * @param step makes one read. It must reject once the queue is unloaded.
    */
   constructor(clock: Clock, shouldRead: () => boolean, step: () => Promise<void>) {

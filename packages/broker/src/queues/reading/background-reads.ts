@@ -45,7 +45,10 @@ export class BackgroundReads {
     );
   }
 
-  /** Call when records have arrived, or jobs have changed. */
+  /**
+   * Starts the queue's background log reads that are needed now. Call when records have arrived, or jobs have
+   * changed.
+   */
   start(): void {
     this.expiries.schedule();
     this.#duplicates.start();

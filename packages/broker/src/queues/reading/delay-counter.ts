@@ -7,7 +7,10 @@ import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import { jobHeaderEndsOf } from "../records/job-header-ends.ts";
 import { type HeaderVisitor, scanHeaders } from "./header-scan.ts";
 
-/** The count is not stored, so each leader starts again from the queue's read position. */
+/**
+ * Counts the delayed jobs among a queue's unread records, so that the queue accepts no more than it can hold. The
+ * count is not stored, so each leader starts again from the queue's read position.
+ */
 export class DelayCounter {
   readonly #context: QueueContext;
   readonly #place: QueuePlace;
@@ -44,14 +47,14 @@ export class DelayCounter {
     return this.#position >= end || !this.isBehind;
   }
 
-  /** Call after a reset of the queue, or a change of its filter. */
+  /** Restarts the count of delayed jobs. Call after a reset of the queue, or a change of its filter. */
   restart(): void {
     this.#delays = new UnreadDelays();
     this.#position = 0;
   }
 
   /**
-   * Counts the jobs of one more log read. Calls must not overlap.
+   * Counts the delayed jobs of one more log read. Calls must not overlap.
    * @throws {ClusterError} if the object store is unavailable.
    */
   async step(): Promise<void> {

@@ -10,16 +10,15 @@ import { type CommittedRecords, readUnabortedRecords } from "../records/committe
 import { jobHeaderEndsOf } from "../records/job-header-ends.ts";
 import type { RecordRun } from "../records/record-run.ts";
 
-/** The search pauses at this many cancels, until the queue has read some of them. */
+/** The search for cancel records pauses once it has found this many, until the queue has read some of them. */
 const cancelsMax = 10_000;
 const decoder = new TextDecoder("latin1");
 
 /**
- * Searches the records above the last stable offset. It stores nothing, and runs one read at a time. No job waits
- * for a transaction, since a cancel counts only once it has committed.
- *
- * A transaction can abort during a read, whose result then still has its records. So a cancel is a *candidate* until a
- * read that began after its transaction's end has returned it.
+ * Finds the committed cancel records above the last stable offset, where a queue cannot read, so that their jobs
+ * do not start. It stores nothing, and runs one read at a time. No job waits for a transaction, since a cancel
+ * counts only once it has committed. A transaction can abort during a read, whose result then still has its
+ * records. So a cancel is a *candidate* until a read that began after its transaction's end has returned it.
  */
 export class HeldCancels {
   readonly #context: QueueContext;
@@ -27,7 +26,10 @@ export class HeldCancels {
   readonly #readOffset: () => number;
   /** The offset up to which all cancels have been found. */
   #position = 0;
-  /** The offsets of the candidates, ascending, by producer id. No list is empty. */
+  /**
+   * The offsets of the cancel records that are not known to be committed, ascending, by producer id. No list is
+   * empty.
+   */
   readonly #candidates = new Map<number, number[]>();
   /** The offset of the last committed cancel, by job id. */
   readonly #committed = new Map<string, number>();
@@ -46,7 +48,7 @@ export class HeldCancels {
     return this.#hasUnsearched || (this.#candidates.size > 0 && this.#endedProducers().length > 0);
   }
 
-  /** Whether `cancels` can be true for any job. */
+  /** Whether any committed cancel record is known, so that `cancels` can be true for some job. */
   get hasAny(): boolean {
     return this.#committed.size > 0;
   }
@@ -88,7 +90,10 @@ export class HeldCancels {
     return count < cancelsMax && this.#context.broker.metadata.image.featureLevel >= featureLevels.cancelRecords;
   }
 
-  /** The producers whose first candidate is in no open transaction. */
+  /**
+   * The producers whose first unconfirmed cancel record is in no open transaction, with the offsets of their
+   * cancels.
+   */
   #endedProducers(): [producerId: number, offsets: number[]][] {
     return [...this.#candidates].filter(([producerId, offsets]) => !isOpen(this.#place, producerId, offsets[0]!));
   }
@@ -103,7 +108,7 @@ export class HeldCancels {
     this.#position = nextOffset;
   }
 
-  /** Settles the first candidates whose transactions have ended. */
+  /** Reads the first unconfirmed cancel records whose transactions have ended, to learn whether they committed. */
   async #confirm(): Promise<void> {
     const ended = new Set<number>();
     let first = Number.POSITIVE_INFINITY;

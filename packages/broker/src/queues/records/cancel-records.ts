@@ -20,8 +20,8 @@ export function isCancel({ rules }: { readonly rules: readonly RecordHeader[] })
 }
 
 /**
- * Takes the cancels out of a log read. The read ends before a job whose id one of them names, because that job is no
- * duplicate only once the cancel has been stored.
+ * Separates the cancel records of a log read from its jobs. The result ends before a job whose id one of the
+ * cancels names, because that job is no duplicate only once the cancel has been stored.
  */
 export function separateCancels(read: Omit<SeparatedRead, "cancels">): SeparatedRead {
   const runs: RecordRun[] = [];
@@ -39,7 +39,7 @@ export function separateCancels(read: Omit<SeparatedRead, "cancels">): Separated
   return { runs, cancels, nextOffset: read.nextOffset };
 }
 
-/** A copy of the header's value, which is empty if there is none. */
+/** Copies the value of a record's queue header. The result is empty if the record lacks the header. */
 export function headerOf({ rules }: RecordRun, name: string): Uint8Array {
   return new Uint8Array(rules.findLast(({ key }) => key === name)?.value ?? []);
 }

@@ -175,7 +175,7 @@ class RunScanner {
    * previous record must stay alone, because it is unreadable or has a queue header such as a delay.
    */
   #open: RecordRun | undefined;
-  /** The ascending offsets to decode, if not all. */
+  /** The ascending offsets of the records to decode, or undefined to decode all. */
   readonly #selected: readonly number[] | undefined;
   #selectedAt = 0;
 

@@ -21,7 +21,10 @@ const notedHeaders = [...lookAheadHeaders, ...delayHeaders];
 
 const endsByLeadership = new WeakMap<Leadership, JobHeaderEnds>();
 
-/** Call before the leadership's first append. Any record of an earlier epoch is presumed to have the headers. */
+/**
+ * Starts noting which appended batches may have job headers. Call before the leadership's first append. Any record
+ * of an earlier epoch is presumed to have the headers.
+ */
 export function watchJobHeaders(leadership: Leadership): void {
   const watcher = new HeaderWatcher(leadership.epochStart);
   endsByLeadership.set(leadership, watcher);

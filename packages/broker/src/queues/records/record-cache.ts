@@ -71,7 +71,7 @@ interface Entry {
 /** Bounds the total memory of a broker's record caches, by evicting the oldest log reads first. */
 export class RecordCacheBudget {
   readonly #pages = new Set<Page>();
-  /** How many pages each cache has, by its entries. */
+  /** How many cached log reads (pages) each queue partition has, keyed by its map of entries. */
   readonly #pageCounts = new Map<object, number>();
   readonly #bytesMax: number;
   #bytes = 0;
@@ -133,7 +133,7 @@ export class RecordCache {
     this.#budget = budget;
   }
 
-  /** See `RecordCacheBudget.shareBytes`. */
+  /** How much memory this cache can fill without evicting the records of other queue partitions. */
   get shareBytes(): number {
     return this.#budget.shareBytes;
   }

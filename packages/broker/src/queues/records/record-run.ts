@@ -140,7 +140,7 @@ export class RecordRun implements JobSource {
     return new RecordRun(records, 0, { offset, timestamp, keyHash, rules }, this.defect);
   }
 
-  /** Copies runs into one buffer of their own, for delivery. The copies have no `rules`. */
+  /** Copies records into one buffer of their own, for delivery. The copies have no parsed queue headers (`rules`). */
   static copyAll(runs: readonly RecordRun[]): RecordRun[] {
     const bytes = new Uint8Array(runs.reduce((sum, run) => sum + run.#boundOf(run.end) - run.#boundOf(run.offset), 0));
     const records = { batch: noBatch, bytes, bounds: [0] };

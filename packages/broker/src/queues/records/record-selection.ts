@@ -6,29 +6,30 @@ import { type CommittedRecords, recordOverheadBytes } from "./committed-records.
 import type { RecordCache } from "./record-cache.ts";
 import { RecordRun } from "./record-run.ts";
 
-/** The other jobs of a read are cached if they are due within this time. */
+/** A log read for one job also caches the records of other jobs that are due within this time. */
 const cachedAheadMs = 60_000;
-/** The share of a read's records that must be needed for caching the read as it is, without copies. */
+/** The fraction of a log read's records that must be needed for the read to be cached as it is, without copies. */
 const wholeShareMin = 3 / 4;
-/** The part of a queue's share of the cache that the records of its next priorities may take. */
+/** The fraction of a queue's cache space that may hold records of the priorities that it will deliver next. */
 const aheadShare = 3 / 4;
 
-/** The choice for one read. */
+/** The choice of the records to decode and cache from one log read. */
 export interface Choice {
-  /** See `RecordSelector`. */
+  /** Returns the ascending offsets to decode among [start, end), or undefined for all. See `RecordSelector`. */
   select(start: number, end: number): readonly number[] | undefined;
   /** Caches the chosen records, and takes over the read's buffers. */
   keep(read: CommittedRecords): void;
 }
 
 /**
- * A backlog with mixed priorities is read once for each of them, unless a pass keeps the records of the next ones.
- * So every read keeps its highest priorities, in the proportion that the cache can hold of the whole backlog.
+ * Chooses which records of a log read to cache, for jobs that do not run in log order. A backlog with mixed
+ * priorities is read once for each priority, unless a pass keeps the records of the next ones. So every read keeps
+ * its highest priorities, in the proportion that the cache can hold of the whole backlog.
  */
 export class RecordSelection {
   readonly #jobs: JobQueue;
   readonly #cache: RecordCache;
-  /** The mean memory of a record in the last copies. */
+  /** The mean memory per record among the records that were last copied into the cache. */
   #recordBytes = 2 * recordOverheadBytes;
 
   constructor(jobs: JobQueue, cache: RecordCache) {
@@ -36,7 +37,7 @@ export class RecordSelection {
     this.#cache = cache;
   }
 
-  /** Starts the choice for a read for the job at `offset`, which is needed now. */
+  /** Starts choosing records for a log read that fetches the job at `offset`, which is needed now. */
   begin(offset: number, nowMs: number): Choice {
     let selected: readonly number[] | undefined;
     const isUnfinished = (cached: number) => this.#jobs.has(cached);
@@ -67,7 +68,7 @@ export class RecordSelection {
     return offsets;
   }
 
-  /** The lowest priority whose records are kept. Those of the priority `own` always are. */
+  /** The lowest job priority whose records are cached from a read. Records of the priority `own` always are. */
   #lowestKept(jobs: readonly Job[], own: number): number {
     const share = (this.#cache.shareBytes * aheadShare) / (this.#jobs.counts.indexed * this.#recordBytes);
     if (share >= 1 || !this.#jobs.hasPriorities) return Number.NEGATIVE_INFINITY;

@@ -5,13 +5,19 @@ import { failureOf } from "@varve/model";
 import { runTask, type Task } from "@varve/runtime";
 import type { RecordCache } from "./record-cache.ts";
 
-/** The offsets after a job that show whether it is scattered, and how soon their jobs must be due to count. */
+/**
+ * How to tell whether a job lies far from other due jobs: how many following offsets to check, and how soon their
+ * jobs must be due to count.
+ */
 const probe = { offsets: 64, dueWithinMs: 1_000 };
-/** The share of records that must be needed for a large read to pay. */
+/** The fraction of a log range's records that must be needed for one large read to beat a read per job. */
 const neededShareMin = 1 / 8;
 const readsMax = 8;
 
-/** Each job costs one read of its own batch, and the reads of the next jobs overlap with it. */
+/**
+ * Reads the records of jobs that lie far apart in the log, such as due retries. Each job costs one read of its own
+ * batch, and the reads of the next jobs overlap with it.
+ */
 export class ScatteredReads {
   readonly #jobs: JobQueue;
   readonly #cache: RecordCache;
@@ -19,7 +25,10 @@ export class ScatteredReads {
   /** The reads in progress, by the offset of their job. */
   readonly #reads = new Map<number, Promise<void>>();
 
-  /** @param readBatch reads the batch with a job's record, and caches that record. */
+  /**
+   * Creates the reader for one queue partition.
+   * @param readBatch reads the batch with a job's record, and caches that record.
+   */
   constructor(jobs: JobQueue, cache: RecordCache, readBatch: (offset: number) => Task<void>) {
     this.#jobs = jobs;
     this.#cache = cache;

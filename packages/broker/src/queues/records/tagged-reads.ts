@@ -83,7 +83,10 @@ export class TaggedReads {
   #bytes = 0;
   #sweep: Timer | undefined;
 
-  /** @param signal aborts when the broker shuts down, which stops the eviction timer. */
+  /**
+   * Creates an empty cache of shared log reads.
+   * @param signal aborts when the broker shuts down, which stops the eviction timer.
+   */
   constructor(broker: Pick<BrokerContext, "clock" | "compression">, bytesMax: number, signal: AbortSignal) {
     this.#broker = broker;
     this.#bytesMax = bytesMax;

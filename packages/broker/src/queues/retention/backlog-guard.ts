@@ -23,9 +23,9 @@ export function hasDefaultLimit({ config }: Partition): boolean {
   return config["retention.bytes"] >= 0 && config["retention.bytes"] === config["retention.bytes.default"];
 }
 
-/** What still needs a log's oldest segment, as errors and health name it. */
+/** A queue or MQTT session that still needs a log's oldest segment, as errors and health findings describe it. */
 export interface Blocker extends Pick<LocalFinding, "kind" | "resources"> {
-  /** A plural. */
+  /** The plural noun phrase by which messages name what needs the segment. */
   readonly subject: string;
   readonly advice: string;
 }
@@ -48,7 +48,7 @@ export function sessionBlocker(nodeId: NodeId): Blocker {
   };
 }
 
-/** Resolves to undefined if the blockers cannot be determined. */
+/** Finds what still needs a partition's oldest segment. Resolves to undefined if that cannot be determined. */
 type BlockersOf = (partition: Partition) => Promise<readonly Blocker[] | undefined>;
 
 /**

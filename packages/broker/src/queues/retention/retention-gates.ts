@@ -193,8 +193,9 @@ export class RetentionGates {
   }
 
   /**
-   * Waiting sessions also hold back a size limit that a user has set, since they would have outlasted it with
-   * enough memory. A follower applies such a limit by itself, so it respects the holds too.
+   * The offset, at most `wanted`, up to which a size limit that a user has set may delete records. Absent MQTT
+   * sessions hold even that limit back, since with enough memory their records would have been read in time. A
+   * follower applies such a limit by itself, so it respects the holds too.
    */
   async #floor(partition: Partition, wanted: Offset): Promise<Offset> {
     const limit = await this.#sessionLimit(partition, wanted);
@@ -202,7 +203,10 @@ export class RetentionGates {
     return limit?.offset ?? wanted;
   }
 
-  /** Under `retention.strict`, waiting sessions hold back only the default size limit, as queues do. */
+  /**
+   * The first offset that absent MQTT sessions keep from retention, if it is below `wanted`. Under
+   * `retention.strict`, they hold back only the default size limit, as queues do.
+   */
   async #sessionLimit(partition: Partition, wanted: Offset): Promise<SessionLimit | undefined> {
     const limit = await this.sessions.limitOf(partition, wanted);
     if (limit === undefined || this.protects(partition)) return limit;

@@ -19,22 +19,25 @@ import { attempt } from "../../calls/attempt.ts";
 import type { BrokerContext } from "../../context.ts";
 import type { LocalFinding } from "../../health-sources.ts";
 
-/** MQTT's own topic. Every subscription reads it, so no session awaits a record while it does not exist. */
+/** The name of MQTT's own topic. Every subscription reads it, so no session awaits a record while it does not exist. */
 const mqttTopicName = "mqtt";
-/** One read of the holds serves all partitions for this long. */
+/** How long the MQTT sessions' retention holds are cached. One catalog read serves all partitions for this long. */
 const freshMs = 1_000;
-/** The retention of every topic waits for the read, so an outage of the catalog must delay it only briefly. */
+/**
+ * The timeout for reading the MQTT sessions' retention holds. Every topic's retention waits for the read, so an
+ * outage of the catalog must delay it only briefly.
+ */
 const readTimeoutMs = 2_000;
 const retryAfterMs = 10_000;
 
-/** The first offset that a partition must keep. */
+/** The first offset that a partition must keep for absent MQTT sessions. */
 export interface SessionLimit {
   readonly offset: Offset;
-  /** The node whose sessions wait. Undefined if the holds cannot be read. */
+  /** The node whose MQTT sessions need the records. Undefined if the holds cannot be read from the catalog. */
   readonly nodeId: NodeId | undefined;
 }
 
-/** Completes "keeps records for". */
+/** Names a node's absent MQTT sessions in a message, after the words "keeps records for". */
 export function waitingSessionsText(nodeId: NodeId): string {
   return `absent MQTT sessions that node ${nodeId} has yet to read for`;
 }
@@ -48,9 +51,9 @@ export class SessionHolds {
   readonly #broker: BrokerContext;
   readonly #catalog: CatalogApi;
   readonly #signal: AbortSignal;
-  /** From the last read that succeeded. */
+  /** The offsets that absent MQTT sessions keep from retention, as of the last catalog read that succeeded. */
   #holds: readonly SessionHold[] = [];
-  /** Of the last read. */
+  /** The error of the last attempt to read the holds from the catalog, if it failed. */
   #failure: Failure | undefined;
   #reading: Promise<void> | undefined;
   #nextReadAtMs = Number.NEGATIVE_INFINITY;
@@ -69,7 +72,7 @@ export class SessionHolds {
     return hasTopics && image.featureLevel >= featureLevels.sessionHolds;
   }
 
-  /** The lowest hold on the partition, if it is below `wanted`. Never rejects. */
+  /** The lowest offset that an absent MQTT session needs in the partition, if it is below `wanted`. Never rejects. */
   async limitOf(partition: Partition, wanted: Offset): Promise<SessionLimit | undefined> {
     if (!this.mayExist || wanted <= partition.history.logStart) return undefined;
     if (this.#broker.clock.monotonicMs() >= this.#nextReadAtMs) {
@@ -88,7 +91,10 @@ export class SessionHolds {
     return lowest;
   }
 
-  /** Notes for health that a hold has kept retention from reaching `wanted`, or with undefined, that none has. */
+  /**
+   * Notes, for health findings, that MQTT sessions have kept retention from reaching the offset `wanted`. Pass
+   * undefined if they have not.
+   */
   noteOverdue(partition: Partition, wanted: Offset | undefined): void {
     if (wanted === undefined || partition.role !== "leader") this.#overdue.delete(partition);
     else this.#overdue.set(partition, wanted);

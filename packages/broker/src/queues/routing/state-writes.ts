@@ -46,7 +46,10 @@ export class StateWrites {
   readonly #localShard: (shard: number) => QueueShard | undefined;
   readonly #open = new Map<NodeId, OpenCall>();
 
-  /** @param localShard returns the coordinator of a partition of the state topic, if this broker runs it. */
+  /**
+   * Creates the sender of this broker's queue state writes.
+   * @param localShard returns the coordinator of a partition of the state topic, if this broker runs it.
+   */
   constructor(clock: Clock, router: QueueRouter, localShard: (shard: number) => QueueShard | undefined) {
     this.#localShard = localShard;
     this.#clock = clock;

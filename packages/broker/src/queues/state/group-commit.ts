@@ -12,7 +12,10 @@ export class GroupCommit {
   /** The result of the write in flight. Invariant: there is at most one, or older state could overwrite newer. */
   #running: PromiseWithResolvers<void> | undefined;
 
-  /** @param write stores the changes made so far. After it has failed, it must fail every time. */
+  /**
+   * Creates an idle group commit.
+   * @param write stores the changes made so far. After it has failed, it must fail every time.
+   */
   constructor(clock: Clock, write: () => Promise<void>) {
     this.#clock = clock;
     this.#write = write;

@@ -26,7 +26,10 @@ export class EffectiveConfig {
     this.current = withInherited(broker, own);
   }
 
-  /** @returns whether `current` has changed. */
+  /**
+   * Combines the queue's own settings with the cluster's current defaults.
+   * @returns whether `current` has changed.
+   */
   update(own: QueueConfig): boolean {
     const { image } = this.#broker.metadata;
     if (own === this.#own && image === this.#image) return false;

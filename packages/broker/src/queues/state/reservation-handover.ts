@@ -12,7 +12,10 @@ import { isLeaderMoving } from "../routing/queue-router.ts";
 import type { Reservation } from "./reservation.ts";
 import type { StateWriter } from "./state-writer.ts";
 
-/** After this long, the last write's coordinator may be unreachable, and the next leader should not wait for it. */
+/**
+ * How long an unloaded queue waits for its last state write before it reports to the next leader anyway. The
+ * coordinator may be unreachable, and that leader should not wait for it.
+ */
 const lastWriteMsMax = 1_000;
 
 /** The members of `LoadedQueue` that `ReservationHandover` uses. */
@@ -114,7 +117,10 @@ export class ReservationHandover {
     await this.#tellNextLeader(loads, this.#writer.durableReadOffset);
   }
 
-  /** @returns whether the next leader needs no report. */
+  /**
+   * Makes a last state write that stops marking undelivered offsets as possibly delivered.
+   * @returns false if the next leader must be told instead.
+   */
   async #shrinkStored(): Promise<boolean> {
     const { writes, signal } = this.#context;
     const { groupId, partition } = this.#queue.place;
@@ -127,7 +133,7 @@ export class ReservationHandover {
     return (await writes.write(write, signal).catch((error) => void failureOf(error))) !== undefined;
   }
 
-  /** Waits for no longer than a reload waits for its coordinator. */
+  /** Waits until this broker stops leading the partition, but no longer than a reload waits for its coordinator. */
   async #awaitLeadershipEnd(): Promise<void> {
     const { broker, signal } = this.#context;
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -146,7 +152,10 @@ export class ReservationHandover {
     return !signal.aborted && broker.metadata.image.featureLevel >= featureLevels.queueReservations;
   }
 
-  /** @param storedEnd jobs before this offset may have been delivered with stored locks. */
+  /**
+   * Tells the next leader from which offset on this leader delivered no job.
+   * @param storedEnd jobs before this offset may have been delivered with stored locks.
+   */
   async #tellNextLeader(loads: number, storedEnd: number): Promise<void> {
     const { router, signal } = this.#context;
     const { groupId, partition, leadership } = this.#queue.place;

@@ -64,7 +64,10 @@ export class StateWriter {
     this.#commits = new GroupCommit(context.broker.clock, () => this.#write());
   }
 
-  /** No write that was sent has locked a job from this offset on. */
+  /**
+   * The queue's read position in the last state write that was sent. No sent write has locked a job from this
+   * offset on.
+   */
   get sentReadOffset(): number {
     return this.#sentReadOffset;
   }
