@@ -2,39 +2,54 @@
 // durability.
 
 export interface JournalTuning {
-  /** Initial size of the ring's files. The first is created before any append is acked, and never grows. */
+  /** The initial size of the journal's files. The first is created before any append is acked, and never grows. */
   readonly firstFileBytesMax: number;
   /**
-   * Delays creating the other files, unless a commit needs one, to keep the disk free during
+   * The delay before the other journal files are created, unless a commit needs one. It keeps the disk free during
    * startup.
    */
   readonly growthDelayMs: number;
   /**
-   * A partition that averages this many bytes per commit switches to direct commits, and back below
-   * half of it.
+   * A partition that averages this many bytes per commit stops using the journal, and syncs its segments instead
+   * (direct commits). It switches back below half of this.
    */
   readonly directBytesPerPartitionMin: number;
-  /** Concurrent direct commits. With the background syncs, they normally leave a thread for the journal. */
+  /**
+   * The most direct commits that run at once. With the background syncs, they normally leave a thread for the
+   * journal.
+   */
   readonly directSyncsAtOnceMax: number;
-  /** How long a recovery point waits for a commit to carry it. */
+  /** How long a log's new recovery point waits for a journal commit to carry it, before it is committed alone. */
   readonly markDelayMsMax: number;
   /** Segment writes are synced after this long. Journaled writes wait longer if many logs have some; see flusher.ts. */
   readonly unsyncedMsMax: number;
-  /** Unjournaled bytes that trigger a sync. With more, the kernel would throttle the writer. */
+  /**
+   * How many bytes that are neither journaled nor synced trigger a sync. With more, the kernel would throttle the
+   * writer.
+   */
   readonly unsyncedBytesMax: number;
-  /** Files in use before the oldest is freed. This bounds recovery work unless the disk stalls. */
+  /**
+   * How many journal files may be in use before the oldest is freed. This bounds recovery work unless the disk
+   * stalls.
+   */
   readonly usedFilesTarget: number;
-  /** Concurrent background syncs, limited because the thread pool is shared. */
+  /** The most background syncs that run at once. The thread pool is shared, so they are limited. */
   readonly syncsAtOnceMax: number;
-  /** Commits are paced if more logs than this await a sync while the ring is filling. */
+  /** Journal commits are slowed down (paced) if more logs than this await a sync while the journal is filling. */
   readonly unpacedLogsMax: number;
-  /** Paced commits may use at once the space that this many syncs earn, and so wait for about as many. */
+  /**
+   * The burst that paced commits may use at once, as the journal space that this many syncs earn. They then wait
+   * for about as many syncs.
+   */
   readonly burstSyncs: number;
-  /** The least burst of paced commits. It lets a busy partition reach direct commits, which need no journal space. */
+  /**
+   * The smallest burst of paced commits, in bytes. It lets a busy partition reach direct commits, which need no
+   * journal space.
+   */
   readonly burstBytesMin: number;
   /** The journal's files are erased this long after a commit at the latest, plus the time that erasing takes. */
   readonly eraseIntervalMs: number;
-  /** The files of an earlier process are erased this long after startup. */
+  /** The journal files of an earlier process are erased this long after startup. */
   readonly firstEraseDelayMs: number;
 }
 

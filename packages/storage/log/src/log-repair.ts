@@ -9,15 +9,18 @@ export interface OffsetRange {
 
 /** Consecutive batches of another copy of the log, and how far that copy was compacted before the read. */
 export interface IntactBatches {
-  /** The first ones that overlap the requested range; empty if the copy has none intact. */
+  /** The first intact batches that overlap the requested range; empty if the copy has none. */
   readonly batches: Uint8Array;
-  /** See `CleaningProgress`. */
+  /** The offset below which the copy was compacted. See `CleaningProgress`. */
   readonly cleanedOffset: Offset;
   readonly targetOffset: Offset;
 }
 
 export interface RepairSource {
-  /** @returns undefined if the source cannot be asked now. It must settle, also at shutdown. */
+  /**
+   * Asks this source for intact batches in a range. It must settle, also at shutdown.
+   * @returns undefined if the source cannot be asked now.
+   */
   read(range: OffsetRange): Promise<IntactBatches | undefined>;
   /**
    * Called for batches that the log did not accept.
@@ -25,8 +28,8 @@ export interface RepairSource {
    */
   onRejected(problem: string, isTemporary: boolean): void;
   /**
-   * Whether the source and this log are both known to hold the committed log up to such a batch.
-   * Its leader epoch then overrides the log's own epoch history, which may be what is corrupt.
+   * Whether the source and this log are both known to hold the committed log up to the batch with this last offset
+   * and epoch. The batch's leader epoch then overrides the log's own epoch history, which may be what is corrupt.
    */
   isCommitted(lastOffset: number, leaderEpoch: number): boolean;
 }

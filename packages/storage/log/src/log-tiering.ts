@@ -9,19 +9,22 @@ export interface EpochStart {
   readonly startOffset: Offset;
 }
 
-/** The rest of a closed segment, from some offset on. */
+/** The part of a closed segment that is to be uploaded, from some offset to the segment's end. */
 export interface ExportedSegment {
   readonly endOffset: Offset;
-  /** Of its batches, from the one that holds that offset. */
+  /** The size of the exported batches, starting with the one that holds the first offset. */
   readonly bytes: number;
   readonly epochs: readonly EpochStart[];
   /** The producer state at `endOffset`. */
   readonly producerSnapshot: Uint8Array;
-  /** The aborted transactions that overlap it, in marker order. */
+  /** The aborted transactions that overlap the exported batches, in marker order. */
   readonly aborted: readonly AbortedRange[];
 }
 
-/** Asynchronous calls throw `ClusterError` if the log is offline or the disk fails. */
+/**
+ * What tiered storage needs from a local log. Asynchronous calls throw `ClusterError` if the log is offline or the
+ * disk fails.
+ */
 export interface LogTiering {
   /**
    * Describes the segment that holds `from`, if it is closed and ends at or below `below`.

@@ -19,10 +19,9 @@ import type { ProducerUsage } from "./producer-usage.ts";
 import type { AbortedRange } from "./transactions/abort-list.ts";
 
 /**
- * How far a write may go below `diskFreeBytesMin`.
- * - "user": not at all.
- * - "overflow": dead letters, and records that a leader has accepted. They share a byte budget.
- * - "state": commits, acks and transaction markers, without which no backlog can drain.
+ * How far a write may use the reserve of a nearly full disk, below `diskFreeBytesMin`. A "user" write may not at
+ * all. "overflow" is for dead letters and for records that a leader has accepted, which share a byte budget.
+ * "state" is for commits, acks and transaction markers, without which no backlog can drain.
  */
 export type WriteClass = "user" | "overflow" | "state";
 
@@ -33,14 +32,14 @@ export type AppendResult =
       readonly lastOffset: Offset;
       readonly appendTimeMs: number;
     }
-  /** A retry of the batch at these offsets, which may not be durable yet. */
+  /** The batch is a retry of the one at these offsets, which may not be durable yet. */
   | {
       readonly kind: "duplicate";
       readonly baseOffset: Offset;
       readonly lastOffset: Offset;
       readonly appendTimeMs: number;
     }
-  /** Nothing was written. */
+  /** The log rejected the batch, and nothing was written. */
   | { readonly kind: "refused"; readonly failure: Failure };
 
 export type ReadResult =
@@ -68,13 +67,16 @@ export type CommittedReadResult =
 export interface ProducerState {
   readonly id: number;
   readonly epoch: number;
-  /** Of its latest batches, oldest first. */
+  /** The last sequence number of each of the producer's latest batches, oldest first. */
   readonly lastSequences: readonly number[];
   readonly lastOffsets: readonly number[];
-  /** Both are -1 if there is none. */
+  /**
+   * The max timestamp of the producer's last batch or marker, or -1. `coordinatorEpoch` is also -1 if there is
+   * none.
+   */
   readonly lastTimestampMs: number;
   readonly coordinatorEpoch: number;
-  /** The first offset of its open transaction, or -1. */
+  /** The first offset of the producer's open transaction, or -1. */
   readonly transactionStart: number;
 }
 
@@ -86,9 +88,9 @@ export interface EpochEnd {
 
 /** How far one replica is compacted. Both offsets are 0 for a log that never was. */
 export interface CleaningProgress {
-  /** No key has more than one record below it. Durable. */
+  /** The offset below which no key has more than one record. It is durable. */
   readonly cleanedOffset: Offset;
-  /** Where `cleanedOffset` is heading. Below it, the bytes of two replicas may differ. */
+  /** The offset up to which compaction is heading. Below it, the bytes of two replicas may differ. */
   readonly targetOffset: Offset;
 }
 
@@ -96,7 +98,7 @@ export interface CleaningProgress {
 export interface ReplicaCleaning {
   /** The furthest that any replica has compacted or begun to; the others follow. */
   readonly targetOffset: Offset;
-  /** The lowest cleaned offset. Tombstones may expire below it. */
+  /** The offset up to which all replicas are compacted. Tombstones may expire below it. */
   readonly cleanedByAll: Offset;
 }
 
@@ -105,18 +107,21 @@ export interface PartitionLog {
   readonly id: PartitionId;
   readonly logStart: Offset;
   readonly logEnd: Offset;
-  /** With `durability=replicated` this is the synced end, which may trail `logEnd` arbitrarily. */
+  /**
+   * The offset below which records survive a power loss. With `durability=replicated` this is the synced end,
+   * which may trail `logEnd` arbitrarily.
+   */
   readonly durableEnd: Offset;
   /**
    * Whether recovery would truncate the log to `durableEnd` even without a power loss. It follows
    * `durability=fsync`, but lags until `configure` resolves.
    */
   readonly isJournaled: boolean;
-  /** Bytes of all segments. */
+  /** The total size of the log's local segments. */
   readonly byteLength: number;
   /** The first segment with records. Deleting records frees space only once the log start reaches its end. */
   readonly oldestSegment: { readonly end: Offset; readonly bytes: number };
-  /** The number of local segments, with the active one. */
+  /** The number of local segments, including the active one. */
   readonly segmentCount: number;
   /** Whether a batch of this size would start a new segment. */
   wouldRoll(batchBytes: number): boolean;
@@ -150,7 +155,8 @@ export interface PartitionLog {
   appendAsFollower(batches: Uint8Array, writeClass?: WriteClass): void;
 
   /**
-   * Returns a promise only for disk reads, which verify each batch's header and CRC.
+   * Reads whole batches from the offset `from`. It returns a promise only for disk reads, which verify each
+   * batch's header and CRC.
    * @param from in [logStart, logEnd].
    * @param bytesMax only the first batch may exceed it.
    * @param below no batch extends past this offset: the high watermark, or `logEnd` for a follower.
@@ -196,7 +202,7 @@ export interface PartitionLog {
    * [logStart, highWatermark].
    */
   lastStableOffset(highWatermark: Offset): Offset;
-  /** `highWatermark` less the transaction markers just below it. A consumer at this offset has no lag. */
+  /** The high watermark, less the transaction markers just below it. A consumer at this offset has no lag. */
   recordsEnd(highWatermark: Offset): Offset;
 
   /**
@@ -215,7 +221,10 @@ export interface PartitionLog {
    */
   sync(): Promise<void>;
 
-  /** Retention deletes only segments wholly below the high watermark. Lower values are ignored. */
+  /**
+   * Tells the log its high watermark, since retention deletes only segments wholly below it. Lower values are
+   * ignored.
+   */
   noteHighWatermark(highWatermark: Offset): void;
 
   /** The ranges that reads have found corrupt, in offset order. */
@@ -230,7 +239,10 @@ export interface PartitionLog {
   readonly tiering: LogTiering;
 
   readonly cleaning: CleaningProgress;
-  /** Replaces what the cleaner knows of the replicas. While it is undefined, no tombstone expires. */
+  /**
+   * Tells the log cleaner how far the partition's replicas are compacted. While that is undefined, no tombstone
+   * expires.
+   */
   noteReplicaCleaning(replicas: ReplicaCleaning | undefined): void;
   /**
    * Sets or clears a function that the cleaner calls at each check. If it returns true, all committed records are
@@ -260,24 +272,26 @@ export interface PartitionLog {
 export interface LogStoreIdentity {
   readonly clusterId: string;
   readonly nodeId: NodeId;
-  /** Generated when the data directory is first opened. */
+  /** The data directory's unique id, which is generated when it is first opened. */
   readonly directoryId: string;
 }
 
 /**
- * Called at each retention check with the log start that retention wants.
+ * Limits what retention may delete from a log. It is called at each retention check with the log start that
+ * retention wants.
  * @returns the first offset that must not be deleted for its age. It must settle, also at shutdown.
  */
 export interface ExpiryGate {
   (wanted: Offset): Promise<Offset>;
-  /** Whether that offset also limits deletion by size. */
+  /** Whether the offset that the gate returns also limits deletion by size. */
   readonly limitsSize?: boolean;
   /** Called if retention wants to delete. @returns the offset, at most `wanted`, from which neither age nor size may delete. */
   readonly floor?: (wanted: Offset) => Promise<Offset>;
 }
 
 /**
- * Called before a log is compacted further than any of its replicas has been, up to `wanted`.
+ * Limits how far a log may be compacted. It is called before the log is compacted further than any of its replicas
+ * has been, up to `wanted`.
  * @returns the first offset that must not be compacted. It must settle, also at shutdown.
  */
 export type CompactionGate = (id: PartitionId, wanted: Offset) => Offset | Promise<Offset>;
@@ -291,17 +305,23 @@ export interface LogStore {
   readonly mayLackUnsynced: boolean;
   /** Logs that have gone missing and are not reported yet. Always empty without `hasPeers`. */
   readonly lostLogs: readonly PartitionId[];
-  /** The directory's recent generations, oldest first, ending with this one. Empty without `hasPeers`. */
+  /** The data directory's recent starts (generations), oldest first, ending with this one. Empty without `hasPeers`. */
   readonly generations: readonly Generation[];
   /** Clears `mayLackUnsynced` and `lostLogs` once the controller knows of them. */
   markLossReported(): void;
   /** Whether the log is known to have missing or corrupt records. */
   isCorrupt(id: PartitionId): boolean;
-  /** Sets the one listener, called at least once per corrupt log, and immediately for known ones. */
+  /**
+   * Sets the one listener for corrupt logs. It is called at least once per corrupt log, and immediately for known
+   * ones.
+   */
   onCorruption(listener: (id: PartitionId) => void): void;
-  /** Sets the one source of gates. Retention by age is unrestricted in a log for which it returns none. */
+  /**
+   * Sets the one function that gives each log its `ExpiryGate`. Retention by age is unrestricted in a log for
+   * which it returns none.
+   */
   gateExpiry(gateOf: (id: PartitionId) => ExpiryGate | undefined): void;
-  /** Sets the one gate for compaction. */
+  /** Sets the one function that limits how far logs may be compacted. */
   gateCompaction(gate: CompactionGate): void;
   /** All logs, or those of one topic. */
   logs(topicId?: TopicId): Iterable<PartitionLog>;
@@ -323,13 +343,16 @@ export interface LogStore {
    * known to be committed. Skips what cannot be read.
    */
   readQuarantined(id: PartitionId, range: OffsetRange): Promise<readonly Uint8Array[]>;
-  /** Set while user writes are rejected because the disk is nearly full. Clears automatically. */
+  /** The error for user writes while the disk is nearly full. It clears automatically. */
   readonly writeRejection: Failure | undefined;
-  /** `writeRejection`, unless the reserve has space left for this class. */
+  /**
+   * The error for a write of this class while the disk is nearly full, unless the reserve has space left for the
+   * class.
+   */
   rejectionOf(writeClass: WriteClass): Failure | undefined;
   /** The error message, if a write failed for lack of file descriptors in the last few seconds. */
   readonly descriptorShortage?: string | undefined;
-  /** Set while fsyncs are abnormally slow. Clears automatically. */
+  /** The error that describes the stall, while fsyncs are abnormally slow. It clears automatically. */
   readonly syncStall: Failure | undefined;
   readonly commitTotals: CommitTotals;
   readonly producerUsage: ProducerUsage;
@@ -354,7 +377,10 @@ export interface LogStore {
 }
 
 export interface LogStoreOptions {
-  /** If undefined, the directory's cluster id is used, or one is generated for a new directory. */
+  /**
+   * The cluster that the data directory must belong to. If undefined, the directory's cluster id is used, or one
+   * is generated for a new directory.
+   */
   readonly clusterId: string | undefined;
   readonly nodeId: NodeId;
   /**
@@ -371,26 +397,26 @@ export interface LogStoreOptions {
   readonly journalWaitingBytesMax: number;
   /** The size of the tail cache, shared by all partitions. */
   readonly tailBytesMax: number;
-  /** Scales the index cache and the memory for deferred appends. Default 1. */
+  /** The factor by which the index cache and the memory for deferred appends are scaled. Default 1. */
   readonly cacheScale?: number;
-  /** Segment files open for reading. */
+  /** The most segment files that are kept open for reading. */
   readonly openFilesMax: number;
-  /** Segment files open for writing. Defaults to a share of `Disk.descriptorLimit`. */
+  /** The most segment files that are open for writing. Defaults to a share of `Disk.descriptorLimit`. */
   readonly writeFilesMax?: number;
-  /** File descriptors that are promised to others. The store takes its shares from the rest. */
+  /** The file descriptors that other parts of the process need. The store takes its shares from the rest. */
   readonly promisedDescriptors?: number;
   /** Appends are rejected below this much free space, and resume at 1.5 times as much. */
   readonly diskFreeBytesMin: number;
   readonly retentionCheckMs: number;
-  /** Without it, no log is compacted. */
+  /** The settings of the log cleaner. Without them, no log is compacted. */
   readonly cleaner?: { readonly backoffMs: number; readonly keyMapBytesMax: number };
   /** Producer state expires after this long without a write. */
   readonly producerExpiryMs: number;
-  /** Producer entries over all logs; tests lower it. */
+  /** The most producer entries over all logs. Tests lower it. */
   readonly brokerProducersMax?: number;
   /** Bytes per second that the background scrub reads; 0 is off. */
   readonly scrubBytesPerSecond: number;
-  /** For tests. */
+  /** Overrides the journal's internal constants, for tests. */
   readonly tuning?: Partial<JournalTuning>;
   /**
    * Called once, on a fatal write or fsync error. The store is then offline and the process must
@@ -401,12 +427,12 @@ export interface LogStoreOptions {
 
 /** The group commits since the store was opened. */
 export interface CommitTotals {
-  /** The commits that have ended, and the time that they took together. */
+  /** The number of commits that have ended. `durationMs` is the time that they took together. */
   readonly count: number;
   readonly durationMs: number;
   readonly bytes: number;
   /** The age of the oldest commit in progress; 0 if there is none. */
   readonly pendingMs: number;
-  /** Whether that commit is stalled. Unlike `LogStore.syncStall`, this ends with the commit. */
+  /** Whether the oldest commit in progress is stalled. Unlike `LogStore.syncStall`, this ends with the commit. */
   readonly isStalled: boolean;
 }

@@ -5,20 +5,23 @@ import type { MemoryUse } from "@varve/runtime";
 
 export interface PartitionProducers {
   readonly id: PartitionId | undefined;
-  /** The producers that the partition remembers. */
+  /** The number of producers that the partition remembers. */
   readonly size: number;
   readonly openTransactions: number;
 }
 
-/** An entry is the state of one producer in one partition. */
+/** How much producer state a broker holds. An entry is the state of one producer in one partition. */
 export interface ProducerUsage extends Required<MemoryUse> {
   readonly entries: number;
   readonly entriesMax: number;
-  /** The entries that have an open transaction. */
+  /** The number of producer entries that have an open transaction. */
   readonly openTransactions: number;
   readonly openTransactionsMax: number;
-  /** The partitions that have an entry. */
+  /** The partitions that remember at least one producer. */
   readonly partitions: Iterable<PartitionProducers>;
-  /** Evicts some idle entries, in a few milliseconds. @param nowMs monotonic. */
+  /**
+   * Evicts the state of some idle producers, which takes a few milliseconds.
+   * @param nowMs monotonic.
+   */
   shed(nowMs: number): void;
 }

@@ -10,7 +10,7 @@ import { unlessCorrupt, uploadChain } from "./upload-chain.ts";
 
 export interface BucketSurvey {
   readonly inventory: Inventory;
-  /** The newest manifest, unless there is none or it is corrupt. */
+  /** The partition's newest manifest in the bucket, unless there is none or it is corrupt. */
   readonly copy: BucketManifest | undefined;
   /** The log start offset according to the bucket. */
   readonly startOffset: Offset;
@@ -19,6 +19,7 @@ export interface BucketSurvey {
 }
 
 /**
+ * Finds what the bucket knows of a partition and the catalog does not.
  * @param inheritedEnd the log's end when this broker was elected.
  * @throws {ClusterError} also if a later leader may have written what was found.
  */

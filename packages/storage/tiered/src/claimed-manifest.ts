@@ -16,7 +16,7 @@ import {
 
 export interface ClaimOptions {
   readonly catalog: CatalogApi;
-  /** Changes when an operator deletes the catalog's topic. */
+  /** Returns the id of the catalog's topic, which changes when an operator deletes that topic. */
   readonly catalogId: () => TopicId | undefined;
   readonly id: PartitionId;
   readonly leaderEpoch: number;
@@ -26,7 +26,7 @@ export interface ClaimOptions {
 
 interface Stored {
   readonly manifest: Manifest;
-  /** Of the head. */
+  /** The catalog version of the manifest's head entry, on which the next write is conditional. */
   readonly version: number;
   readonly catalogId: TopicId | undefined;
 }
@@ -34,11 +34,14 @@ interface Stored {
 /** Supplies the manifest if the catalog has none. */
 type Origin = () => Manifest | Promise<Manifest>;
 
-/** Calls throw as the catalog does, and NOT_LEADER_OR_FOLLOWER once a later leader has claimed the manifest. */
+/**
+ * A leader's exclusive hold on its partition's list of remote segments (the manifest) in the catalog. Calls throw
+ * as the catalog does, and NOT_LEADER_OR_FOLLOWER once a later leader has claimed the manifest.
+ */
 export class ClaimedManifest {
   readonly #options: ClaimOptions;
   #stored: Stored;
-  /** A write failed, and may still take effect unless the head is claimed again. */
+  /** Whether a write has failed, and may still take effect unless the manifest is claimed again. */
   #isInDoubt = false;
   #changing: Promise<unknown> = Promise.resolve();
 
@@ -51,12 +54,15 @@ export class ClaimedManifest {
     return new ClaimedManifest(options, await claim(options, origin));
   }
 
-  /** Committed, though a write with an unknown outcome may have followed it. */
+  /** The latest manifest that is known to be committed. A write with an unknown outcome may have followed it. */
   get current(): Manifest {
     return this.#stored.manifest;
   }
 
-  /** Commits a change. Calls run in order, each on the latest manifest. Returning that changes nothing. */
+  /**
+   * Commits a change to the manifest. Calls run in order, each on the latest manifest. If `next` returns its
+   * argument, nothing changes.
+   */
   change(next: (manifest: Manifest) => Manifest): Promise<void> {
     const changed = this.#changing.then(() => this.#change(next));
     this.#changing = changed.catch(() => {});
@@ -88,7 +94,10 @@ export class ClaimedManifest {
   }
 }
 
-/** @param origin undefined if the manifest must exist. */
+/**
+ * Claims a partition's manifest for this leader, which fences earlier ones.
+ * @param origin supplies the manifest if the catalog has none; undefined if it must exist.
+ */
 async function claim(options: ClaimOptions, origin: Origin | undefined): Promise<Stored> {
   const { catalog, catalogId, id, leaderEpoch, signal } = options;
   const entry = await catalog.get(manifestTable, headKey(id), signal);
@@ -109,7 +118,10 @@ async function claim(options: ClaimOptions, origin: Origin | undefined): Promise
   return { manifest: { ...head, segments }, version, catalogId: catalogId() };
 }
 
-/** @returns the head's new version. */
+/**
+ * Writes changes to the manifest's catalog entries, and throws if this leader is fenced.
+ * @returns the head's new version.
+ */
 async function write(options: ClaimOptions, changes: readonly CatalogChange[]): Promise<number> {
   const result = await options.catalog.write(manifestTable, changes, options.signal);
   if (result.kind === "conflict") throw fencedError(options);

@@ -8,12 +8,15 @@ import { indexAfter, isLeftover, isListed, liveSegments, type Manifest, withFirs
 import type { Tier } from "./tier.ts";
 import { unlessCorrupt } from "./upload-chain.ts";
 
-/** Expired segments are forgotten in groups of this many. */
+/** The most expired segments that are deleted and removed from the manifest in one step. */
 const deletedSegmentsMax = 64;
 
 export type TopicFacts = Pick<BucketManifest, "topicName" | "partitionCount" | "config" | "originOffset">;
 
-/** @returns the manifest that the bucket now holds. */
+/**
+ * Writes a copy of the partition's manifest to the bucket.
+ * @returns the manifest that the bucket now holds.
+ */
 export async function copyManifest(tier: Tier, topic: TopicFacts): Promise<Manifest> {
   const { log, archive, clock, signal } = tier;
   const manifest = tier.manifest.current;
@@ -25,14 +28,14 @@ export async function copyManifest(tier: Tier, topic: TopicFacts): Promise<Manif
   return manifest;
 }
 
-/** Whether the bucket's newest manifest is intact, and no earlier leader's. */
+/** Whether the bucket's newest manifest is intact, and was not written by an earlier leader. */
 export async function hasOwnManifest({ log, manifest, archive, signal }: Tier): Promise<boolean> {
   const copy = await archive.readManifest(log.id, signal).catch(unlessCorrupt);
   return copy !== undefined && copy.leaderEpoch >= manifest.current.leaderEpoch;
 }
 
 /**
- * Deletes some expired segments, and then forgets them.
+ * Deletes the objects of some expired segments, and then removes those segments from the manifest.
  * @param copied the manifest in the bucket, which must not name a deleted object.
  */
 export async function deleteExpired({ log, manifest, archive, signal }: Tier, copied: Manifest): Promise<void> {
@@ -44,9 +47,10 @@ export async function deleteExpired({ log, manifest, archive, signal }: Tier, co
 }
 
 /**
- * Deletes leftovers, and the manifests of earlier leaders. Call it once this leader's is in the bucket.
- * @returns whether the bucket has segments from before the manifest began. The catalog has then lost
- * an earlier manifest, so its copies are kept too.
+ * Deletes the objects of failed uploads, and the manifests of earlier leaders. Call it once this leader's manifest
+ * is in the bucket.
+ * @returns whether the bucket has segments from before the manifest began. The catalog has then lost an earlier
+ * manifest, so its copies are kept too.
  */
 export async function collectLeftovers(
   { log, manifest, archive, signal }: Tier,

@@ -8,24 +8,30 @@ export type { EpochStart };
 
 /** Names a data object and its sidecar within a partition. A listing yields both fields. */
 export interface SegmentName {
-  /** The first batch holds this offset, and may start below it. */
+  /** The segment's first offset. Its first batch holds this offset, and may start below it. */
   readonly baseOffset: Offset;
-  /** Unique per upload attempt, so no object is replaced by other records. At most 32 of `0-9`, `a-z` and `-`. */
+  /**
+   * An id that is unique per upload attempt, so that no object is replaced by other records. It has at most 32 of
+   * `0-9`, `a-z` and `-`.
+   */
   readonly uploadId: string;
 }
 
-/** A manifest entry. */
+/** A segment in the object store, as its partition's manifest lists it. */
 export interface RemoteSegment extends SegmentName {
   /** The offset after the last batch. */
   readonly endOffset: Offset;
-  /** Of the batches. */
+  /** The total size of the segment's batches. */
   readonly bytes: number;
-  /** -1 if no batch has a timestamp. */
+  /** The segment's max timestamp; -1 if no batch has one. */
   readonly maxTimestampMs: number;
   readonly uploadedAtMs: number;
 }
 
-/** What a sidecar holds besides the offset and time indexes, which the archive builds from the batches. */
+/**
+ * The log state that is stored with a remote segment in its sidecar object. The sidecar also holds the offset and
+ * time indexes, which the archive builds from the batches.
+ */
 export interface SegmentState {
   /** The leader epochs of the segment's records, ascending. */
   readonly epochs: readonly EpochStart[];
@@ -43,26 +49,35 @@ export interface SegmentUpload extends SegmentName, SegmentState {
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
-/** All that a restore needs to know of one partition. It names only objects that exist. */
+/**
+ * The bucket's copy of a partition's list of segments: all that a restore needs to know. It names only objects
+ * that exist.
+ */
 export interface BucketManifest {
   readonly topicName: string;
   readonly partitionCount: number;
   /** The topic's own settings. */
   readonly config: Readonly<Record<string, string>>;
-  /** Of its writer. Each epoch has its own key and the highest counts, so a deposed leader overwrites nothing. */
+  /**
+   * The leader epoch of the manifest's writer. Each epoch has its own key and the highest counts, so a deposed
+   * leader overwrites nothing.
+   */
   readonly leaderEpoch: number;
   readonly writtenAtMs: number;
   /** The log start offset. It may lie inside the first segment. */
   readonly startOffset: Offset;
   /** Where a restored partition continues: the last segment's end, or `startOffset` if there is none. */
   readonly endOffset: Offset;
-  /** Ascending and without overlap. A gap means that records were lost. */
+  /** The partition's remote segments, ascending and without overlap. A gap means that records were lost. */
   readonly segments: readonly RemoteSegment[];
   /** Where the catalog's manifest began, unless at 0. Unlisted segments below it were lost by the catalog, not expired. */
   readonly originOffset?: Offset;
 }
 
-/** An object that the manifest lists is missing or fails its checksum. The message holds its key. */
+/**
+ * The error for an object that the manifest lists, but that is missing or fails its checksum. The message holds
+ * its key.
+ */
 export class RemoteObjectError extends ClusterError {
   constructor(message: string) {
     super("CORRUPT_MESSAGE", message);
@@ -77,7 +92,7 @@ export interface RemoteBatches {
 }
 
 /**
- * Ranged, prefetching reads through a bounded cache. Each call throws `RemoteObjectError`, the
+ * Reads remote segments by ranges, with prefetching and a bounded cache. Each call throws `RemoteObjectError`, the
  * signal's reason, or a `ClusterError` KAFKA_STORAGE_ERROR if the store fails.
  */
 export interface RemoteReader {
@@ -102,11 +117,17 @@ export interface RemoteReader {
     from: Offset,
     signal: AbortSignal,
   ): Promise<RemoteBatches | undefined>;
-  /** Cached, since every committed read asks. */
+  /**
+   * Returns a remote segment's epochs, producer state and aborted transactions. The result is cached, since every
+   * committed read asks.
+   */
   state(id: PartitionId, segment: RemoteSegment, signal: AbortSignal): Promise<SegmentState>;
 }
 
-/** Manifests sort by these fields. Within an epoch they only grow, so a put that lands late hides no newer one. */
+/**
+ * The fields that name a manifest in the bucket, and by which manifests sort. Within an epoch they only grow, so a
+ * put that lands late hides no newer one.
+ */
 export type ManifestName = Pick<BucketManifest, "leaderEpoch" | "endOffset" | "startOffset">;
 
 export function compareManifests(one: ManifestName, other: ManifestName): number {
@@ -130,7 +151,7 @@ export type ListedArchivedObject =
 
 export interface KeptHistory {
   readonly topicId: TopicId;
-  /** It lacks the segments that were missing or corrupt. */
+  /** The segments that were copied, which excludes those that were missing or corrupt. */
   readonly copied: readonly RemoteSegment[];
 }
 
@@ -148,13 +169,13 @@ export interface Archive {
   readonly reader: RemoteReader;
   /** Writes the data object and its sidecar in bounded memory. Both are durable and verified when it resolves. */
   upload(id: PartitionId, upload: SegmentUpload, signal: AbortSignal): Promise<Pick<RemoteSegment, "maxTimestampMs">>;
-  /** Reads both objects in full, past the cache. @returns false if one is missing or corrupt. */
+  /** Whether a segment's data object and sidecar exist and are intact. It reads both in full, bypassing the cache. */
   isIntact(id: PartitionId, segment: RemoteSegment, signal: AbortSignal): Promise<boolean>;
-  /** Also deletes the earlier manifests of its epoch. */
+  /** Writes a partition's manifest to the bucket, and deletes the earlier manifests of its leader epoch. */
   writeManifest(id: PartitionId, manifest: BucketManifest, signal: AbortSignal): Promise<void>;
   /** The manifest of the highest leader epoch, if there is one. */
   readManifest(id: PartitionId, signal: AbortSignal): Promise<BucketManifest | undefined>;
-  /** Manifests come first, oldest first. Skips keys that it does not recognize. */
+  /** Lists a partition's objects. Manifests come first, oldest first. Skips keys that it does not recognize. */
   list(id: PartitionId, signal: AbortSignal): AsyncIterable<ListedArchivedObject>;
   /** Reads a segment's manifest entry from its sidecar. */
   describe(id: PartitionId, name: SegmentName, signal: AbortSignal): Promise<Omit<RemoteSegment, "uploadedAtMs">>;

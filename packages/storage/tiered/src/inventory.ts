@@ -3,18 +3,24 @@
 import type { ListedArchivedObject, ManifestName, RemoteSegment, SegmentName } from "./contract.ts";
 import type { Tier } from "./tier.ts";
 
-/** A field is absent if its object is. */
+/**
+ * A remote segment as a listing of the bucket shows it. The field for its data object or sidecar is absent if that
+ * object is.
+ */
 export interface ListedSegment extends SegmentName {
   readonly dataBytes?: number;
   readonly sidecarWrittenMs?: number;
 }
 
 export class Inventory {
-  /** Oldest first. */
+  /** The partition's manifests in the bucket, oldest first. */
   readonly manifests: ManifestName[] = [];
   readonly #segments = new Map<string, ListedSegment>();
 
-  /** @throws {ClusterError} */
+  /**
+   * Lists a partition's objects in the bucket.
+   * @throws {ClusterError}
+   */
   static take({ log, archive }: Pick<Tier, "log" | "archive">, signal: AbortSignal): Promise<Inventory> {
     return Inventory.of(archive.list(log.id, signal));
   }
@@ -38,7 +44,7 @@ export class Inventory {
     return [...this.#segments.values()];
   }
 
-  /** Whether both objects exist, and the data has its full length. */
+  /** Whether the bucket has a segment's data object, at its full length, and its sidecar. */
   has(segment: RemoteSegment): boolean {
     const listed = this.#segments.get(keyOf(segment));
     return listed?.dataBytes === segment.bytes && listed.sidecarWrittenMs !== undefined;

@@ -40,14 +40,20 @@ export function decodeHead(entry: CatalogEntry): ManifestHead {
   return decode(entry) as ManifestHead;
 }
 
-/** @param version of the stored head; 0 if there is none. */
+/**
+ * The conditional catalog write that stores a manifest's head: all its fields but the segments.
+ * @param version of the stored head; 0 if there is none.
+ */
 export function headChange(id: PartitionId, head: ManifestHead, version: number): CatalogChange {
   const { leaderEpoch, originOffset, adoptedEnd, startOffset, endOffset, epochs, firstIndex } = head;
   const value = encode({ leaderEpoch, originOffset, adoptedEnd, startOffset, endOffset, epochs, firstIndex });
   return { kind: "put", key: headKey(id), value, ifVersion: version };
 }
 
-/** The pages that differ. Segments are only ever added at the end and forgotten at the start. */
+/**
+ * The catalog writes for the pages of segments that differ between two manifests. Segments are only ever added at
+ * the end and forgotten at the start.
+ */
 export function pageChanges(id: PartitionId, before: Manifest, after: Manifest): CatalogChange[] {
   const endOf = ({ firstIndex, segments }: Manifest) => firstIndex + segments.length;
   const pages = new Set([...pagesOf(before.firstIndex, after.firstIndex), ...pagesOf(endOf(before), endOf(after))]);
@@ -76,7 +82,10 @@ export async function creationWrites(
   return [...writes, [headChange(id, manifest, 0), ...pages]];
 }
 
-/** Only the leader, having claimed the head, is sure to get one version of the list. */
+/**
+ * Reads a manifest's segments from the catalog. Only the leader, having claimed the manifest, is sure to get one
+ * version of the list.
+ */
 export async function readSegments(
   catalog: CatalogApi,
   id: PartitionId,

@@ -5,13 +5,13 @@ import type { EpochEnd } from "@varve/log";
 import type { Offset } from "@varve/model";
 import type { EpochStart, RemoteSegment, SegmentName } from "./contract.ts";
 
-/** Beyond this many epochs, the oldest are dropped. */
+/** The most leader epochs that a manifest remembers. Beyond this, the oldest are dropped. */
 const epochsMax = 256;
-/** Adopted batches are served with this leader epoch, since their own are from another cluster. */
+/** The leader epoch with which restored batches are served, since their own epochs are from another cluster. */
 export const adoptedEpoch = 0;
 
 export interface Manifest {
-  /** Of the last leader that claimed it. */
+  /** The epoch of the last leader that claimed the manifest. */
   readonly leaderEpoch: number;
   /** Where the manifest began. It knows nothing of objects below this offset. */
   readonly originOffset: Offset;
@@ -23,9 +23,9 @@ export interface Manifest {
   readonly endOffset: Offset;
   /** The leader epochs of the records below `endOffset`. */
   readonly epochs: readonly EpochStart[];
-  /** The number of segments that were ever forgotten. */
+  /** The number of segments that were ever removed from the front of `segments`, and so the index of its first. */
   readonly firstIndex: number;
-  /** Ascending. Those that end at or below `startOffset` have expired, and await deletion. */
+  /** The remote segments, ascending. Those that end at or below `startOffset` have expired, and await deletion. */
   readonly segments: readonly RemoteSegment[];
 }
 
@@ -55,7 +55,10 @@ export function bytesOf(segments: readonly RemoteSegment[]): number {
   return segments.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-/** @param epochs of the records from the old end to `endOffset`. */
+/**
+ * Returns the manifest with its end raised to `endOffset`.
+ * @param epochs of the records from the old end to `endOffset`.
+ */
 export function withEnd(manifest: Manifest, endOffset: Offset, epochs: readonly EpochStart[]): Manifest {
   if (endOffset <= manifest.endOffset) return manifest;
   const latest = manifest.epochs.at(-1)?.epoch ?? -1;
@@ -63,7 +66,10 @@ export function withEnd(manifest: Manifest, endOffset: Offset, epochs: readonly 
   return { ...manifest, endOffset, epochs: [...manifest.epochs, ...newer].slice(-epochsMax) };
 }
 
-/** @param segments at least one, from the manifest's end on. */
+/**
+ * Returns the manifest with uploaded segments added.
+ * @param segments at least one, from the manifest's end on.
+ */
 export function withSegments(
   manifest: Manifest,
   segments: readonly RemoteSegment[],
@@ -72,7 +78,10 @@ export function withSegments(
   return { ...withEnd(manifest, segments.at(-1)!.endOffset, epochs), segments: manifest.segments.concat(segments) };
 }
 
-/** @param epochs of any records between the end and `startOffset`. */
+/**
+ * Returns the manifest with its log start raised.
+ * @param epochs of any records between the end and `startOffset`.
+ */
 export function withStart(manifest: Manifest, startOffset: Offset, epochs: readonly EpochStart[]): Manifest {
   return startOffset <= manifest.startOffset ? manifest : { ...withEnd(manifest, startOffset, epochs), startOffset };
 }
@@ -83,7 +92,10 @@ export function withFirstIndex(manifest: Manifest, firstIndex: number): Manifest
   return { ...manifest, firstIndex, segments: manifest.segments.slice(firstIndex - manifest.firstIndex) };
 }
 
-/** As `PartitionLog.endOfEpoch`, for an epoch that has no records from `localStart` on. */
+/**
+ * Where a leader epoch ends, as in `PartitionLog.endOfEpoch`, for an epoch whose records all lie below
+ * `localStart`.
+ */
 export function endOfRemoteEpoch({ epochs }: Manifest, epoch: number, localStart: Offset): EpochEnd | undefined {
   const at = epochs.findLastIndex((entry) => entry.epoch <= epoch);
   if (at < 0) return undefined;
@@ -99,8 +111,8 @@ export function isListed(manifest: Manifest, { baseOffset, uploadId }: SegmentNa
 }
 
 /**
- * Whether an object is a leftover: its first record is deleted, or is in another segment. An upload
- * commits only at the manifest's end, so this is false for any that still can, even in a stale manifest.
+ * Whether a remote object is left over and may be deleted: its first record is deleted, or is in another segment.
+ * An upload commits only at the manifest's end, so this is false for any that still can, even in a stale manifest.
  */
 export function isLeftover(manifest: Manifest, name: SegmentName): boolean {
   const { baseOffset } = name;

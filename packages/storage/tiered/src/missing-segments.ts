@@ -9,6 +9,7 @@ import type { Tier } from "./tier.ts";
 import { readChunks } from "./upload.ts";
 
 /**
+ * Finds the manifest's live segments that a listing of the bucket lacks.
  * @param before the manifest from before the listing began.
  * @throws {ClusterError} if a later leader may have deleted them.
  */

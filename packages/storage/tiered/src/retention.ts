@@ -8,7 +8,7 @@ export interface RetentionInput {
   readonly manifest: Manifest;
   readonly config: TopicConfig;
   readonly nowMs: number;
-  /** Local bytes after the manifest's end. */
+  /** The size of the local records after the manifest's end, which are not uploaded yet. */
   readonly tailBytes: number;
 }
 

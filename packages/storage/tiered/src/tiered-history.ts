@@ -11,7 +11,10 @@ import type { Tier } from "./tier.ts";
 
 const prefetchedSegmentsMax = 16;
 
-/** The records from the requested offset to `resumeAt` are missing from the store, or corrupt. */
+/**
+ * The error for a remote read whose records, from the requested offset to `resumeAt`, are missing from the store
+ * or corrupt.
+ */
 export class RemoteRangeError extends ClusterError {
   readonly resumeAt: Offset;
 
@@ -22,16 +25,22 @@ export class RemoteRangeError extends ClusterError {
 }
 
 export interface ReadFailure extends Failure {
-  /** The manifest lists no object for the offsets. */
+  /** Whether the read failed because the manifest lists no object for the offsets. */
   readonly isGap: boolean;
 }
 
-/** As the same calls of `PartitionLog`. Remote reads throw `RemoteRangeError`, or as `RemoteReader`. */
+/**
+ * Reads a tiered partition's remote and local records as one log, with calls like those of `PartitionLog`. Remote
+ * reads throw `RemoteRangeError`, or as `RemoteReader`.
+ */
 export class TieredHistory {
   readonly #tier: Tier;
   readonly #onRead: (failure: ReadFailure | undefined) => void;
 
-  /** @param onRead called with the outcome of each read from the archive. */
+  /**
+   * Creates the combined view of one led partition.
+   * @param onRead called with the outcome of each read from the object store.
+   */
   constructor(tier: Tier, onRead: (failure: ReadFailure | undefined) => void) {
     this.#onRead = onRead;
     this.#tier = tier;
@@ -133,7 +142,10 @@ export class TieredHistory {
     );
   }
 
-  /** @returns undefined if the segment has expired during the read. */
+  /**
+   * Runs a read of a remote segment.
+   * @returns undefined if the segment has expired during the read.
+   */
   async #unlessDeleted<Value>(segment: RemoteSegment, read: () => Promise<Value>): Promise<Value | undefined> {
     try {
       const value = await read();
@@ -171,7 +183,10 @@ export class TieredHistory {
   }
 }
 
-/** A client that saw a higher epoch than this cluster's would reject its metadata as stale (KIP-320). */
+/**
+ * Replaces the leader epochs of restored batches with `adoptedEpoch`. A client that saw a higher epoch than this
+ * cluster's would reject its metadata as stale (KIP-320).
+ */
 function stampAdoptedEpoch(chunk: Uint8Array): void {
   for (let at = 0; at < chunk.length; at += batchSize(chunk, at))
     stampBatch(chunk, at, baseOffsetOf(chunk, at) as Offset, adoptedEpoch);

@@ -6,7 +6,7 @@ import type { TopicId } from "@varve/model";
 import type { Archive } from "./contract.ts";
 import { manifestTable, topicPrefix } from "./manifest-records.ts";
 
-/** Keys are topic ids, and values are empty. */
+/** The catalog table of deleted topics whose objects must be purged. Keys are topic ids, and values are empty. */
 export const tombstoneTable: CatalogTable = {
   name: "remote-deletions",
   shardBy: "table",

@@ -6,14 +6,14 @@ import { DiskError } from "@varve/runtime";
 import { liveSegments, withEnd, withSegments, withStart } from "./manifest.ts";
 import type { Tier } from "./tier.ts";
 
-/** Each chunk is hashed on the event loop, which takes 2 ms per MiB with MD5. */
+/** The size of each chunk of an upload. Each is hashed on the event loop, which takes 2 ms per MiB with MD5. */
 const chunkBytes = 262_144;
 
-/** The local log cannot be read from `from` to `resumeAt`. */
+/** The error for an upload whose local log cannot be read from `from` to `resumeAt`. */
 export class LocalCorruptionError extends ClusterError {
   readonly from: Offset;
   readonly resumeAt: Offset;
-  /** Of the upload's batches before `from`. */
+  /** The size of the upload's intact batches before the offset `from`. */
   readonly intactBytes: number;
 
   constructor(message: string, from: Offset, resumeAt: Offset, intactBytes: number) {

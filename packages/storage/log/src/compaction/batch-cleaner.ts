@@ -19,17 +19,20 @@ import {
 } from "@varve/record";
 import type { CleanerCheckpoint } from "../segments/state/cleaner-state.ts";
 
-/** The records that a later one with the same key replaces. */
+/** Tells compaction which records a later record with the same key replaces. */
 export interface SupersededRecords {
-  /** Call for each batch, in offset order. @returns a promise to await before `has`, if it reads from disk. */
+  /**
+   * Prepares the lookups for one batch. Call for each batch, in offset order.
+   * @returns a promise to await before `has`, if it reads from disk.
+   */
   prepare?(baseOffset: number, lastOffset: number): Promise<void> | undefined;
-  /** Tests the reader's current record, which has a key. */
+  /** Whether a later record replaces the reader's current one, which must have a key. */
   has(reader: RecordReader): boolean;
 }
 
 export interface CleaningRules {
   readonly superseded: SupersededRecords;
-  /** `superseded` reflects the dirty records below this offset. Later records are left alone. */
+  /** The offset below which `superseded` covers the uncompacted records. Later records are left alone. */
   readonly endOffset: number;
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
@@ -39,11 +42,14 @@ export interface CleaningRules {
   readonly carriesProducerState: (batch: Uint8Array) => boolean;
 }
 
-/** Far in the future, and small enough that deltas to real timestamps are safe integers. */
+/**
+ * The latest delete horizon that compaction writes. It is far in the future, and small enough that deltas to real
+ * timestamps are safe integers.
+ */
 const horizonMsMax = 2 ** 52;
 
 export class BatchCleaner {
-  /** The earliest delete horizon that remains. */
+  /** The earliest delete horizon among the batches that were kept, at which a tombstone or marker may next expire. */
   expiry: CleanerCheckpoint["expiry"];
   removedRecords = 0;
   readonly #rules: CleaningRules;
@@ -52,7 +58,7 @@ export class BatchCleaner {
   readonly #filter: BatchFilter;
   /** Producers with a batch since their last transaction marker; the next marker must stay. */
   readonly #inTransaction = new Set<number>();
-  /** Set once a batch has kept superseded records, which later tombstones must go on hiding. */
+  /** Whether a batch has kept superseded records. Later tombstones must then stay, to go on hiding them. */
   #keepsTombstones = false;
 
   constructor(rules: CleaningRules, compression: Compression) {
@@ -63,7 +69,7 @@ export class BatchCleaner {
   }
 
   /**
-   * Takes verified batches in offset order.
+   * Compacts one batch. Pass verified batches in offset order.
    * @returns what replaces `batch`, valid until the next call; undefined if nothing is left.
    */
   *clean(batch: Uint8Array, isAborted: boolean): Steps<Uint8Array | undefined> {

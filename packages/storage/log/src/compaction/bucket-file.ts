@@ -5,7 +5,10 @@ import { type Compression, CorruptionError } from "@varve/model";
 import { type Disk, DiskError } from "@varve/runtime";
 import { openOrCreate, syncTemporary, unlinkIfExists, unsyncedTemporaryBytesMax } from "../io/files.ts";
 
-/** An entry is two varints and its key. They hold the offset's delta, and twice the key's length plus a flag. */
+/**
+ * The largest size of the two varints before an entry's key. They hold the offset's delta, and twice the key's
+ * length plus a flag.
+ */
 const entryHeaderBytesMax = 13;
 const noBytes = new Uint8Array(0);
 
@@ -15,7 +18,7 @@ export interface BucketFileOptions {
   readonly path: string;
   readonly bucketCount: number;
   readonly chunkBytes: number;
-  /** The file takes at most half of the free space above this. */
+  /** The disk space that must stay free. The bucket file takes at most half of the free space above this. */
   readonly freeBytesMin: number;
 }
 
@@ -33,7 +36,10 @@ class Bucket {
   entries = 0;
 }
 
-/** The file is open only during a call, so that its log can be closed or deleted between calls. */
+/**
+ * A temporary file to which compaction spills keys and their offsets, in buckets. The file is open only during a
+ * call, so that its log can be closed or deleted between calls.
+ */
 export class BucketFile {
   writtenBytes = 0;
   readonly #options: BucketFileOptions;
@@ -47,7 +53,7 @@ export class BucketFile {
     this.#buckets = Array.from({ length: options.bucketCount }, () => new Bucket());
   }
 
-  /** Whether full chunks wait in memory. */
+  /** Whether full chunks wait in memory to be written to the file. */
   get needsFlush(): boolean {
     return this.#full.length > 0;
   }
@@ -79,7 +85,10 @@ export class BucketFile {
     bucket.usedBytes = 0;
   }
 
-  /** @throws {DiskError} after which only `delete` may be called. */
+  /**
+   * Appends the full chunks to the file.
+   * @throws {DiskError} after which only `delete` may be called.
+   */
   async flush(): Promise<void> {
     const { disk, compression, path, freeBytesMin } = this.#options;
     for (const { bucket, bytes } of this.#full.splice(0)) {
@@ -145,7 +154,11 @@ export class BucketCursor {
     this.#chunks = chunks;
   }
 
-  /** @returns false at the end of the bucket. @throws {CorruptionError}; {DiskError}. */
+  /**
+   * Reads the bucket's next chunk of entries.
+   * @returns false at the end of the bucket.
+   * @throws {CorruptionError}; {DiskError}.
+   */
   async nextChunk(): Promise<boolean> {
     const { value } = await this.#chunks.next();
     this.chunk = value ?? noBytes;
@@ -153,7 +166,10 @@ export class BucketCursor {
     return value !== undefined;
   }
 
-  /** @returns false at the end of the chunk. */
+  /**
+   * Moves to the next entry of the current chunk.
+   * @returns false at the end of the chunk.
+   */
   next(): boolean {
     if (this.keyEnd === this.chunk.length) return false;
     this.keyStart = this.keyEnd;
@@ -173,7 +189,10 @@ export class BucketCursor {
   }
 }
 
-/** @param value a safe integer, not negative. @returns the position after it. */
+/**
+ * Writes a safe, non-negative integer as a varint.
+ * @returns the position after it.
+ */
 function writeVarint(bytes: Uint8Array, start: number, value: number): number {
   let at = start;
   let rest = value;

@@ -16,13 +16,14 @@ export interface Cleaning {
   readonly log: PassReader;
   readonly batches: BatchCleaner;
   readonly superseded: SupersededRecords;
-  /** Disk space that a copy must leave free. */
+  /** The disk space that the compacted copy of a segment must leave free. */
   readonly freeBytesMin: number;
 }
 
 /**
- * @returns the synced copy of the whole group at `path`. Undefined means that the first segment stays as it
- * is, and that the others have not been read.
+ * Writes the compacted copy of a group of adjacent segments to `path`, and syncs it.
+ * @returns the copy. Undefined means that the first segment stays as it is, and that the others have not been
+ * read.
  */
 export async function cleanSegments(
   cleaning: Cleaning,
@@ -58,7 +59,10 @@ export async function cleanSegments(
   }
 }
 
-/** Most batches need no promise, which would cost more than cleaning a small one. */
+/**
+ * Visits each batch of a segment together with its compacted form. Most batches need no promise, which would cost
+ * more than cleaning a small one.
+ */
 function forEachCleaned(
   { state, log, batches, superseded }: Cleaning,
   segment: ClosedSegment,

@@ -1,7 +1,7 @@
 // Maps record keys to their latest offset in a fixed amount of memory. It stores whole keys, so a
 // hash collision costs a comparison and never a record.
 
-/** An entry is its relative offset and key length, a uint32 each, then the key. */
+/** The size of a key map entry without its key: the relative offset and the key's length, a uint32 each. */
 const entryHeaderBytes = 8;
 const loadFactor = 0.7;
 
@@ -19,7 +19,10 @@ export function hashKey(seed: number, bytes: Uint8Array, start: number, end: num
 export class KeyMap {
   readonly bytesMax: number;
   readonly seed: number;
-  /** Open addressing: an entry's position plus one, or 0. Only `#slotCount` of them are in use. */
+  /**
+   * The open-addressing hash table. A slot holds an entry's position plus one, or 0. Only `#slotCount` slots are
+   * in use.
+   */
   readonly #slots: Uint32Array;
   #slotCount = 0;
   #entries: Uint8Array;
@@ -28,7 +31,10 @@ export class KeyMap {
   #size = 0;
   #baseOffset = 0;
 
-  /** @param seed random, so that producers cannot choose colliding keys. */
+  /**
+   * Creates an empty map that takes about `bytesMax` of memory.
+   * @param seed is random, so that producers cannot choose colliding keys.
+   */
   constructor(bytesMax: number, seed: number) {
     this.bytesMax = bytesMax;
     this.seed = seed;
@@ -50,7 +56,10 @@ export class KeyMap {
     this.#baseOffset = from;
   }
 
-  /** @returns false if the map is full. An empty map accepts a key of any length. */
+  /**
+   * Sets a key's latest offset.
+   * @returns false if the map is full. An empty map accepts a key of any length.
+   */
   put(bytes: Uint8Array, offset: number, start = 0, end: number = bytes.length): boolean {
     if (offset - this.#baseOffset > 0xffff_ffff) return false;
     const slot = this.#find(bytes, start, end);
@@ -71,7 +80,7 @@ export class KeyMap {
     return true;
   }
 
-  /** @returns -1 for an unknown key. */
+  /** Returns a key's latest offset, or -1 for an unknown key. */
   get(bytes: Uint8Array, start = 0, end: number = bytes.length): number {
     const entry = this.#slots[this.#find(bytes, start, end)]!;
     return entry === 0 ? -1 : this.#baseOffset + this.#view.getUint32(entry - 1);

@@ -14,7 +14,10 @@ type Found = Pick<CleaningRules, "superseded" | "endOffset">;
 
 const markHeaders = [queueHeaders.onlyGroup, queueHeaders.onlyGroupScope];
 
-/** A redrive repeats an old value for one reader. That copy must not supersede the key's latest value. */
+/**
+ * Whether the reader's record is a dead letter that was sent back for one reader only. Such a copy repeats an old
+ * value, and must not supersede the key's latest one.
+ */
 function isRedriven(reader: RecordReader, topicId: TopicId | undefined): boolean {
   if (reader.headerCount < markHeaders.length || topicId === undefined) return false;
   const headers = reader.headers(markHeaders);
@@ -23,7 +26,10 @@ function isRedriven(reader: RecordReader, topicId: TopicId | undefined): boolean
 }
 
 export class KeySearch {
-  /** Set once keys may be on disk. The pass deletes it at its end. */
+  /**
+   * The keys that did not fit into memory and went to disk, if any. The compaction pass deletes the spill at its
+   * end.
+   */
   spill: KeySpill | undefined;
   readonly #state: LogState;
   readonly #log: PassReader;
@@ -38,7 +44,8 @@ export class KeySearch {
   }
 
   /**
-   * Covers the dirty records below `target`, or as many as memory and disk space allow.
+   * Finds the records that are superseded by the uncompacted records below `target`, or by as many of those as
+   * memory and disk space allow.
    * @param reserveBytes the free disk space below which the broker rejects writes.
    */
   async run(target: number, reserveBytes: number): Promise<Found> {

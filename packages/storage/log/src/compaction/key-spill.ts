@@ -11,18 +11,21 @@ import { type BucketCursor, BucketFile } from "./bucket-file.ts";
 import { hashKey, type KeyMap } from "./key-map.ts";
 
 const bucketsMax = 256;
-/** Mapping a chunk takes a few milliseconds. */
+/** The largest chunk of spilled keys. Adding one to the key map takes a few milliseconds. */
 const chunkBytesMax = 131_072;
 const chunkBytesMin = 16;
 /** The superseded records are looked up in a bitmap of at least this many offsets. */
 const windowOffsets = 65_536;
 
-/** Call `add` for each record, then `join`, then look the records up in offset order, and last `delete`. */
+/**
+ * Finds the superseded records of a log with more keys than the key map holds, by spilling the keys to disk. Call
+ * `add` for each record, then `join`, then look the records up in offset order, and last `delete`.
+ */
 export class KeySpill implements SupersededRecords {
   readonly #state: LogState;
   readonly #map: KeyMap;
   readonly #bucketCount: number;
-  /** An entry's flag says that its record supersedes earlier ones. */
+  /** The spilled keys with their offsets. An entry's flag says that its record supersedes earlier ones. */
   readonly #keys: BucketFile;
   /** The offsets of each bucket's superseded records. */
   readonly #superseded: BucketFile;
@@ -32,6 +35,7 @@ export class KeySpill implements SupersededRecords {
   #windowStart = 0;
 
   /**
+   * Creates an empty spill.
    * @param map is full, which shows how many of this log's keys it holds.
    * @param keysMax bounds the number of keys that supersede others.
    * @param freeBytesMin as in `BucketFileOptions`.
@@ -72,6 +76,7 @@ export class KeySpill implements SupersededRecords {
   }
 
   /**
+   * Works out which of the added records are superseded, one bucket at a time.
    * @param from and `below` bound the records that supersede others.
    * @param check throws to stop the work.
    * @returns the offset below which all of those were mapped: `below`, unless a bucket did not fit.

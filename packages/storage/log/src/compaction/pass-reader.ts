@@ -10,7 +10,10 @@ import { type BatchVisitor, scanBatches } from "../segments/scanning/scan.ts";
 import { findAborted } from "../segments/snapshots/abort-index.ts";
 import type { LogState, SegmentView } from "../segments/state/state.ts";
 
-/** The log was closed, reset or repaired, or lost the segments that the pass was working on. */
+/**
+ * Ends a compaction pass whose log was closed, reset or repaired, or lost the segments that the pass was working
+ * on.
+ */
 export class PassAborted extends Error {}
 
 export class PassReader {
@@ -71,14 +74,20 @@ export class PassReader {
     }
   }
 
-  /** @throws {PassAborted} */
+  /**
+   * Checks that the compaction pass may go on, and that `segment` still exists.
+   * @throws {PassAborted}
+   */
   check(segment?: SegmentView): void {
     const { cleaner, logStart } = this.#state;
     const isDeleted = segment !== undefined && segment.end <= logStart;
     if (isDeleted || cleaner.aborts !== this.#aborts || !this.#isOnline()) throw new PassAborted();
   }
 
-  /** @throws {PassAborted} if a truncation or deletion may have changed the result. */
+  /**
+   * Finds the aborted transactions in [from, below).
+   * @throws {PassAborted} if a truncation or deletion may have changed the result.
+   */
   async #findAborted(from: number, below: number): Promise<AbortedBatches> {
     const state = this.#state;
     const { generation } = state;

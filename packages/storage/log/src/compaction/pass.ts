@@ -16,25 +16,25 @@ import { PassAborted, PassReader } from "./pass-reader.ts";
 import { dueOffset, groupSegments, isCompacted, needsRoll } from "./plan.ts";
 import { deleteObsolete, swapSegments } from "./swap.ts";
 
-/** What the broker's cleaner lends to a pass. */
+/** The memory and limits that the broker's log cleaner lends to one compaction pass. */
 export interface PassResources {
   keyMap(): KeyMap;
   /** Disk space that a segment's copy must leave free: half of the broker's reserve. */
   readonly freeBytesMin: number;
-  /** This log's `CompactionGate`. */
+  /** Returns how far this log may be compacted, at most up to `wanted`. See `CompactionGate`. */
   readonly limitOf?: ((wanted: Offset) => Offset | Promise<Offset>) | undefined;
 }
 
-/** What a pass needs from the journaled log. `pinned` and `exclusive` must not nest. */
+/** What a compaction pass needs from the journaled log. `pinned` and `exclusive` must not nest. */
 export interface PassHost extends PassResources {
   highWatermark(): Offset;
   isOnline(): boolean;
   /** Runs `work` while closing and deleting the log wait. */
   pinned<Value>(work: () => Promise<Value>): Promise<Value>;
-  /** Runs `work` while truncation and retention wait too. */
+  /** Runs `work` while truncation, retention, closing and deleting the log all wait. */
   exclusive(work: () => Promise<void>): Promise<void>;
   roll(): Promise<void>;
-  /** Syncs the log and makes a recovery point at its end durable. Only within `exclusive`. */
+  /** Syncs the log and makes a recovery point at its end durable. Call it only within `exclusive`. */
   advanceRecoveryPoint(): Promise<void>;
 }
 
@@ -44,7 +44,7 @@ export interface PassResult {
   readonly removedRecords: number;
 }
 
-/** See `SegmentedLog.compact`. */
+/** Runs one compaction pass if one is due. Implements `SegmentedLog.compact`. */
 export async function compactIfDue(state: LogState, host: PassHost): Promise<PassResult | undefined> {
   try {
     return await new Pass(state, host).run();
@@ -97,7 +97,10 @@ class Pass {
     }
   }
 
-  /** @returns the number of removed records. */
+  /**
+   * Rewrites the segments without their superseded records.
+   * @returns the number of removed records.
+   */
   async #clean(rules: CleaningRules): Promise<number> {
     const state = this.#state;
     const { freeBytesMin } = this.#host;
@@ -113,7 +116,7 @@ class Pass {
     return batches.removedRecords;
   }
 
-  /** @returns the offset to compact up to; undefined if no pass is due. */
+  /** Returns the offset to compact up to, or undefined if no pass is due. */
   async #plan(nowMs: number): Promise<Offset | undefined> {
     const state = this.#state;
     const host = this.#host;
@@ -142,7 +145,10 @@ class Pass {
     await cleaner.save({ merge: undefined });
   }
 
-  /** Goes by a committed snapshot: the batches in the live producer table may yet be truncated. */
+  /**
+   * Builds the test for batches that must stay because they carry a producer's state. It goes by a committed
+   * snapshot, since the batches in the live producer table may yet be truncated.
+   */
   async #producerRule(): Promise<CleaningRules["carriesProducerState"]> {
     const state = this.#state;
     const snapshot = await newestSnapshot(state, state.cleaner.sealedOffset);
@@ -157,7 +163,10 @@ class Pass {
     };
   }
 
-  /** @returns false if the first segment stays as it is. The others then remain to be cleaned. */
+  /**
+   * Replaces a group of segments with their compacted copy.
+   * @returns false if the first segment stays as it is. The others then remain to be cleaned.
+   */
   async #replace(group: readonly ClosedSegment[], cleaning: Cleaning): Promise<boolean> {
     const state = this.#state;
     const path = group[0]!.path + temporarySuffix;

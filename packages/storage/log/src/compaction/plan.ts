@@ -8,7 +8,10 @@ import { maxTimestampOfClosed } from "../segments/reading/time-bounds.ts";
 import type { ClosedSegment } from "../segments/state/segment.ts";
 import type { LogState } from "../segments/state/state.ts";
 
-/** Rewriting a smaller segment costs less than keeping its files. */
+/**
+ * A segment below this size is merged with its neighbours even if unchanged. Rewriting it costs less than keeping
+ * its files.
+ */
 const keptSegmentBytesMin = 1_048_576;
 
 export function isCompacted(config: TopicConfig): boolean {
@@ -25,9 +28,10 @@ export function needsRoll(state: LogState, nowMs: number, highWatermark: Offset)
 }
 
 /**
- * @param limit no new compaction goes beyond it.
- * @returns the offset to compact up to, within the committed closed segments and at most the last
- * stable offset; undefined if not due.
+ * Decides whether a log is due for compaction, and how far.
+ * @param limit no new compaction goes beyond this offset.
+ * @returns the offset to compact up to, within the committed closed segments and at most the last stable offset;
+ * undefined if not due.
  */
 export async function dueOffset(
   state: LogState,
@@ -91,7 +95,7 @@ export async function groupSegments(state: LogState, end: number): Promise<reado
 }
 
 /**
- * Whether to merge a run even if its first segment is unchanged. Such a merge at least doubles a large
+ * Whether to merge a run of segments even if its first is unchanged. Such a merge at least doubles a large
  * segment, so both a record's rewrites and the run's segments stay logarithmic.
  */
 export function isWorthMerging([first, ...others]: readonly ClosedSegment[]): boolean {
@@ -99,7 +103,10 @@ export function isWorthMerging([first, ...others]: readonly ClosedSegment[]): bo
   return others.length > 0 && first!.bytes <= Math.max(keptSegmentBytesMin, otherBytes);
 }
 
-/** A replica that is still copying the compacted range compacts it once, afterwards. */
+/**
+ * Whether this replica is still copying the range that others have compacted. It then compacts that range once,
+ * afterwards.
+ */
 function isCatchingUp({ cleaner }: LogState, highWatermark: Offset): boolean {
   return (cleaner.replicas?.targetOffset ?? 0) > highWatermark;
 }

@@ -24,7 +24,11 @@ export class SegmentWriter {
   #syncedBytes = 0;
   #gap: Gap | undefined;
 
-  /** @param file empty. @param freeBytesMin disk space that the copy must leave free. */
+  /**
+   * Starts writing a segment's copy.
+   * @param file must be empty.
+   * @param freeBytesMin the disk space that the copy must leave free.
+   */
   constructor(state: LogState, base: Offset, file: DiskFile, freeBytesMin: number) {
     this.#state = state;
     this.#file = file;
@@ -32,7 +36,10 @@ export class SegmentWriter {
     this.#segment = new ActiveSegment(state.directory, base, 0);
   }
 
-  /** Copies `batch`. @returns a promise to await before the next call, if it writes to disk. */
+  /**
+   * Adds `batch` to the segment's copy.
+   * @returns a promise to await before the next call, if it writes to disk.
+   */
   keep(batch: Uint8Array): Promise<void> | undefined {
     this.#endGap();
     this.#add(batch);
@@ -48,7 +55,7 @@ export class SegmentWriter {
     return this.#flush();
   }
 
-  /** Covers the offsets of `batch` with a gap. */
+  /** Leaves `batch` out of the copy, and covers its offsets with an empty gap batch. */
   remove(batch: Uint8Array): void {
     const leaderEpoch = leaderEpochOf(batch, 0);
     const lastOffset = lastOffsetOf(batch, 0);
@@ -58,7 +65,7 @@ export class SegmentWriter {
   }
 
   /**
-   * Resolves when the content is durable, and has been read back.
+   * Completes the segment's copy, and resolves when it is durable and has been read back.
    * @throws {CorruptionError} if a batch does not read back; {DiskError}.
    */
   async finish(): Promise<ActiveSegment> {

@@ -1,5 +1,5 @@
 // Replaces adjacent segments with their compacted copy. One rename is the commit point, and the
-// log stays usable whichever step the disk rejects. After a crash, recover.ts finishes the job.
+// log stays usable whichever step the disk rejects. After a crash, recover-compaction.ts finishes the job.
 
 import { replaceFile, temporarySuffix, unlinkIfExists } from "../io/files.ts";
 import { dropCachedAborts } from "../segments/snapshots/abort-index.ts";
@@ -9,7 +9,7 @@ import { dropSnapshots } from "../segments/syncing/side-files.ts";
 import { deleteSegment } from "../segments/writing/truncate.ts";
 
 /**
- * The caller keeps truncation and retention out.
+ * Replaces a group of adjacent segments with their compacted copy. The caller keeps truncation and retention out.
  * @param copy describes the synced temporary file, which covers exactly the offsets of `group`.
  */
 export async function swapSegments(

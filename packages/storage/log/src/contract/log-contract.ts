@@ -17,7 +17,7 @@ import { describe, expect, test } from "vitest";
 import type { PartitionLog, ReadResult } from "../log.ts";
 
 export interface LogStage {
-  /** Empty, with the requested config. */
+  /** The log under test. It starts empty, with the requested config. */
   readonly log: PartitionLog;
   readonly clock: Clock;
   readonly compression: Compression;
@@ -26,7 +26,7 @@ export interface LogStage {
 /** Runs `script` on a new log, drives its clock and cleans up. Rejects if the script throws. */
 export type LogRig = (config: TopicConfig, script: (stage: LogStage) => Promise<void>) => Promise<void>;
 
-/** Guards against hangs; not a performance bound. */
+/** The timeout of each wait in the contract tests. It guards against hangs, and is no performance bound. */
 const waitMsMax = 30_000;
 const nowMs = 1_767_225_600_000;
 const plain: TopicConfig = defaults(topicConfigTable);

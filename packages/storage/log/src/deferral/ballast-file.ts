@@ -8,7 +8,8 @@ import { openOrCreate, unlinkIfExists } from "../io/files.ts";
 export const ballastFile = ".varve_ballast";
 
 /**
- * Creates or extends the file. Its space stays allocated after a power loss.
+ * Creates or extends the ballast file, which reserves disk space for deferred writes. Its space stays allocated
+ * after a power loss.
  * @param fromBytes the length that is known to be allocated.
  * @throws {DiskError} after giving back any space that it took.
  */
@@ -30,12 +31,18 @@ export async function growBallast(
   }
 }
 
-/** Whether a change of the ballast may succeed later. Even its fsync may be retried, since it holds no data. */
+/**
+ * Whether a failed resize of the ballast file may succeed later. Even its fsync may be retried, since it holds no
+ * data.
+ */
 export function isShortage(error: unknown): boolean {
   return isTransient(error) || (error instanceof DiskError && error.wantsRoom);
 }
 
-/** Writes synchronously, because an asynchronous write takes a turn of a busy event loop for each small piece. */
+/**
+ * Fills part of the ballast file with zeros. It writes synchronously, because an asynchronous write takes a turn
+ * of a busy event loop for each small piece.
+ */
 async function writeZeros(clock: Clock, file: DiskFile, fromBytes: number, toBytes: number): Promise<void> {
   const zeros = new Uint8Array(Math.min(toBytes - fromBytes, syncWriteBytesMax));
   for (let at = fromBytes; at < toBytes; at += zeros.length) {
@@ -49,7 +56,7 @@ export async function shrinkBallast(disk: Disk, toBytes: number): Promise<void> 
   await file.truncate(toBytes).finally(() => file.close());
 }
 
-/** Deletes the file, if it exists. Its space can be used once this resolves. */
+/** Deletes the ballast file, if it exists. Its space can be used once this resolves. */
 export async function removeBallast(disk: Disk): Promise<void> {
   // Some file systems reuse blocks only once their release is durable.
   if (await unlinkIfExists(disk, ballastFile)) await disk.syncDirectory("");

@@ -5,20 +5,23 @@ import type { Clock, Disk } from "@varve/runtime";
 import { growBallast, isShortage, shrinkBallast } from "./ballast-file.ts";
 import { type DeferredWrites, deferredFileBytesMax, emptyLogBytes } from "./deferred-writes.ts";
 
-/** The slack is the ballast beyond the deferred work. It covers a burst of appends while the file grows. */
+/**
+ * How much larger than the deferred work the ballast file is kept, per log. This slack covers a burst of appends
+ * while the file grows.
+ */
 const slackBytesPerLog = 16_384;
 const slackBytesMin = 65_536;
 const slackBytesMax = 134_217_728;
-/** Backoff after the file could not be resized. */
+/** The backoff after the ballast file could not be resized. */
 const retryMs = 1_000;
 
 export interface BallastOptions {
   readonly ports: { readonly disk: Disk; readonly clock: Clock };
   readonly writes: DeferredWrites;
-  /** Whether the store has many logs, and has not stopped. */
+  /** Whether the ballast file may be resized, which it may while the store has many logs and has not stopped. */
   readonly mayResize: () => boolean;
   readonly freeBytesMin: number;
-  /** Counts the logs, with those that are being created. */
+  /** Counts the store's logs, including those that are being created. */
   readonly logCount: () => number;
   readonly onFailure: (error: unknown) => void;
 }
@@ -26,7 +29,7 @@ export interface BallastOptions {
 export class Ballast {
   readonly #options: BallastOptions;
   readonly #deferred: DeferredWrites;
-  /** The space for the creations that are waiting in `growForNewLog`. */
+  /** The disk space that the log creations waiting in `growForNewLog` need. */
   #awaitedBytes = 0;
   #resizing: Promise<void> | undefined;
   #retryAtMs = Number.NEGATIVE_INFINITY;
@@ -38,17 +41,26 @@ export class Ballast {
     this.#deferred.onDemandChange = () => void this.adjust();
   }
 
-  /** Whether one more creation may be deferred. The caller must defer it before it next awaits. */
+  /**
+   * Whether the ballast file has space to defer one more log's creation. The caller must defer it before it next
+   * awaits.
+   */
   get coversNewLog(): boolean {
     return this.#deferred.diskBytes + emptyLogBytes <= this.#deferred.diskBytesMax;
   }
 
-  /** The running resize, if appends have used up the file. Waiting for it costs a burst less than opening every segment. */
+  /**
+   * The running resize of the ballast file, if deferred appends have used the file up. Waiting for it costs a
+   * burst of appends less than opening every segment.
+   */
   get awaitedGrowth(): Promise<void> | undefined {
     return this.#deferred.coversAppend(deferredFileBytesMax) ? undefined : this.#resizing;
   }
 
-  /** Tries to make `coversNewLog` true. Concurrent calls share one growth. */
+  /**
+   * Tries to grow the ballast file until it covers one more log (`coversNewLog`). Concurrent calls share one
+   * growth.
+   */
   async growForNewLog(): Promise<void> {
     this.#awaitedBytes += emptyLogBytes;
     // A resize that is already running may not count this log.
@@ -57,7 +69,10 @@ export class Ballast {
     this.#awaitedBytes -= emptyLogBytes;
   }
 
-  /** Resizes the file if its slack is off by more than half. @returns the running resize, if any. */
+  /**
+   * Resizes the ballast file if its spare space is off the target by more than half.
+   * @returns the running resize, if any.
+   */
   adjust(): Promise<void> | undefined {
     const { ports, mayResize, onFailure } = this.#options;
     if (this.#resizing !== undefined || !mayResize()) return this.#resizing;
@@ -76,7 +91,7 @@ export class Ballast {
     return this.#resizing;
   }
 
-  /** The running resize, if any. */
+  /** The running resize of the ballast file, if any. */
   get resizing(): Promise<void> | undefined {
     return this.#resizing;
   }

@@ -19,7 +19,7 @@ export interface ServingOptions {
   readonly freeBytesMin: number;
   /** Whether the disk accepts writes, and has this many free inodes. */
   readonly hasSpaceFor: (files: number) => boolean;
-  /** Counts the logs, with those that are being created. */
+  /** Counts the store's logs, including those that are being created. */
   readonly logCount: () => number;
   readonly isStoreOpen: () => boolean;
   readonly onFailure: (error: unknown) => void;
@@ -31,13 +31,19 @@ interface Serving {
   readonly marker: SettledMarker;
 }
 
-/** The states follow each other in this order. */
+/** The phase of the store, which decides what work may be deferred. The phases follow each other in this order. */
 type DeferralState =
-  /** Recovery acks nothing, so it needs no ballast. Only memory limits the appends that it defers. */
+  /**
+   * The store is recovering. It acks nothing, so it reserves no disk space, and only memory limits the deferred
+   * appends.
+   */
   | { readonly kind: "recovering" }
-  /** Work is deferred only as far as the ballast covers it. A store with few logs has no ballast, and defers nothing. */
+  /**
+   * The store is serving. Work is deferred only as far as the ballast file has reserved disk space for it. A store
+   * with few logs has no ballast, and defers nothing.
+   */
   | ({ readonly kind: "serving" } & Serving)
-  /** The store is closing or has failed. The ballast keeps its size. */
+  /** The store is closing or has failed. The ballast file keeps its size. */
   | ({ readonly kind: "stopped" } & Serving);
 
 export class Deferral {
@@ -46,22 +52,31 @@ export class Deferral {
   readonly #manyLogsMin: number;
   #state: DeferralState = { kind: "recovering" };
   #hasManyLogs = false;
-  /** Whether the cluster's feature level allows the settled marker. */
+  /**
+   * Whether the cluster's feature level allows the marker file that lets recovery skip fsyncs (see
+   * `SettledMarker`).
+   */
   #mayWriteMarker = false;
 
-  /** @param manyLogsMin the number of logs from which a store has many. */
+  /**
+   * Starts in the recovering phase.
+   * @param manyLogsMin the number of logs from which a store defers work.
+   */
   constructor(ports: { readonly disk: Disk; readonly clock: Clock }, writes: DeferredWrites, manyLogsMin: number) {
     this.writes = writes;
     this.#ports = ports;
     this.#manyLogsMin = manyLogsMin;
   }
 
-  /** Whether the store has had many logs at any time since it was opened. */
+  /** Whether the store has had enough logs to defer work (`manyLogsMin`) at any time since it was opened. */
   get hasManyLogs(): boolean {
     return this.#hasManyLogs;
   }
 
-  /** Ends recovery. From now on, deferred work needs ballast. */
+  /**
+   * Ends the recovering phase. From now on, work is deferred only if the ballast file has reserved disk space for
+   * it.
+   */
   serve(options: ServingOptions): void {
     invariant(this.#state.kind === "recovering", "a store finished its recovery twice");
     const mayResize = () => this.#state.kind === "serving" && this.#hasManyLogs;
@@ -71,7 +86,7 @@ export class Deferral {
   }
 
   /**
-   * Creates the ballast. Call before the first append.
+   * Creates the ballast file if the store has many logs. Call before the first append.
    * @param hasDirtyLogs whether opening the logs has changed their files without syncing them.
    */
   async start(hasDirtyLogs: boolean): Promise<void> {
@@ -80,12 +95,18 @@ export class Deferral {
     await ballast.adjust();
   }
 
-  /** Takes effect at the next `noteLogCount`. */
+  /**
+   * Notes the cluster's feature level, which may allow the settled marker. It takes effect at the next
+   * `noteLogCount`.
+   */
   noteFeatureLevel(level: number): void {
     this.#mayWriteMarker ||= level >= featureLevels.settledMarker;
   }
 
-  /** Updates `hasManyLogs`, the ballast's size and the settled marker. */
+  /**
+   * Notes how many logs the store has, and updates `hasManyLogs`, the ballast file's size and the settled marker
+   * to match.
+   */
   noteLogCount(count: number): void {
     this.#hasManyLogs ||= count >= this.#manyLogsMin;
     if (this.#state.kind === "recovering") return;
@@ -116,18 +137,22 @@ export class Deferral {
     return this.#suitsCreation(config) && this.#serving.ballast.coversNewLog;
   }
 
-  /** Await this before truncating the bytes of a failed append, which no journal frame records. @throws {DiskError} */
+  /**
+   * Revokes the settled marker. Await this before truncating the bytes of a failed append, which no journal frame
+   * records.
+   * @throws {DiskError}
+   */
   async beforeUnjournaledTruncation(): Promise<void> {
     if (this.#state.kind !== "recovering") await this.#state.marker.revoke();
   }
 
-  /** Keeps the ballast at its size from now on. Resolves when its I/O has finished. */
+  /** Keeps the ballast file at its size from now on. Resolves when its I/O has finished. */
   async stop(): Promise<void> {
     this.#state = { ...this.#serving, kind: "stopped" };
     await this.#state.ballast.resizing;
   }
 
-  /** Stops, and deletes the ballast. Call once every log is closed, so that no work is deferred. */
+  /** Stops resizing the ballast file, and deletes it. Call once every log is closed, so that no work is deferred. */
   async finish(): Promise<void> {
     await this.stop();
     if (this.#hasManyLogs) await removeBallast(this.#ports.disk);

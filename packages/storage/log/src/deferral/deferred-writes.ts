@@ -3,20 +3,26 @@
 
 import { invariant } from "@varve/model";
 
-/** A segment that would defer more than this opens its file instead. */
+/**
+ * The most bytes of appends that one segment keeps in memory while its file is closed. Beyond this it opens the
+ * file.
+ */
 export const deferredFileBytesMax = 16_384;
 /** The memory that the deferred appends of all segments may take. */
 export const deferredBytesMax = 33_554_432;
-/** About what the objects around one append take in memory. */
+/** The estimated memory of the objects around one deferred append. */
 const appendOverheadBytes = 256;
-/** Even a tiny append may take two new blocks of the file system: in its segment, and for its leader epoch. */
+/**
+ * The disk space reserved for each segment with deferred appends. Even a tiny append may take two new blocks: in
+ * its segment, and for its leader epoch.
+ */
 const rangeOverheadBytes = 8_192;
-/** About what the directory and files of an empty log occupy. */
+/** The estimated disk space of an empty log's directory and files. */
 export const emptyLogBytes = 16_384;
-/** More than the inodes that a log with one segment takes. */
+/** An upper bound on the inodes that a log with one segment takes. */
 export const filesPerLog = 10;
 
-/** The bytes [position, end) of a segment, which its file lacks. */
+/** The appended bytes [position, end) of a segment, which are in memory and not yet in its file. */
 export interface DeferredRange {
   readonly position: number;
   end: number;
@@ -24,13 +30,13 @@ export interface DeferredRange {
 }
 
 export class DeferredWrites {
-  /** The deferred end of each segment, by path. */
+  /** The appends that each segment's file lacks, by path. */
   readonly #ranges = new Map<string, DeferredRange>();
   #memoryBytes = 0;
   readonly #memoryBytesMax: number;
   /** The paths of the new logs' segments that are not created yet. */
   readonly missing: Set<string> = new Set();
-  /** The bound on `diskBytes`, which is the size of the ballast file. Recovery has none, since it acks nothing. */
+  /** The bound on `diskBytes`, which is the size of the ballast file. Recovery has no bound, since it acks nothing. */
   diskBytesMax: number = Number.POSITIVE_INFINITY;
   /** Called when an append asks for capacity, and when deferred work ends. */
   onDemandChange: () => void = () => {};
@@ -56,12 +62,12 @@ export class DeferredWrites {
     return this.coversAppend(bytes);
   }
 
-  /** Whether `diskBytesMax` allows one more append of this length. */
+  /** Whether the reserved disk space (`diskBytesMax`) covers one more deferred append of this length. */
   coversAppend(bytes: number): boolean {
     return this.diskBytes + rangeOverheadBytes + appendOverheadBytes + bytes <= this.diskBytesMax;
   }
 
-  /** Keeps a copy of `bytes`. */
+  /** Defers an append to a segment, by keeping a copy of `bytes` in memory. */
   add(path: string, bytes: Uint8Array, position: number): void {
     const range = this.#ranges.get(path) ?? { position, end: position, appends: [] };
     invariant(bytes.length <= deferredFileBytesMax, "a segment was written without reopening its file");
@@ -72,7 +78,7 @@ export class DeferredWrites {
     this.#memoryBytes += bytes.length + appendOverheadBytes;
   }
 
-  /** Forgets a segment that is now complete, or closed. */
+  /** Forgets a segment's deferred work, once its file is complete or closed. */
   delete(path: string): void {
     this.missing.delete(path);
     const range = this.#ranges.get(path);

@@ -23,7 +23,10 @@ export class SettledMarker {
     this.#generation = generation;
   }
 
-  /** Writes the marker once, unless it is revoked. A transient disk error only makes the next recovery slower. */
+  /**
+   * Writes the marker file that lets recovery skip the fsyncs of idle logs, once, unless it is revoked. A
+   * transient disk error only makes the next recovery slower.
+   */
   async write(): Promise<void> {
     if (this.#isRevoked || this.#writing !== undefined) return;
     const content = new TextEncoder().encode(textOf(this.#generation));
@@ -33,12 +36,15 @@ export class SettledMarker {
     await this.#writing;
   }
 
-  /** Resolves when no write is running. */
+  /** Resolves when no write of the marker file is running. */
   async close(): Promise<void> {
     await this.#writing?.catch(() => {});
   }
 
-  /** Removes the marker for the rest of this generation. @throws {DiskError} and can be retried. */
+  /**
+   * Removes the marker file for the rest of this process's lifetime.
+   * @throws {DiskError} and can be retried.
+   */
   async revoke(): Promise<void> {
     this.#isRevoked = true;
     if (this.#writing === undefined) return;
@@ -48,7 +54,7 @@ export class SettledMarker {
 }
 
 /**
- * Removes the marker, because opening the logs may truncate them.
+ * Removes the settled marker at startup, because opening the logs may truncate them.
  * @returns whether `generation` wrote it.
  */
 export async function takeSettledMarker(disk: Disk, generation: Generation): Promise<boolean> {

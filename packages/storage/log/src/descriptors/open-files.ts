@@ -9,17 +9,20 @@ interface Entry {
   readonly opening: Promise<DiskFile>;
   pages: CachedPages | undefined;
   users: number;
-  /** Removed from the pool; its last user closes it. */
+  /** Whether the read handle was removed from the pool. Its last user then closes it. */
   isForgotten: boolean;
 }
 
 export class OpenFiles {
-  /** Undefined on the portable data path. */
+  /**
+   * The batches that may be sent straight from the page cache. Undefined on the portable data path, which cannot
+   * do that.
+   */
   readonly verified: VerifiedRanges | undefined;
   readonly #disk: Disk;
   readonly #filesMax: number;
   readonly #deferred: DeferredWrites | undefined;
-  /** Least recently used first. */
+  /** The open read handles by path, least recently used first. */
   readonly #entries = new Map<string, Entry>();
   readonly #closing = new Set<Promise<void>>();
   /** Paths whose handles close as soon as they are idle; see `bypass`. */
@@ -28,7 +31,10 @@ export class OpenFiles {
   readonly #pendingReads = new Set<number>();
   #readCount = 0;
 
-  /** @param filesMax at least 1; exceeded only while more files are being read concurrently. */
+  /**
+   * Creates an empty pool of read handles.
+   * @param filesMax at least 1; exceeded only while more files are being read concurrently.
+   */
   constructor(disk: Disk, filesMax: number, verified?: VerifiedRanges, deferred?: DeferredWrites) {
     this.#deferred = deferred;
     this.verified = verified;
@@ -40,13 +46,13 @@ export class OpenFiles {
     return this.#entries.size;
   }
 
-  /** See `LogStore.oldestPendingRead`. */
+  /** The serial number of the oldest read in progress. See `LogStore.oldestPendingRead`. */
   get oldestPendingRead(): number | undefined {
     return this.#pendingReads.values().next().value;
   }
 
   /**
-   * See `DiskFile.read`. Deferred appends count as part of the file.
+   * Reads from a segment's file, as `DiskFile.read` does. Deferred appends count as part of the file.
    * @throws {DiskError} with a missing file reported as unreadable.
    */
   read(path: string, into: Uint8Array, position: number): Promise<number> {
@@ -84,7 +90,10 @@ export class OpenFiles {
     }
   }
 
-  /** Valid until the caller next awaits. Undefined unless a `read` has left the file open, and it has all its appends. */
+  /**
+   * Gives access to a file's pages in the page cache, until the caller next awaits. Undefined unless a `read` has
+   * left the file open, and it has all its appends.
+   */
   pagesOf(path: string): CachedPages | undefined {
     if (this.#deferred?.get(path) !== undefined) return undefined;
     const entry = this.#entries.get(path);
@@ -93,7 +102,7 @@ export class OpenFiles {
   }
 
   /**
-   * The length at open time, so stale for a file being written.
+   * Returns a file's length at the time it was opened, which is stale for a file being written.
    * @throws {DiskError} not-found.
    */
   async size(path: string): Promise<number> {
@@ -106,8 +115,8 @@ export class OpenFiles {
   }
 
   /**
-   * Call before deleting, truncating or replacing a file. A handle in use is closed by its last
-   * reader.
+   * Closes a file's read handle. Call before deleting, truncating or replacing the file. A handle in use is closed
+   * by its last reader.
    */
   async forget(path: string): Promise<void> {
     this.verified?.forget(path);
@@ -117,8 +126,8 @@ export class OpenFiles {
   }
 
   /**
-   * Keeps no idle handle of a file that is read until the result is disposed. Windows cannot delete or
-   * replace an open file, so a read that reopened it after `forget` would block that for ever.
+   * Stops pooling a file's read handle until the result is disposed. Windows cannot delete or replace an open
+   * file, so a read that reopened it after `forget` would block that for ever.
    */
   bypass(path: string): Disposable {
     this.#bypassed.add(path);

@@ -6,17 +6,23 @@
 import { baseOffsetOf, batchSize, lastOffsetOf, recordCountOf } from "@varve/record";
 import { type CachedPages, type Clock, machineTimeMs } from "@varve/runtime";
 
-/** A span is either one batch, or several of at most this size together. */
+/** The largest size of several adjacent batches that are tracked as one verified span. A single batch may be larger. */
 const spanBytesMax = 131_072;
-/** Of all files: about 5 MB of heap, for 8 GB of small batches. */
+/** The most verified spans over all files. They take about 5 MB of heap, and cover 8 GB of small batches. */
 const spansMax = 65_536;
-/** Twice the largest common `read_ahead_kb`, since the kernel reads one window ahead of the current one. */
+/**
+ * How far beyond a read the kernel may load pages. It is twice the largest common `read_ahead_kb`, since the
+ * kernel reads one window ahead of the current one.
+ */
 const readaheadBytesMax = 8_388_608;
-/** A read also loads the start of its first page. */
+/** The largest page size, and so how far before its start a read may load bytes. */
 const pageBytesMax = 65_536;
-/** Spans near a read are checked at most this often; those within it, always. */
+/** How often, at most, verified spans near a read are checked for evicted pages. Spans within the read always are. */
 const recheckMs = 1_000;
-/** An append after this long first looks for another process's write, whose time it would overwrite. */
+/**
+ * After a pause of this length, an append first checks whether another process has written to the file, since the
+ * append would overwrite that modification time.
+ */
 const appendPauseMs = 10;
 
 /** Adjacent batches, none of them empty: the bytes [position, end), and the offsets [offset, nextOffset). */
@@ -32,17 +38,20 @@ interface TrackedSpan extends Span {
 }
 
 interface TrackedFile {
-  /** In file order, without overlaps. */
+  /** The file's verified spans of batches, in file order and without overlaps. */
   spans: TrackedSpan[];
-  /** A later modification time means that another process has written to the file. */
+  /**
+   * The latest modification time that this process can account for. A later one means that another process has
+   * written to the file.
+   */
   writtenMs: number;
 }
 
 export class VerifiedRanges {
   readonly #clock: Clock;
-  /** By path, least recently used first. */
+  /** The files with verified batches by path, least recently used first. */
   readonly #files = new Map<string, TrackedFile>();
-  /** Each file counts as one more span. */
+  /** The number of tracked spans, in which each file counts as one more. */
   #spanCount = 0;
 
   constructor(clock: Clock) {
@@ -63,7 +72,10 @@ export class VerifiedRanges {
     this.#add(path, file, position, batches);
   }
 
-  /** Call before a read whose batches go to `noteVerified`, so that it sees the modification time. */
+  /**
+   * Starts tracking a file. Call before a read whose batches go to `noteVerified`, so that the read sees the
+   * modification time.
+   */
   track(path: string): void {
     if (!this.#files.has(path)) this.#addFile(path);
   }
@@ -74,7 +86,7 @@ export class VerifiedRanges {
     if (file !== undefined) this.#add(path, file, position, batches);
   }
 
-  /** Call when a file is truncated, replaced, deleted or found corrupt. */
+  /** Forgets a file's verified batches. Call when the file is truncated, replaced, deleted or found corrupt. */
   forget(path: string): void {
     const file = this.#files.get(path);
     if (file === undefined) return;
@@ -82,7 +94,10 @@ export class VerifiedRanges {
     this.#spanCount -= file.spans.length + 1;
   }
 
-  /** Call before any read of the file. */
+  /**
+   * Forgets the verified batches near a read whose pages were evicted or modified. Call before any read of the
+   * file.
+   */
   beforeRead(path: string, pages: CachedPages, position: number, length: number): void {
     const file = this.#files.get(path);
     if (file === undefined) return;
@@ -176,7 +191,10 @@ export class VerifiedRanges {
     file.writtenMs = modifiedMs;
   }
 
-  /** Checks the spans that overlap the bytes [position, end), and those around them that are due. */
+  /**
+   * Drops the verified spans that have lost a cached page, among those that overlap the bytes [position, end) and
+   * those nearby that are due for a check.
+   */
   #dropEvicted({ spans }: TrackedFile, pages: CachedPages, position: number, end: number): void {
     const nowMs = Math.floor(this.#clock.monotonicMs());
     const isDue = (span: TrackedSpan) =>
@@ -194,7 +212,10 @@ export class VerifiedRanges {
     }
   }
 
-  /** Takes one system call if all are cached, and bisects otherwise. */
+  /**
+   * Drops those of the adjacent spans [first, past) that have lost a cached page. It takes one system call if all
+   * are cached, and bisects otherwise.
+   */
   #checkAdjacent(spans: TrackedSpan[], pages: CachedPages, first: number, past: number): void {
     const { position } = spans[first]!;
     if (pages.has(position, spans[past - 1]!.end - position)) return;
@@ -209,7 +230,7 @@ export class VerifiedRanges {
   }
 }
 
-/** See `VerifiedRanges.find`. */
+/** Selects the verified spans that serve a read. See `VerifiedRanges.find`. */
 function select(
   spans: readonly Span[],
   from: number,
@@ -234,7 +255,10 @@ function select(
   return found.end === position ? undefined : found;
 }
 
-/** @param matches false for a prefix of the spans, and true for the rest. */
+/**
+ * Finds the first matching span by binary search.
+ * @param matches false for a prefix of the spans, and true for the rest.
+ */
 function firstIndex(spans: readonly Span[], matches: (span: Span) => boolean): number {
   let low = 0;
   for (let high = spans.length; low < high; ) {

@@ -18,11 +18,17 @@ export interface DescriptorPool {
   evictOne(): Promise<void> | undefined;
 }
 
-/** A file goes from `uncreated` or `released` to `open` when a call needs it, and back to `released` when it is evicted. */
+/**
+ * Whether a segment's file exists and has a descriptor. It goes from `uncreated` or `released` to `open` when a
+ * call needs it, and back to `released` when it is evicted.
+ */
 export type FileState =
   /** The file's creation is deferred, as are its appends. Each attempt to create it calls `makeDirectory` first. */
   | { readonly kind: "uncreated"; readonly makeDirectory: () => Promise<void> }
-  /** The file has `size` bytes and no descriptor, so its appends are deferred. `eviction` syncs and closes the last one. */
+  /**
+   * The file has `size` bytes and no descriptor, so its appends are deferred. `eviction` syncs and closes its last
+   * descriptor.
+   */
   | { readonly kind: "released"; readonly size: number; readonly eviction?: Promise<void> }
   /** The file has a descriptor and all its appends. */
   | { readonly kind: "open"; readonly handle: DiskFile };
@@ -32,16 +38,22 @@ export class WriteFile implements DiskFile {
   readonly path: string;
   readonly #pool: DescriptorPool;
   #state: FileState;
-  /** Set when `close` begins. Running calls still finish, and may open the file meanwhile. */
+  /** Whether `close` has begun. Running calls still finish, and may open the file meanwhile. */
   #isClosed = false;
   #reopening: Promise<void> | undefined;
   readonly #calls = new Set<Promise<unknown>>();
-  /** Appends that `reopen` has woken, and that get one turn of the event loop to write. */
+  /**
+   * The number of appends that `reopen` has woken. Each keeps the file open for one turn of the event loop, in
+   * which to write.
+   */
   #reservations = 0;
   #changes = 0;
-  /** `#changes` at the last `takeWasUsed`. */
+  /** The count of writes (`#changes`) at the last call of `takeWasUsed`. */
   #seenChanges = -1;
-  /** Undefined before the first sync: a previous process may have left unsynced pages. */
+  /**
+   * The count of writes (`#changes`) that the last sync covered. Undefined before the first sync, since a previous
+   * process may have left unsynced pages.
+   */
   #syncedChanges: number | undefined;
   #failure: unknown;
 
@@ -95,7 +107,7 @@ export class WriteFile implements DiskFile {
     return wasUsed;
   }
 
-  /** Once this resolves, `isOpen` holds until the next turn of the event loop. */
+  /** Opens the file if needed. Once this resolves, `isOpen` holds until the next turn of the event loop. */
   reopen(): Promise<void> {
     return this.#use(async () => {
       this.#reservations += 1;
@@ -106,7 +118,7 @@ export class WriteFile implements DiskFile {
     });
   }
 
-  /** Requires `isOpen`. 0 if no other process can write to the file. */
+  /** The open file's modification time, or 0 if no other process can write to the file. Requires `isOpen`. */
   modifiedMs(): number {
     return this.#handle.modifiedMs?.() ?? 0;
   }
@@ -135,7 +147,7 @@ export class WriteFile implements DiskFile {
     return isSynced && !this.isDeferred ? Promise.resolve() : this.#use(() => this.#sync());
   }
 
-  /** Discards any deferred appends. */
+  /** Closes the file once the running calls have ended. Discards any deferred appends. */
   async close(): Promise<void> {
     invariant(!this.#isClosed, `${this.path}: closed twice`);
     this.#isClosed = true;

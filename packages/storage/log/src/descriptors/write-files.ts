@@ -5,27 +5,36 @@ import type { Disk, DiskFile } from "@varve/runtime";
 import type { DeferredWrites } from "../deferral/deferred-writes.ts";
 import { type DescriptorPool, WriteFile } from "./write-file.ts";
 
-/** Evictions share the thread pool with the journal's syncs. */
+/**
+ * The most files that are synced and closed at once to free descriptors. They share the thread pool with the
+ * journal's syncs.
+ */
 const evictionsAtOnceMax = 2;
 /**
  * Waiting opens resume in groups of up to this many, so that their appends share a journal commit
  * and a replication message.
  */
 const resumedAtOnceMax = 64;
-/** Idle files that an eviction looks at to find one that needs no sync. */
+/** How many idle files an eviction looks at to find one that needs no sync. */
 export const evictionCandidatesMax = 64;
 /** `closeUnused` leaves this many files open, so that a small broker never waits to reopen one. */
 export const unusedFilesMax = 256;
 
 export class WriteFiles implements DescriptorPool {
   readonly ports: DescriptorPool["ports"];
-  /** Called when a file opens while `isCrowded`. */
+  /** Called when a file opens while so many are open that `closeUnused` may have work. */
   onCrowded: () => void = () => {};
   readonly deferred: DeferredWrites;
   readonly #filesMax: number;
-  /** Eviction starts above this, so that one stalled sync does not block the next open. */
+  /**
+   * The number of open files above which eviction starts. It is below the limit, so that one stalled sync does not
+   * block the next open.
+   */
   readonly #filesTarget: number;
-  /** A small part of the pool, since these slots stay unused while the group fills. */
+  /**
+   * How many waiting opens resume together. It is a small part of the pool, since these slots stay unused while
+   * the group fills.
+   */
   readonly #groupSize: number;
   /** Files that hold a descriptor and are not being evicted, in the order they were opened. */
   readonly #open = new Set<WriteFile>();
@@ -33,7 +42,10 @@ export class WriteFiles implements DescriptorPool {
   #slotsTaken = 0;
   #evictions = 0;
 
-  /** @param filesMax at least 1. */
+  /**
+   * Creates an empty pool of write descriptors.
+   * @param filesMax at least 1.
+   */
   constructor(ports: WriteFiles["ports"], filesMax: number, deferred: DeferredWrites) {
     this.ports = ports;
     this.deferred = deferred;
@@ -47,12 +59,15 @@ export class WriteFiles implements DescriptorPool {
     return Math.max(0, Math.min(unusedFilesMax, this.#filesMax - evictionsAtOnceMax));
   }
 
-  /** Whether `closeUnused` may have work. */
+  /** Whether so many files are open that `closeUnused` may have work. */
   get isCrowded(): boolean {
     return this.#open.size > unusedFilesMax;
   }
 
-  /** Calls `open` once a slot is free. Close the result before renaming or deleting the file. */
+  /**
+   * Opens a segment's file with `open` once the pool has a free descriptor. Close the result before renaming or
+   * deleting the file.
+   */
   async open(path: string, open: (disk: Disk, path: string) => Promise<DiskFile>): Promise<WriteFile> {
     const handle = await this.acquire(() => open(this.ports.disk, path));
     const file = new WriteFile(this, path, { kind: "open", handle });
@@ -71,7 +86,10 @@ export class WriteFiles implements DescriptorPool {
     return new WriteFile(this, path, { kind: "uncreated", makeDirectory });
   }
 
-  /** Takes a slot, which the caller gives back with `release` unless this throws. */
+  /**
+   * Waits for a free slot in the descriptor pool, and calls `open`. The caller gives the slot back with `release`,
+   * unless this throws.
+   */
   async acquire(open: () => Promise<DiskFile>): Promise<DiskFile> {
     if (this.#slotsTaken < this.#filesMax && this.#waiting.length === 0) this.#slotsTaken += 1;
     else {
@@ -107,7 +125,7 @@ export class WriteFiles implements DescriptorPool {
     }
   }
 
-  /** Starts evictions while demand exceeds the target. */
+  /** Starts closing idle files while more descriptors are wanted than the pool's target. */
   trim(): void {
     while (
       this.#evictions < evictionsAtOnceMax &&
@@ -118,7 +136,10 @@ export class WriteFiles implements DescriptorPool {
     }
   }
 
-  /** Prefers a file that needs no sync. @returns undefined when every file is in use. */
+  /**
+   * Closes one idle file to free its descriptor, preferring one that needs no sync.
+   * @returns undefined when every file is in use.
+   */
   evictOne(): Promise<void> | undefined {
     let victim: WriteFile | undefined;
     let candidates = 0;

@@ -20,9 +20,12 @@ export const logStartFile = "log-start-offset-checkpoint";
 
 /** The content of the recovery point checkpoint. */
 export interface RecoveryCheckpoint {
-  /** The generation that writes the journal after this checkpoint. */
+  /** The process incarnation (generation) that writes the journal after this checkpoint. */
   readonly generation: Generation;
-  /** All frames below this LSN are obsolete, and no new frame is numbered below it. */
+  /**
+   * The lowest live journal sequence number (LSN). All frames below it are obsolete, and no new frame is numbered
+   * below it.
+   */
   readonly floorLsn: number;
   readonly recoveryPoints: ReadonlyMap<string, PartitionRecoveryPoint>;
 }
@@ -31,7 +34,7 @@ export interface PartitionRecoveryPoint extends RecoveryPoint {
   readonly id: PartitionId;
 }
 
-/** A log start offset as of an LSN. */
+/** A log start offset, with the journal sequence number (LSN) as of which it holds. */
 export interface LogStartPoint {
   readonly id: PartitionId;
   readonly offset: Offset;
@@ -60,7 +63,10 @@ interface Parsed {
   readonly rows: readonly { readonly id: PartitionId; readonly numbers: readonly number[] }[];
 }
 
-/** @throws {CorruptionError} unless `text` is intact output of `render`. */
+/**
+ * Parses a checkpoint file.
+ * @throws {CorruptionError} unless `text` is intact output of `render`.
+ */
 export function parse(
   path: string,
   text: string,
@@ -96,7 +102,7 @@ export function parse(
   };
 }
 
-/** Durable when it resolves. */
+/** Writes the checkpoint of all logs' recovery points. It is durable when this resolves. */
 export async function writeRecoveryPoints(
   { clock, disk }: WritePorts,
   points: RecoveryCheckpoint,
@@ -115,6 +121,7 @@ export async function writeRecoveryPoints(
 }
 
 /**
+ * Reads the checkpoint of recovery points.
  * @returns undefined if the file is missing.
  * @throws {CorruptionError}
  */
@@ -142,7 +149,7 @@ export async function readRecoveryPoints(
   };
 }
 
-/** Durable when it resolves. */
+/** Writes the checkpoint of log start offsets. It is durable when this resolves. */
 export async function writeLogStarts(
   { clock, disk }: WritePorts,
   starts: Iterable<LogStartPoint>,
@@ -156,6 +163,7 @@ export async function writeLogStarts(
 }
 
 /**
+ * Reads the checkpoint of log start offsets.
  * @returns an empty map if the file is missing.
  * @throws {CorruptionError}
  */

@@ -12,13 +12,13 @@ export const cleanMarkerFile = ".varve_cleanshutdown";
 export interface CleanMarker {
   readonly generation: number;
   readonly lastLsn: number;
-  /** An earlier crash has not been reported to the controller yet. See `LogStore.mayLackUnsynced`. */
+  /** Whether an earlier crash has yet to be reported to the controller. See `LogStore.mayLackUnsynced`. */
   readonly mayLackUnsynced: boolean;
 }
 
 const encoder = new TextEncoder();
 
-/** Durable when it resolves. */
+/** Writes the clean-shutdown marker. It is durable when this resolves. */
 export async function writeCleanMarker(disk: Disk, marker: CleanMarker, compression: Compression): Promise<void> {
   const { generation, lastLsn, mayLackUnsynced } = marker;
   const body = `{"version":1,"generation":${generation},"lastLsn":${lastLsn},"mayLackUnsynced":${mayLackUnsynced}}`;
@@ -26,8 +26,8 @@ export async function writeCleanMarker(disk: Disk, marker: CleanMarker, compress
 }
 
 /**
- * @returns undefined if the marker is missing, unreadable or corrupt; recovery then runs as after a
- * crash.
+ * Reads the clean-shutdown marker.
+ * @returns undefined if it is missing, unreadable or corrupt; recovery then runs as after a crash.
  */
 export async function readCleanMarker(disk: Disk, compression: Compression): Promise<CleanMarker | undefined> {
   const text = await readTextFile(disk, cleanMarkerFile).catch((error: unknown) => {
@@ -41,7 +41,7 @@ export async function readCleanMarker(disk: Disk, compression: Compression): Pro
   return { generation: Number(match[1]), lastLsn: Number(match[2]), mayLackUnsynced: match[3] === "true" };
 }
 
-/** Durable once the data directory is synced. */
+/** Removes the clean-shutdown marker. That is durable once the data directory is synced. */
 export async function removeCleanMarker(disk: Disk): Promise<void> {
   await unlinkIfExists(disk, cleanMarkerFile);
 }

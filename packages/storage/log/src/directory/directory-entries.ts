@@ -12,7 +12,7 @@ export class DirectoryEntries {
   }
 
   /**
-   * Call once the entry exists.
+   * Notes a new entry of the data directory. Call once the entry exists.
    * @returns its number, for `sync`.
    */
   added(): number {
@@ -20,7 +20,7 @@ export class DirectoryEntries {
   }
 
   /**
-   * Resolves when the entry is durable.
+   * Makes an entry of the data directory durable, with an fsync unless an earlier one has covered it.
    * @throws {DiskError}
    */
   async sync(entry: number): Promise<void> {

@@ -9,7 +9,10 @@ import { readTextFile } from "../io/text-file.ts";
 import { render } from "./checkpoint.ts";
 
 export const generationHistoryFile = "generation-history";
-/** A restored copy that starts more often than this before it registers is not recognized. */
+/**
+ * How many of the data directory's starts (generations) are remembered. A restored copy that starts more often
+ * than this before it registers is not recognized.
+ */
 export const generationsMax = 1_000;
 
 type HistoryPorts = Pick<Ports, "compression" | "disk" | "logger">;
@@ -17,6 +20,7 @@ type HistoryPorts = Pick<Ports, "compression" | "disk" | "logger">;
 const encoder = new TextEncoder();
 
 /**
+ * Reads the history of the data directory's starts (generations).
  * @param checkpointed the generation in the recovery point checkpoint, which every release writes.
  * @returns the known generations, oldest first, ending with `current`.
  */
@@ -42,8 +46,8 @@ export async function readGenerations(
 }
 
 /**
- * Call only once the last generation is durably checkpointed. Before that, a crash would let the
- * next process take the same number with another salt.
+ * Writes the history of the data directory's starts (generations). Call only once the last is durably
+ * checkpointed. Before that, a crash would let the next process take the same number with another salt.
  */
 export async function writeGenerations(
   ports: HistoryPorts,

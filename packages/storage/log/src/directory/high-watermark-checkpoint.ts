@@ -9,14 +9,14 @@ import type { LogStore, PartitionLog } from "../log.ts";
 import { parse, render } from "./checkpoint.ts";
 
 const fileName = "replication-offset-checkpoint";
-/** Source: Kafka's replica.high.watermark.checkpoint.interval.ms. */
+/** How often the high watermarks are saved. Source: Kafka's replica.high.watermark.checkpoint.interval.ms. */
 const intervalMs = 5_000;
 
 type CheckpointPorts = Pick<Ports, "clock" | "compression" | "disk" | "logger">;
 
 export interface HighWatermarkOptions {
   readonly logs: Pick<LogStore, "get">;
-  /** The open replicas. A log that is not among them yet keeps its entry. */
+  /** Returns the open replicas. A log that is not among them yet keeps its saved high watermark. */
   readonly replicas: () => Iterable<{ readonly log: PartitionLog; readonly highWatermark: Offset }>;
   readonly onDiskFailure: (error: Error) => void;
 }
@@ -31,7 +31,7 @@ interface Entry {
 export class HighWatermarkCheckpoint {
   readonly #ports: CheckpointPorts;
   readonly #options: HighWatermarkOptions;
-  /** By topic and partition, so that looking up an idle replica allocates nothing. */
+  /** The saved high watermarks, by topic and then partition, so that looking up an idle replica allocates nothing. */
   readonly #entries = new Map<TopicId, Map<number, Entry>>();
   #isDirty = false;
   #timer: Timer;
@@ -101,7 +101,7 @@ export class HighWatermarkCheckpoint {
     });
   }
 
-  /** Also forgets the entries of deleted logs. */
+  /** Renders the checkpoint's lines, one per partition, and forgets the entries of deleted logs. */
   async #lines(): Promise<readonly string[]> {
     const lines: string[] = [];
     await forEachInSlices(this.#ports.clock, this.#all(), ({ id, offset, epoch }) => {

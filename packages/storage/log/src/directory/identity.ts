@@ -6,9 +6,9 @@ import { readTextFile, replaceTextFile } from "../io/text-file.ts";
 import type { LogStoreIdentity } from "../log.ts";
 
 export const identityFile = "meta.properties";
-/** Bumped when older releases must not open what a newer one wrote. */
+/** The newest format of the data directory. It is bumped when older releases must not open what a newer one wrote. */
 export const directoryFormat = 2;
-/** A directory keeps this format until it needs a newer one, so an upgrade can be rolled back. */
+/** The format of a new data directory. It stays until a newer one is needed, so that an upgrade can be rolled back. */
 const initialFormat = 1;
 
 export type DataDirectoryProblem = "locked" | "other-cluster" | "other-node" | "other-format" | "damaged";
@@ -24,7 +24,10 @@ export class DataDirectoryError extends Error {
   }
 }
 
-/** @throws {DataDirectoryError} locked, while another process uses the directory. */
+/**
+ * Locks the data directory.
+ * @throws {DataDirectoryError} locked, while another process uses the directory.
+ */
 export async function lockDirectory(disk: Disk): Promise<DiskLock> {
   try {
     return await disk.lock();
@@ -47,6 +50,7 @@ export interface StoredIdentity {
 }
 
 /**
+ * Reads and checks the ids in meta.properties.
  * @returns undefined for a new directory.
  * @throws {DataDirectoryError}
  */
@@ -97,7 +101,10 @@ export async function readIdentity(
   return { identity, isFormatRaised: format === String(directoryFormat) };
 }
 
-/** @throws {ClusterError} INVALID_CONFIG if meta.properties cannot represent the cluster id. */
+/**
+ * Creates the ids of a new data directory.
+ * @throws {ClusterError} INVALID_CONFIG if meta.properties cannot represent the cluster id.
+ */
 export function generateIdentity(
   entropy: Entropy,
   owner: { readonly clusterId: string | undefined; readonly nodeId: NodeId },
@@ -111,7 +118,10 @@ export function generateIdentity(
   return { clusterId, nodeId: owner.nodeId, directoryId: uuidToText(entropy.bytes(16)) };
 }
 
-/** Written last when a directory is initialized, which marks it as in use. Durable when it resolves. */
+/**
+ * Writes meta.properties, durably. It is written last when a directory is initialized, and marks the directory as
+ * in use.
+ */
 export async function writeIdentity(
   disk: Disk,
   { clusterId, nodeId, directoryId }: LogStoreIdentity,
@@ -121,7 +131,7 @@ export async function writeIdentity(
   await replaceTextFile(disk, identityFile, `${lines.join("\n")}\n`);
 }
 
-/** See `LogStore.raiseFormat`. */
+/** Marks the data directory with the newest format, which older releases do not open. See `LogStore.raiseFormat`. */
 export async function raiseFormat(disk: Disk, identity: LogStoreIdentity): Promise<void> {
   const isRaised = (await readTextFile(disk, identityFile))?.startsWith(`version=${directoryFormat}\n`);
   // An earlier attempt may have failed between its rename and its sync.
@@ -130,8 +140,8 @@ export async function raiseFormat(disk: Disk, identity: LogStoreIdentity): Promi
 }
 
 /**
- * Partitions without meta.properties mean that the file was lost, or that the data is another
- * node's.
+ * Throws if a data directory without meta.properties has partitions. The file was then lost, or the data is
+ * another node's.
  */
 async function requireNoPartitions(disk: Disk): Promise<void> {
   const data = (await disk.list("")).find((name) => partitionDirectoryPattern.test(name));
@@ -142,5 +152,5 @@ async function requireNoPartitions(disk: Disk): Promise<void> {
   );
 }
 
-/** `<topic id>-<partition>` */
+/** Matches the name of a partition's directory: `<topic id>-<partition>`. */
 export const partitionDirectoryPattern: RegExp = /^([A-Za-z0-9_-]{22})-(0|[1-9][0-9]{0,9})$/;

@@ -13,7 +13,7 @@ import { partitionMetadataFile, readPartitionMetadata } from "./partition-metada
 /** A complete partition directory. */
 export interface FoundPartition {
   readonly id: PartitionId;
-  /** Also the directory's name. */
+  /** The partition's key, which is also its directory's name. */
   readonly key: string;
   readonly incarnation: number;
 }
@@ -22,21 +22,25 @@ export interface PartitionDirectories {
   readonly found: readonly FoundPartition[];
   /** Directories of logs that were never synced, or whose creation or deletion was interrupted. */
   readonly incomplete: readonly string[];
-  /** Whether the listing also showed the marker of settled-marker.ts. */
+  /**
+   * Whether the data directory has the marker that lets recovery skip the fsyncs of idle logs (see
+   * `SettledMarker`).
+   */
   readonly hasSettledMarker: boolean;
-  /** Whether the listing also showed the file of ballast-file.ts. */
+  /** Whether the data directory has the ballast file, which reserves disk space for deferred writes. */
   readonly hasBallast: boolean;
 }
 
-/** @returns undefined unless `name` is `<topic id>-<partition>`. */
+/** Parses a directory name of the form `<topic id>-<partition>`. Undefined for any other name. */
 export function parseDirectoryName(name: string): PartitionId | undefined {
   const match = partitionDirectoryPattern.exec(name);
   return match === null ? undefined : { topicId: match[1] as TopicId, partition: Number(match[2]) };
 }
 
 /**
- * @throws {CorruptionError} for a corrupt partition.metadata. With peers, it counts as incomplete
- * instead.
+ * Lists the partition directories in the data directory.
+ * @throws {CorruptionError} for a corrupt partition.metadata. On a broker with peers, that directory counts as
+ * incomplete instead.
  */
 export async function listPartitionDirectories(
   { clock, disk }: { readonly clock: Clock; readonly disk: Disk },

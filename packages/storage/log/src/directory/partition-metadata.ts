@@ -11,9 +11,9 @@ export const partitionMetadataFile = "partition.metadata";
 const encoder = new TextEncoder();
 
 /**
- * Durable once the caller has synced the directory.
+ * Writes a log's partition.metadata, which is durable once the caller has synced the directory.
  * @param topicName only informs operators. Recovery does not know it.
- * @param incarnation the LSN of the `create` frame.
+ * @param incarnation the LSN of the log's `create` frame.
  */
 export async function writePartitionMetadata(
   disk: Disk,
@@ -33,7 +33,8 @@ export async function writePartitionMetadata(
 }
 
 /**
- * @returns the incarnation; undefined if the file is missing.
+ * Reads a log's incarnation from its partition.metadata.
+ * @returns undefined if the file is missing.
  * @throws {CorruptionError}
  */
 export async function readPartitionMetadata(

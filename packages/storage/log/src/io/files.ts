@@ -4,12 +4,18 @@
 import { type Disk, DiskError, type DiskFile } from "@varve/runtime";
 import { unlessUnreadable } from "./partial-read.ts";
 
-/** Marks a replacement file that is still being written. Deleted after a crash. */
+/** The suffix of a replacement file that is still being written. Such files are deleted after a crash. */
 export const temporarySuffix = ".tmp";
-/** Syncing a temporary file as it grows keeps one large writeback from delaying the journal's group commits. */
+/**
+ * A temporary file is synced each time it has grown by this much, so that one large writeback does not delay the
+ * journal's group commits.
+ */
 export const unsyncedTemporaryBytesMax = 16_777_216;
 
-/** An fsync that fails for lack of space is transient here, since the caller discards the file. */
+/**
+ * Syncs a temporary file. An fsync that fails for lack of space is transient here, since the caller discards the
+ * file.
+ */
 export async function syncTemporary(file: DiskFile): Promise<void> {
   try {
     await file.sync();
@@ -20,7 +26,10 @@ export async function syncTemporary(file: DiskFile): Promise<void> {
   }
 }
 
-/** @returns undefined if the file is missing or exceeds `bytesMax`. */
+/**
+ * Reads a whole file.
+ * @returns undefined if the file is missing or exceeds `bytesMax`.
+ */
 export async function readSmallFile(disk: Disk, path: string, bytesMax: number): Promise<Uint8Array | undefined> {
   const file = await unlessMissing(disk.open(path, "read"));
   if (file === undefined) return undefined;
@@ -80,7 +89,10 @@ export async function overwriteFile(disk: Disk, path: string, bytes: Uint8Array)
   }
 }
 
-/** @returns whether the file existed. */
+/**
+ * Deletes a file unless it is missing.
+ * @returns whether the file existed.
+ */
 export async function unlinkIfExists(disk: Disk, path: string): Promise<boolean> {
   return (await unlessMissing(disk.unlink(path).then(() => true))) ?? false;
 }

@@ -4,7 +4,10 @@ import type { Disk } from "@varve/runtime";
 import { isCorruption } from "./read-retries.ts";
 
 const [logsAtOnceMin, logsAtOnceMax] = [8, 32];
-/** Each log briefly opens a few files outside the pools, so a low `ulimit -n` allows fewer logs. */
+/**
+ * How many descriptors of `ulimit -n` are set aside per log that is worked on concurrently. Each briefly opens a
+ * few files outside the pools.
+ */
 const descriptorsPerLog = 64;
 
 /**
@@ -17,7 +20,7 @@ export function logsAtOnce(disk: Disk, logCount: number): number {
   return Math.min(logsAtOnceMax, Math.max(logsAtOnceMin, affordable));
 }
 
-/** At most `logsAtOnce` at a time; results in order. */
+/** Maps items with an asynchronous function, at most `logsAtOnce` at a time. The results keep the items' order. */
 export async function mapConcurrently<Item, Result>(
   disk: Disk,
   items: readonly Item[],

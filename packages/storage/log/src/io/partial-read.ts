@@ -13,10 +13,10 @@ export interface PartialRead {
 
 export const nothingRead: PartialRead = { bytes: 0, readError: undefined };
 
-/** As `DiskFile.read`. */
+/** Reads from a file at a position, as `DiskFile.read` does, and resolves to the number of bytes read. */
 export type Read = (into: Uint8Array, position: number) => Promise<number>;
 
-/** Like `read`, but stops before the first unreadable block. */
+/** Calls `read`, but returns the bytes before the first unreadable block instead of failing. */
 export async function readUntilError(read: Read, into: Uint8Array, position: number): Promise<PartialRead> {
   const whole = await unlessUnreadable(read(into, position));
   if (!(whole instanceof DiskError)) return { bytes: whole, readError: undefined };

@@ -4,7 +4,7 @@ export class Pins {
   #count = 0;
   #waiting: (() => void)[] = [];
 
-  /** Files stay open while `work` runs. */
+  /** Runs `work`, and keeps the log's files from being closed or deleted meanwhile. */
   async hold<Value>(work: () => Promise<Value>): Promise<Value> {
     this.#count++;
     try {
@@ -15,7 +15,7 @@ export class Pins {
     }
   }
 
-  /** Resolves when no pin is held. */
+  /** Resolves when no `hold` call is running, so that the log's files may be closed. */
   async released(): Promise<void> {
     while (this.#count > 0) await new Promise<void>((resolve) => this.#waiting.push(resolve));
   }

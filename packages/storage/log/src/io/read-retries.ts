@@ -6,7 +6,10 @@ import { type Clock, DiskError, retry } from "@varve/runtime";
 const triesMax = 3;
 const backoffMs = 1_000;
 
-/** @throws the last error from `read`. */
+/**
+ * Runs a disk read, and retries it a few times if a block is unreadable.
+ * @throws the last error from `read`.
+ */
 export async function readWithRetries<Value>(clock: Clock, read: () => Promise<Value>): Promise<Value> {
   const shouldRetry = (error: unknown, failures: number) => isUnreadable(error) && failures < triesMax;
   return retry(read, { clock, backoff: backoffMs, shouldRetry });

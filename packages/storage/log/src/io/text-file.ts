@@ -3,19 +3,22 @@
 import type { Disk } from "@varve/runtime";
 import { readSmallFile, replaceFile } from "./files.ts";
 
-/** Enough for a checkpoint of about 300,000 partitions. */
+/** The largest text file that is read. It is enough for a checkpoint of about 300,000 partitions. */
 export const textFileBytesMax = 33_554_432;
 
 const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 
-/** Durable when it resolves. Calls for the same path must not overlap. */
+/** Creates or replaces a text file, durably. Calls for the same path must not overlap. */
 export async function replaceTextFile(disk: Disk, path: string, text: string): Promise<void> {
   await replaceFile(disk, path, encoder.encode(text), true);
   await disk.syncDirectory(path.includes("/") ? path.slice(0, path.lastIndexOf("/")) : "");
 }
 
-/** @returns undefined if the file is missing or exceeds `textFileBytesMax`. */
+/**
+ * Reads a text file.
+ * @returns undefined if the file is missing or exceeds `textFileBytesMax`.
+ */
 export async function readTextFile(disk: Disk, path: string): Promise<string | undefined> {
   const bytes = await readSmallFile(disk, path, textFileBytesMax);
   return bytes === undefined ? undefined : decoder.decode(bytes);

@@ -4,12 +4,13 @@
 export class Backlog<Item> {
   readonly #search: () => Iterable<Item>;
   readonly #isDue: (item: Item) => boolean;
-  /** The rest of the last search's result, in reverse order. */
+  /** The items that the last search found and that were not handed out yet, in reverse order. */
   #found: Item[] = [];
 
   /**
-   * @param search lists the items that may be due, most urgent first. It runs again only once its
-   * last result is used up.
+   * Creates an empty backlog.
+   * @param search lists the items that may be due, most urgent first. It runs again only once its last result is
+   * used up.
    * @param isDue is checked as an item is handed out.
    */
   constructor(search: () => Iterable<Item>, isDue: (item: Item) => boolean) {
@@ -17,7 +18,7 @@ export class Backlog<Item> {
     this.#isDue = isDue;
   }
 
-  /** @returns at most `countMax` items; none only if no item is due. */
+  /** Hands out at most `countMax` due items. The result is empty only if no item is due. */
   take(countMax: number): readonly Item[] {
     const taken = this.#takeFound(countMax);
     if (taken.length > 0) return taken;

@@ -5,7 +5,7 @@ import { appended, type Compression, type Generation, type Offset } from "@varve
 import { alignCommit, type FrameKind, type RecoveryPoint, sealFrame, writeFrameHeader } from "./frame.ts";
 import type { JournalPartition } from "./journal-partition.ts";
 
-/** The initial size, restored when the journal is idle. */
+/** The initial size of a group commit's buffer, to which it shrinks when the journal is idle. */
 export const commitBufferBytesMin = 65_536;
 
 /** A caller waiting for the commit to be durable. */
@@ -19,9 +19,9 @@ export class CommitBuffer {
   length = 0;
   frames = 0;
   firstLsn = 0;
-  /** Whether a commit is needed. Recovery points alone do not set this. */
+  /** Whether the buffer holds something that needs a commit. Recovery points alone do not set this. */
   isDue = false;
-  /** Partitions that have an append or control frame here. */
+  /** The partitions that have an append or control frame in this commit. */
   members: JournalPartition[] = [];
   readonly recoveryPoints: { readonly partition: JournalPartition; readonly recoveryPoint: RecoveryPoint }[] = [];
   /** Log starts that take effect once the commit is durable. */
@@ -42,7 +42,7 @@ export class CommitBuffer {
     return at;
   }
 
-  /** Adds `partition` to `members`. */
+  /** Notes that `partition` has a frame in this commit. */
   join(partition: JournalPartition): void {
     if (partition.buffer === this) return;
     partition.buffer = this;

@@ -1,14 +1,17 @@
 // Tracks a partition's bytes per commit, which decide between the journal and direct commits. A moving
 // average keeps an odd large or small batch from switching, since each switch costs an fsync.
 
-/** The weight of the newest commit in the average. */
+/** The weight of the newest commit in the moving average of a partition's bytes per commit. */
 const weight = 1 / 4;
-/** The average is capped at this multiple of the threshold, so that it soon follows a falling load. */
+/**
+ * The average bytes per commit are capped at this multiple of the threshold for direct commits, so that the
+ * average soon follows a falling load.
+ */
 const averageFactorMax = 4;
 
 export class CommitLoad {
   #averageBytes = 0;
-  /** Appended since the partition's last commit started. */
+  /** The bytes appended since the partition's last commit started. */
   #waitingBytes = 0;
 
   appended(bytes: number): void {
@@ -21,7 +24,10 @@ export class CommitLoad {
     this.#waitingBytes = 0;
   }
 
-  /** Whether the average would reach `bytesMin` if a commit started after an append of `batchBytes`. */
+  /**
+   * Whether the partition's average bytes per commit would reach `bytesMin` if a commit started after an append of
+   * `batchBytes`.
+   */
   reaches(bytesMin: number, batchBytes: number): boolean {
     this.#averageBytes = Math.min(this.#averageBytes, averageFactorMax * bytesMin);
     return this.#averageBytes + weight * (this.#waitingBytes + batchBytes - this.#averageBytes) >= bytesMin;

@@ -6,12 +6,18 @@ import type { JournalTuning } from "../journal-tuning.ts";
 export class CommitPacer {
   readonly #tuning: JournalTuning;
   readonly #onAllowed: () => void;
-  /** The journal space that each sync earns; undefined while commits are not paced. */
+  /**
+   * The journal space that commits may use for each log that is synced; undefined while commits are not slowed
+   * down.
+   */
   #bytesPerSync: number | undefined;
-  /** The space that commits have used and syncs have yet to earn. */
+  /** The journal space that paced commits have used in advance of the syncs that earn it. */
   #owedBytes = 0;
 
-  /** @param onAllowed called when `allowsCommit` may have become true. */
+  /**
+   * Creates a pacer that does not slow commits yet.
+   * @param onAllowed called when `allowsCommit` may have become true.
+   */
   constructor(tuning: JournalTuning, onAllowed: () => void) {
     this.#tuning = tuning;
     this.#onAllowed = onAllowed;
@@ -25,13 +31,16 @@ export class CommitPacer {
     return this.#owedBytes < this.burstBytes;
   }
 
-  /** The bound on the owed space, and on the size of a commit. */
+  /** The most journal space that paced commits may use in advance of syncs. It also bounds the size of one commit. */
   get burstBytes(): number {
     if (this.#bytesPerSync === undefined) return Number.POSITIVE_INFINITY;
     return Math.max(this.#tuning.burstBytesMin, this.#tuning.burstSyncs * this.#bytesPerSync);
   }
 
-  /** Spreads the ring's free space over the syncs of `logCount` logs. The caller must keep syncing until it calls `end`. */
+  /**
+   * Starts slowing commits, so that the journal's free space lasts until `logCount` logs are synced. The caller
+   * must keep syncing until it calls `end`.
+   */
   pace(freeBytes: number, logCount: number): void {
     this.#bytesPerSync = freeBytes / logCount;
     if (this.allowsCommit) this.#onAllowed();

@@ -19,15 +19,15 @@ export interface CommitterOptions {
   readonly waitingBytesMax: number;
   readonly tuning: JournalTuning;
   readonly stallDetector: StallDetector;
-  /** A commit has completed and its partitions have been notified. */
+  /** Called when a commit has completed and its partitions have been notified. */
   readonly onCommit: () => void;
-  /** No journal file can hold the pending commit. Call `resume` once one is free. */
+  /** Called when no journal file can hold the pending commit. Call `resume` once one is free. */
   readonly onStarved: () => void;
   /** Reports a fatal disk error. */
   readonly onFailure: (error: unknown) => void;
 }
 
-/** The content of a control frame. */
+/** The content of a journal frame that records a change to a log other than an append. */
 export type Control =
   | { readonly kind: "truncate"; readonly end: Offset; readonly leaderEpoch: number }
   | { readonly kind: "reset" | "start"; readonly start: Offset }

@@ -55,7 +55,7 @@ export class Committer {
     return this.#state === "starved";
   }
 
-  /** Whether every commit in the ring is durable, and its partitions know that. */
+  /** Whether every commit in the journal's files is durable, and its partitions know that. */
   get isSettled(): boolean {
     return this.#state !== "running" && this.#state !== "failed";
   }
@@ -70,14 +70,18 @@ export class Committer {
     return this.#collecting.length + appendFrameBytes(batchBytes) <= this.#options.ring.commitBytesMax;
   }
 
-  /** @returns true if the append fits now; otherwise a promise to await before checking again. */
+  /**
+   * Checks whether the next group commit has space for an append.
+   * @returns true if the append fits now; otherwise a promise to await before checking again.
+   */
   checkCapacity(batchBytes: number): true | Promise<void> {
     return this.#hasCapacity(appendFrameBytes(batchBytes)) ? true : this.#waitForCapacity();
   }
 
   /**
-   * Like `checkCapacity`, for a direct partition whose log is durable to its end. If the append fits,
-   * the partition writes frames again.
+   * Switches a partition from direct commits back to the journal, if the append fits. Its log must be durable to
+   * its end.
+   * @returns as `checkCapacity`.
    */
   resumeFrames(partition: JournalPartition, batchBytes: number): true | Promise<void> {
     if (!this.#hasCapacity(markFrameBytes + appendFrameBytes(batchBytes))) return this.#waitForCapacity();
@@ -90,8 +94,8 @@ export class Committer {
   }
 
   /**
-   * Queues batches already written to their segment. The capacity check must have just returned
-   * true.
+   * Queues a journal frame for batches already written to their segment. The capacity check must have just
+   * returned true.
    */
   append(partition: JournalPartition, segmentBase: Offset, batches: Uint8Array): void {
     const buffer = this.#collecting;
@@ -103,7 +107,7 @@ export class Committer {
     this.#schedule(buffer);
   }
 
-  /** Like `control`, for the `create` frame of a partition that has no journal state yet. */
+  /** Queues the `create` frame of a partition that has no journal state yet. Resolves and throws as `control`. */
   async create(partition: Uint8Array, onQueued: (lsn: number) => void): Promise<number> {
     while (!this.#hasCapacity(frameHeaderBytes)) await this.#waitForCapacity();
     if (this.#state === "failed") throw diskFailed();
@@ -166,14 +170,14 @@ export class Committer {
     await this.#waitUntilDurable(this.#collecting);
   }
 
-  /** Call when a journal file has become free. */
+  /** Starts a commit that was waiting for a journal file. Call when one has become free. */
   resume(): void {
     if (this.#state !== "starved") return;
     this.#state = "idle";
     this.#startCommit();
   }
 
-  /** Call when the pacer may allow a commit again. */
+  /** Starts a commit that the pacer has held back. Call when the pacer may allow one again. */
   resumePaced(): void {
     if (this.#state !== "paced") return;
     this.#state = "idle";
@@ -312,7 +316,7 @@ export class Committer {
     if (this.#state !== "failed") await this.#write(bytes, slot, from);
   }
 
-  /** The running commit is durable. */
+  /** Finishes the running commit once it is durable: advances its partitions and notifies its waiters. */
   readonly #complete = (): void => {
     const { metrics, clock } = this.#options;
     metrics.syncSeconds.observe((clock.monotonicMs() - this.#startedMs) / 1000);

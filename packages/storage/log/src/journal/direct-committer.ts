@@ -20,7 +20,7 @@ export interface DirectCommitterOptions {
   readonly waitingBytesMax: number;
   /** Syncs the partition's records up to its current end, and advances `synced`. */
   readonly sync: (partition: JournalPartition) => Promise<void>;
-  /** A sync failed and will be retried. */
+  /** Called when a sync has failed and will be retried. */
   readonly onTransientError: (error: DiskError) => void;
   /** Reports a fatal disk error. */
   readonly onFailure: (error: unknown) => void;
@@ -28,7 +28,7 @@ export interface DirectCommitterOptions {
 
 export class DirectCommitter {
   readonly #options: DirectCommitterOptions;
-  /** The bytes of each partition that no sync has taken yet, oldest first. */
+  /** For each partition, the appended bytes that no sync has covered yet. The longest-waiting partition is first. */
   readonly #waiting = new Map<JournalPartition, number>();
   #waitingBytes = 0;
   readonly #running = new Map<JournalPartition, Promise<void>>();
@@ -53,7 +53,10 @@ export class DirectCommitter {
     return this.#waiting.has(partition) || this.#running.has(partition);
   }
 
-  /** @returns true if the append fits now; otherwise a promise to await before checking again. */
+  /**
+   * Checks whether direct commits can take another append.
+   * @returns true if the append fits now; otherwise a promise to await before checking again.
+   */
   checkCapacity(batchBytes: number): true | Promise<void> {
     const fits = this.#waitingBytes === 0 || this.#waitingBytes + batchBytes <= this.#options.waitingBytesMax;
     return fits || this.#hasFailed ? true : this.progress();
@@ -85,7 +88,7 @@ export class DirectCommitter {
     await Promise.all(this.#running.values());
   }
 
-  /** Waits for the end of the event loop turn, so that the turn's appends share a sync. */
+  /** Starts the waiting syncs at the end of the event loop turn, so that the turn's appends share a sync. */
   #schedule(): void {
     if (this.#isScheduled || this.#running.size >= this.#options.tuning.directSyncsAtOnceMax) return;
     this.#isScheduled = true;
@@ -130,7 +133,7 @@ export class DirectCommitter {
     this.#capacity.notify();
   }
 
-  /** Retrying is safe, because a transient error leaves the segments dirty. */
+  /** Schedules another sync after a failed one. That is safe, because a transient error leaves the segments dirty. */
   #retry(partition: JournalPartition, error: unknown): void {
     const { clock, onFailure, onTransientError } = this.#options;
     if (!isTransient(error)) return onFailure(error);

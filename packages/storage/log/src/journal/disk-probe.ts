@@ -5,9 +5,9 @@ import { openOrCreate, temporarySuffix } from "../io/files.ts";
 import { journalDirectory } from "./ring.ts";
 import type { StallDetector } from "./stall-detector.ts";
 
-/** Every release ignores this file, and the next probe reuses one that a crash has left. */
+/** The file that tests an idle disk. Every release ignores it, and the next probe reuses one that a crash has left. */
 const probePath = `${journalDirectory}/probe${temporarySuffix}`;
-/** A commit or a probe that is more recent than this has tested the disk already. */
+/** How long the disk must have been idle before it is probed. A more recent commit or probe has tested it already. */
 const idleMsMin = 5_000;
 
 export class DiskProbe {
@@ -16,14 +16,17 @@ export class DiskProbe {
   readonly #onFailure: (error: unknown) => void;
   #running: Promise<void> | undefined;
 
-  /** @param onFailure gets an I/O error, which is as fatal here as in a commit. */
+  /**
+   * Creates the probe for an idle disk.
+   * @param onFailure gets an I/O error, which is as fatal here as in a commit.
+   */
   constructor(disk: Disk, stallDetector: StallDetector, onFailure: (error: unknown) => void) {
     this.#disk = disk;
     this.#stallDetector = stallDetector;
     this.#onFailure = onFailure;
   }
 
-  /** The probe in progress, which never rejects. */
+  /** The disk probe in progress, if any. It never rejects. */
   get running(): Promise<void> | undefined {
     return this.#running;
   }
@@ -47,7 +50,7 @@ export class DiskProbe {
     await this.#disk.unlink(probePath).catch(() => {});
   }
 
-  /** An fsync without a write would not reach a device that has no volatile cache. */
+  /** Writes and syncs the probe file. An fsync without a write would not reach a device that has no volatile cache. */
   async #write(): Promise<void> {
     const file = await openOrCreate(this.#disk, probePath);
     try {

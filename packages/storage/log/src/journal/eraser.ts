@@ -15,9 +15,9 @@ export interface EraserOptions {
   readonly tuning: JournalTuning;
   /** Whether commits are waiting for a free journal file. */
   readonly isStarved: () => boolean;
-  /** Files in use must be freed. Call `resume` once one is. */
+  /** Called when journal files in use must be freed so that they can be erased. Call `resume` once one is free. */
   readonly onRetired: () => void;
-  /** Commits may use a file again. */
+  /** Called when commits may use a journal file again, after its erasure. */
   readonly onReturned: () => void;
   /** Reports a fatal disk error. */
   readonly onFailure: (error: unknown) => void;
@@ -28,11 +28,11 @@ const retryMs = 60_000;
 
 export class Eraser {
   readonly #options: EraserOptions;
-  /** Starts the next sweep. Unset while the journal is clean. */
+  /** The timer that starts the next round of erasing journal files. Unset while the journal is clean. */
   #timer: Timer | undefined;
-  /** "waiting": the sweep's remaining files are in use or growing. */
+  /** What the eraser is doing. "waiting" means that the files left to erase are in use or growing. */
   #state: "idle" | "erasing" | "waiting" | "stopped" = "idle";
-  /** The current or most recent erasure. */
+  /** The current or most recent erasure of a journal file. */
   #running: Promise<void> = Promise.resolve();
 
   constructor(options: EraserOptions) {
@@ -40,25 +40,26 @@ export class Eraser {
   }
 
   /**
-   * Call once a durable checkpoint has made the frames of earlier processes obsolete. Their age is unknown,
-   * and a broker that restarts often would never see the end of a whole interval, so the first sweep is early.
+   * Schedules the erasure of the journal files of earlier processes. Call once a durable checkpoint has made their
+   * frames obsolete. Their age is unknown, and a broker that restarts often would never see the end of a whole
+   * interval, so this first erasure is early.
    */
   start(): void {
     const { ring, tuning } = this.#options;
     if (ring.isInherited) this.#sweepAfter(tuning.firstEraseDelayMs);
   }
 
-  /** Call after each commit. */
+  /** Schedules an erasure of the journal's files, unless one is scheduled. Call after each commit. */
   noteCommit(): void {
     if (this.#timer === undefined) this.#sweepAfter(this.#options.tuning.eraseIntervalMs);
   }
 
-  /** Call when a file has become free, before a waiting commit can take it. */
+  /** Continues erasing. Call when a journal file has become free, before a waiting commit can take it. */
   resume(): void {
     if (this.#state === "waiting") this.#eraseNext();
   }
 
-  /** Resolves when in-flight I/O has finished. */
+  /** Stops erasing, and resolves when in-flight I/O has finished. */
   stop(): Promise<void> {
     this.#state = "stopped";
     this.#timer?.cancel();
@@ -75,7 +76,10 @@ export class Eraser {
     });
   }
 
-  /** Free files come first, so that commits have a clean one when the active file is retired. */
+  /**
+   * Erases the next expired journal file. Free files come first, so that commits have a clean one when the active
+   * file is retired.
+   */
   #eraseNext(): void {
     const { ring, onRetired, onFailure } = this.#options;
     const file = ring.takeExpired();

@@ -15,35 +15,39 @@ export interface FlusherOptions {
   readonly ring: Ring;
   readonly pacer: CommitPacer;
   readonly tuning: JournalTuning;
-  /** The LSN of the first frame that is not in the ring yet. */
+  /** Returns the LSN of the first frame that is not in the journal's files yet. */
   readonly firstWaitingLsn: () => number;
-  /** Durably saves the floor and every partition's `synced`, both captured when it calls `floorLsn`. */
+  /**
+   * Durably saves the lowest live LSN and every partition's synced position, both captured when it calls
+   * `floorLsn`.
+   */
   readonly saveCheckpoint: (floorLsn: () => number) => Promise<void>;
   /** Whether commits are waiting for a free journal file. */
   readonly isStarved: () => boolean;
-  /** Whether every commit in the ring has completed. */
+  /** Whether every commit in the journal's files has completed. */
   readonly isSettled: () => boolean;
-  /** A partition's `synced` has advanced. */
+  /** Called when a partition's segments have been synced further. */
   readonly onSynced: (partition: JournalPartition) => void;
-  /** A journal file can be reused. */
+  /** Called when a journal file can be reused. */
   readonly onFreed: () => void;
-  /** No unsynced data remains. */
+  /** Called when no unsynced data remains. */
   readonly onIdle: () => void;
-  /** A checkpoint or side file could not be written. The flusher pauses until the next `check`. */
+  /** Called when a checkpoint, index or snapshot could not be written. The flusher pauses until the next `check`. */
   readonly onTransientError: (error: DiskError) => void;
   readonly onFailure: (error: unknown) => void;
 }
 
-/** While the journal has all unsynced data, the timer is set for at least this share of `unsyncedMsMax`. */
+/** The shortest delay of the sync timer while the journal has all unsynced data, as a fraction of `unsyncedMsMax`. */
 const timerShareMin = 0.2;
 
 /**
- * Journaled data is already durable, and syncing it only shortens recovery and shutdown. So it waits one `unsyncedMsMax`
- * for every this many dirty logs, which keeps their fsyncs out of a burst of creations or a catch-up.
- * A larger backlog is then synced at that rate, since at full speed it would take most of a core.
+ * The sync of journaled data waits one `unsyncedMsMax` for every this many dirty logs. Such data is already
+ * durable, and syncing it only shortens recovery and shutdown. The wait keeps the fsyncs out of a burst of
+ * creations or a catch-up. A larger backlog is then synced at that rate, since at full speed it would take most of
+ * a core.
  */
 const dirtyLogsPerInterval = 1_000;
-/** When journaled data is due at the latest, in multiples of `unsyncedMsMax`. */
+/** The longest that journaled data stays unsynced in its segments, in multiples of `unsyncedMsMax`. */
 const intervalsMax = 12;
 
 export class Flusher {
@@ -73,16 +77,16 @@ export class Flusher {
   #state: "idle" | "running" | "stopped" = "idle";
   #needsRerun = false;
   #timer: Timer | undefined;
-  /** The timer found overdue partitions, and is set again when the run that syncs them ends. */
+  /** Whether the sync timer has found overdue partitions. It is set again when the run that syncs them ends. */
   #isTimerPaused = false;
-  /** The current or most recent run. */
+  /** The current or most recent run of background syncs. */
   #running: Promise<void> = Promise.resolve();
 
   constructor(options: FlusherOptions) {
     this.#options = options;
   }
 
-  /** Whether another sync will follow. */
+  /** Whether any partition has unsynced data, so that another background sync will follow. */
   get hasDirty(): boolean {
     return this.#dirty.size > 0;
   }
@@ -100,7 +104,7 @@ export class Flusher {
     if (this.#unjournaledBytes > this.#options.tuning.unsyncedBytesMax) this.check();
   }
 
-  /** Starts a run if one is needed. Call it after any event that could create or unblock work. */
+  /** Starts a run of background syncs if one is needed. Call it after any event that could create or unblock work. */
   check(): void {
     if (this.#state === "stopped") return;
     if (this.#state === "running") {
@@ -140,7 +144,7 @@ export class Flusher {
     this.check();
   }
 
-  /** Resolves when the current run has finished. */
+  /** Stops the background syncs, and resolves when the current run has finished. */
   async stop(): Promise<void> {
     this.#timer?.cancel();
     this.#state = "stopped";
@@ -211,7 +215,10 @@ export class Flusher {
     return this.#options.isStarved() || (ring.used.length > this.#options.tuning.usedFilesTarget && !ring.hasSlack);
   }
 
-  /** Whether the eraser is waiting for the oldest file. That is not urgent, so many logs are synced at the usual rate. */
+  /**
+   * Whether the eraser is waiting for the oldest journal file. That is not urgent, so many logs are synced at the
+   * usual rate.
+   */
   #hasRetired(): boolean {
     return this.#options.ring.oldest?.isRetired === true;
   }

@@ -6,16 +6,16 @@ import type { Trusted } from "../layout/position.ts";
 import type { Frame, RecoveryPoint } from "./frame.ts";
 import { isNewer } from "./journal-partition.ts";
 
-/** A partition's state from sources other than the journal. */
+/** What recovery knows of a partition from its directory and the checkpoints, before it reads the journal. */
 export interface KnownPartition {
   /**
    * The LSN of the directory's `create` frame. Older frames belong to a deleted log with the same
    * id.
    */
   readonly incarnation: number;
-  /** From the recovery point checkpoint. */
+  /** The log's recovery point according to the checkpoint, if it has one. */
   readonly recoveryPoint: RecoveryPoint | undefined;
-  /** From the log start checkpoint. */
+  /** The log's start offset according to the checkpoint, with the LSN as of which it holds. */
   readonly start: { readonly offset: Offset; readonly lsn: number } | undefined;
 }
 
@@ -31,18 +31,18 @@ export type RecoveryPlan =
   | { readonly kind: "gone" }
   | {
       readonly kind: "present";
-      /** The segments are correct below this point. */
+      /** The point below which the log's segments are known to be correct. */
       readonly trusted: Trusted;
       /** If set, the log is emptied and restarted at this offset before redo. */
       readonly resetAt: Offset | undefined;
       readonly logStart: Offset;
-      /** Whether live frames determine the log end. If not, valid batches after `trusted` are kept. */
+      /** Whether the journal's frames determine the log end. If not, valid batches after `trusted` are kept. */
       readonly isBounded: boolean;
       /** The partition's highest LSN; at least its incarnation. */
       readonly lastLsn: number;
     };
 
-/** Accumulates the frames of one partition. */
+/** Accumulates one partition's journal frames into the state to which its log must be recovered. */
 class PartitionFold {
   readonly known: KnownPartition;
   recoveryPoint: RecoveryPoint | undefined;
@@ -65,7 +65,7 @@ class PartitionFold {
     this.lastLsn = Math.max(known.incarnation, this.recoveryPoint?.coveredLsn ?? 0, this.start.lsn);
   }
 
-  /** Frames up to this LSN are obsolete. */
+  /** The LSN up to which this partition's journal frames are obsolete. */
   get covered(): number {
     return this.recoveryPoint?.coveredLsn ?? this.known.incarnation;
   }
@@ -110,7 +110,10 @@ class PartitionFold {
     return { kind: "present", trusted, resetAt, logStart: this.start.offset, isBounded, lastLsn: this.lastLsn };
   }
 
-  /** The recovery point, unless a later frame truncated below it or reset the log. */
+  /**
+   * The point up to which the segments are trusted: the recovery point, unless a later frame truncated below it or
+   * reset the log.
+   */
   trusted(): { readonly trusted: Trusted; readonly resetAt: Offset | undefined; readonly redoAfterLsn: number } {
     // Without a recovery point nothing is known to be synced, not even below a raised log start.
     let trusted: Trusted =
@@ -135,7 +138,7 @@ class PartitionFold {
   }
 }
 
-/** Accumulates the frames of all partitions, which must be added in LSN order. */
+/** Accumulates the journal frames of all partitions into recovery plans. Frames must be added in LSN order. */
 export class Fold {
   readonly #partitions = new Map<string, PartitionFold>();
   readonly #dropped = new Set<string>();
@@ -169,7 +172,7 @@ export class Fold {
     return new Map([...this.#partitions].map(([key, partition]) => [key, partition.outcome()]));
   }
 
-  /** The filter for the second pass over the journal. */
+  /** Returns the filter that decides which appends the second pass over the journal replays. */
   redo(): RedoFilter {
     return new RedoFilter(
       new Map(
@@ -184,7 +187,7 @@ export class Fold {
   }
 }
 
-/** Decides which appends are replayed. */
+/** Decides which of the journal's append frames recovery replays. */
 export class RedoFilter {
   readonly #partitions: ReadonlyMap<string, { readonly afterLsn: number; readonly truncations: readonly Truncation[] }>;
 
@@ -194,7 +197,10 @@ export class RedoFilter {
     this.#partitions = partitions;
   }
 
-  /** @returns the offset below which an append frame's batches survive; undefined to skip the frame. */
+  /**
+   * Returns the offset below which an append frame's batches survive later truncations, or undefined to skip the
+   * frame.
+   */
   limit(key: string, lsn: number): number | undefined {
     const partition = this.#partitions.get(key);
     if (partition === undefined || lsn <= partition.afterLsn) return undefined;

@@ -38,9 +38,9 @@ import { batchSize, checksummedAt, crc32c, crcOf, joinedCrc32c } from "@varve/re
 import type { LogPosition } from "../layout/position.ts";
 
 export const frameHeaderBytes = 56;
-/** The segment base offset that precedes an append frame's batches. */
+/** The size of the segment base offset that precedes an append frame's batches. */
 export const appendHeaderBytes = 8;
-/** Commits are aligned so that a scan can find the next one after a corrupt frame. */
+/** The boundary at which each journal commit starts, so that a scan can find the next one after a corrupt frame. */
 export const commitAlignmentBytes = 4096;
 
 const lengthAt = 4;
@@ -59,16 +59,13 @@ const kindOf: ReadonlyMap<number, FrameKind> = new Map(
   Object.entries(frameKinds).map(([kind, number]) => [number, kind as FrameKind]),
 );
 
-/** Payload bytes of every kind but append, which has at least `appendHeaderBytes`. */
+/** The payload size of every kind of journal frame but append, which has at least `appendHeaderBytes`. */
 export const payloadBytes = { truncate: 12, reset: 8, start: 8, mark: 32, create: 0, drop: 0 } as const;
 
 /** A position below which a partition's segments are synced. Stored in a `mark` frame. */
 export interface RecoveryPoint {
   readonly position: LogPosition;
-  /**
-   * The partition's frames up to this LSN are obsolete. Later ones continue at `position` or
-   * truncate.
-   */
+  /** The LSN up to which the partition's journal frames are obsolete. Later ones continue at `position` or truncate. */
   readonly coveredLsn: number;
 }
 
@@ -89,7 +86,7 @@ export function alignCommit(position: number): number {
   return Math.ceil(position / commitAlignmentBytes) * commitAlignmentBytes;
 }
 
-/** Writes the header except for generation, commit and checksum, which `sealFrame` adds. */
+/** Writes a journal frame's header, except for generation, commit and checksum, which `sealFrame` adds. */
 export function writeFrameHeader(
   bytes: Uint8Array,
   at: number,
@@ -114,7 +111,7 @@ export function writeTruncate(bytes: Uint8Array, at: number, end: number, leader
   writeInt32(bytes, at + frameHeaderBytes + 8, leaderEpoch);
 }
 
-/** The payload of `reset` and `start`. */
+/** Writes the offset that is the payload of a `reset` or `start` frame. */
 export function writeOffset(bytes: Uint8Array, at: number, offset: number): void {
   writeInt64(bytes, at + frameHeaderBytes, offset);
 }
@@ -148,7 +145,7 @@ export function sealFrame(
 /** From this batch size, combining the batch's CRC into the frame's is faster than recomputing it. */
 export const joinedBatchBytesMin = 4096;
 
-/** Trusts the batches' own CRCs, which were verified on append. */
+/** Computes a journal frame's checksum. For large batches it reuses their own CRCs, which were verified on append. */
 function checksumOf(bytes: Uint8Array, at: number, end: number, compression: Compression): number {
   let done = at + lengthAt;
   if (bytes[at + kindAt] !== frameKinds.append || end - at < joinedBatchBytesMin)
@@ -165,7 +162,7 @@ function checksumOf(bytes: Uint8Array, at: number, end: number, compression: Com
   return done === end ? checksum : joinedCrc32c(checksum, crc32c(bytes, done, end, compression), end - done);
 }
 
-/** Header fields whose checksum has not been verified yet. */
+/** The header fields of a journal frame whose checksum has not been verified yet. */
 export interface FrameHeader {
   readonly length: number;
   readonly lsn: number;
@@ -173,6 +170,7 @@ export interface FrameHeader {
 }
 
 /**
+ * Reads a journal frame's header.
  * @param bytes holds at least `frameHeaderBytes` from `at`.
  * @param lengthMax bytes from the frame's start to the end of its file.
  * @returns undefined unless the header is plausible and belongs to `generation`.
@@ -196,7 +194,7 @@ export function readFrameHeader(
   return { length, lsn, commit };
 }
 
-/** The whole frame must be in `bytes`. */
+/** Whether the journal frame at `at` matches its checksum. The whole frame must be in `bytes`. */
 export function hasValidChecksum(bytes: Uint8Array, at: number, length: number, compression: Compression): boolean {
   return compression.crc32c(bytes.subarray(at + lengthAt, at + length)) === readInt32(bytes, at) >>> 0;
 }
@@ -205,7 +203,7 @@ interface FrameOf<Kind extends FrameKind> {
   readonly kind: Kind;
   readonly lsn: number;
   readonly commit: number;
-  /** `partitionKey` of its partition. */
+  /** The key of the frame's partition, from `partitionKey`. */
   readonly key: string;
 }
 

@@ -12,7 +12,7 @@ export interface JournalMetrics {
   readonly syncSeconds: Histogram;
 }
 
-/** The gauges sample `ring` and `stallDetector` on each scrape. */
+/** Registers the journal's metrics. The gauges sample `ring` and `stallDetector` on each scrape. */
 export function journalMetrics(
   metrics: Metrics,
   ring: { readonly usedBytes: number; readonly sizeBytes: number },

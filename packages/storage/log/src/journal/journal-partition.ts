@@ -8,7 +8,7 @@ import { partitionBytes, type RecoveryPoint } from "./frame.ts";
 
 /** The journal's view of a partition's log. */
 export interface JournaledSegments {
-  /** The log end. */
+  /** The position of the log's end in its segments. */
   readonly position: LogPosition;
   /** Syncs what was written before the call. @throws {DiskError} io. */
   sync(scope: SyncScope): Promise<LogPosition>;
@@ -17,47 +17,54 @@ export interface JournaledSegments {
 }
 
 /**
- * Invariant: `saved ≤ synced ≤ durable ≤ position`, by offset and by LSN, except during a
- * truncation. While a log writes no frames, `durable` may trail `synced` until a recovery point after
- * its last frame is saved. "Truncation" includes resets throughout.
+ * One partition's journal state: its newest frames, durable end and recovery point. Invariant: `saved ≤ synced ≤
+ * durable ≤ position`, by offset and by LSN, except during a truncation. While a log writes no frames, `durable`
+ * may trail `synced` until a recovery point after its last frame is saved. "Truncation" includes resets
+ * throughout.
  */
 export class JournalPartition {
   readonly id: PartitionId;
-  /** `id`, encoded for frame headers. */
+  /** The partition's id, encoded for the headers of journal frames. */
   readonly bytes: Uint8Array;
   readonly segments: JournaledSegments;
   /** Whether each append is committed at once. Otherwise appends are only synced in the background. */
   isJournaled: boolean;
-  /** Whether those commits sync the segments instead of writing frames. */
+  /** Whether appends are committed by syncing the segments (direct commits) instead of by writing journal frames. */
   isDirect = false;
   readonly load: CommitLoad = new CommitLoad();
 
-  /** The newest append, truncate or reset frame. */
+  /** The LSN of the partition's newest append, truncate or reset frame. */
   liveLsn: number;
-  /** The newest such frame applied to the segments. Trails `liveLsn` during a truncation. */
+  /**
+   * The LSN of the newest append, truncate or reset frame that is applied to the segments. It trails `liveLsn`
+   * during a truncation.
+   */
   appliedLsn: number;
-  /** Data below it survives power loss. */
+  /** The position below which the log's data survives a power loss. */
   durable: RecoveryPoint;
-  /** The segments are synced below it. */
+  /** The position below which the log's segments are synced. */
   synced: RecoveryPoint;
-  /** The last `synced` that is durable in a `mark` frame or the checkpoint. */
+  /** The last synced position that is recorded durably, in a `mark` frame or the checkpoint. */
   saved: RecoveryPoint;
-  /** The durable log start, and the frame that set it. */
+  /** The durable log start offset, and the LSN of the frame that set it. */
   start: { readonly offset: Offset; readonly lsn: number };
-  /** Bytes that are neither journaled nor synced. */
+  /** The number of appended bytes that are neither journaled nor synced. */
   unjournaledBytes = 0;
 
   /** The collecting `CommitBuffer` that this partition has joined. Only its identity is used. */
   buffer: object | undefined;
-  /** Becomes `durable` when the running commit completes. */
+  /** The position that becomes `durable` when the running commit completes. */
   committing: RecoveryPoint | undefined;
-  /** Counts truncations and resets. */
+  /** How often the log has been truncated or reset. */
   truncations = 0;
   isTruncating = false;
   /** The `drop` frame and its progress: queued ("put"), durable, or directory durably deleted ("gone"). */
   drop: { readonly lsn: number; readonly state: "put" | "durable" | "gone" } | undefined;
 
-  /** @param recoveryPoint the log end, which must be synced. */
+  /**
+   * Creates the journal state of an opened log.
+   * @param recoveryPoint the log end, which must be synced.
+   */
   constructor(
     id: PartitionId,
     segments: JournaledSegments,
@@ -103,7 +110,7 @@ export class JournalPartition {
     return !this.isTruncating && this.appliedLsn >= lsn;
   }
 
-  /** The newest frame that pins a journal file. */
+  /** The LSN of the partition's newest frame that keeps a journal file in use. */
   get newestLsn(): number {
     return this.drop?.lsn ?? this.liveLsn;
   }
@@ -158,7 +165,10 @@ export class JournalPartition {
     this.committing = undefined;
   }
 
-  /** @param recoveryPoint not above `durable` for a partition that writes frames. */
+  /**
+   * Records that the segments are synced up to `recoveryPoint`. For a partition that writes frames, it must not be
+   * above `durable`.
+   */
   syncedUpTo(recoveryPoint: RecoveryPoint): void {
     if (isNewer(recoveryPoint, this.synced)) this.synced = recoveryPoint;
     // Recovery keeps the synced tail of a log only if none of its frames is live.

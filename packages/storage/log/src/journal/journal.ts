@@ -34,16 +34,16 @@ export interface JournalOptions {
   readonly logCount: () => number;
   readonly tuning: JournalTuning;
   readonly generation: Generation;
-  /** The LSN of this generation's first frame. */
+  /** The sequence number (LSN) of the first journal frame that this process writes. */
   readonly nextLsn: number;
   /**
-   * Durably saves the floor and every partition's `synced` and `start`, captured when it calls
+   * Durably saves the lowest live LSN and every partition's synced position and log start, captured when it calls
    * `floorLsn`.
    */
   readonly saveCheckpoint: (floorLsn: () => number) => Promise<void>;
-  /** A write hit a transient disk error. Call `retryFreeing` when it may succeed. */
+  /** Called when a write has hit a transient disk error. Call `retryFreeing` when it may succeed. */
   readonly onTransientError: (error: DiskError) => void;
-  /** `stall` has changed. */
+  /** Called when the disk has become stalled, or has recovered (see `Journal.stall`). */
   readonly onStall: () => void;
   /** Reports a fatal disk error. */
   readonly onFailure: (error: unknown) => void;
@@ -60,11 +60,14 @@ export class Journal {
   readonly #probe: DiskProbe;
   readonly #clock: Clock;
   readonly #tuning: JournalTuning;
-  /** False until the store has finished opening the data directory. */
+  /**
+   * Whether the journal's files may be created and extended. False until the store has finished opening the data
+   * directory.
+   */
   #mayGrow = false;
-  /** Delays the first growth. */
+  /** The timer that delays the first growth of the journal's files. */
   #growthTimer: Timer | undefined;
-  /** Set while the ring is growing. */
+  /** The running creation or extension of journal files, if any. */
   #growth: Promise<void> | undefined;
   readonly #onTransientError: (error: DiskError) => void;
   readonly #onFailure: (error: unknown) => void;
@@ -150,14 +153,14 @@ export class Journal {
     });
   }
 
-  /** All frames already in the ring must be obsolete. */
+  /** Opens the journal's files. All frames that are already in them must be obsolete. */
   static async open(ports: JournalPorts, options: JournalOptions): Promise<Journal> {
     return new Journal(ports, options, await Ring.open(ports, { ...options, ...options.tuning }));
   }
 
   /**
-   * Creates the ring's missing files in the background, after a delay or when a commit needs one, and
-   * erases those of earlier processes. This generation's first checkpoint must be durable.
+   * Creates the missing journal files in the background, after a delay or when a commit needs one, and erases
+   * those of earlier processes. This process's first checkpoint must be durable.
    */
   startBackgroundTasks(): void {
     this.#eraser.start();
@@ -197,7 +200,10 @@ export class Journal {
     return this.#committer.nextLsn;
   }
 
-  /** @returns true if the append may proceed now; otherwise a promise to await before checking again. */
+  /**
+   * Checks whether the journal can take an append.
+   * @returns true if it may proceed now; otherwise a promise to await before checking again.
+   */
   checkCapacity(partition: JournalPartition, batchBytes: number): true | Promise<void> {
     if (!partition.isJournaled) return true;
     if (this.#isBulk(partition, batchBytes)) return this.#direct.checkCapacity(batchBytes);
@@ -246,12 +252,15 @@ export class Journal {
     this.#flusher.markDirty(partition, 0);
   }
 
-  /** See `Committer.control`. */
+  /**
+   * Journals a change to a log other than an append, and resolves to the frame's LSN once it is durable. See
+   * `Committer.control`.
+   */
   control(partition: JournalPartition, control: Control): Promise<number> {
     return this.#committer.control(partition, control);
   }
 
-  /** Call once a `truncate` or `reset` frame has been applied to the segments. */
+  /** Notes that a `truncate` or `reset` frame has been applied to the segments. */
   truncationApplied(partition: JournalPartition): void {
     partition.truncationApplied();
     this.#flusher.markDirty(partition, 0);
@@ -272,12 +281,12 @@ export class Journal {
     while (isNewer(synced, partition.saved));
   }
 
-  /** Whether commits are blocked by a full ring or a transient disk error. */
+  /** Whether commits are blocked by a full journal or a transient disk error. */
   get isStuck(): boolean {
     return this.#committer.isStarved || this.#direct.isStuck;
   }
 
-  /** See `LogStore.probeDisk`. */
+  /** Tests an idle disk with a small synced write. See `LogStore.probeDisk`. */
   probeDisk(): Promise<void> | undefined {
     if (!this.#isClosing) this.#probe.startIfIdle();
     return this.#probe.running;
@@ -287,7 +296,7 @@ export class Journal {
     return this.#stallDetector.totals;
   }
 
-  /** Set while commits are abnormally slow. */
+  /** The error that describes the stall, while commits are abnormally slow. */
   get stall(): Failure | undefined {
     return this.#stallDetector.stall;
   }
@@ -300,13 +309,13 @@ export class Journal {
     return this.#flusher.sync(partition);
   }
 
-  /** Retries checkpoints and ring growth after a transient disk error. */
+  /** Retries checkpoints and the growth of journal files after a transient disk error. */
   retryFreeing(): void {
     this.#growNow();
     this.#flusher.check();
   }
 
-  /** Call once the partition's directory is durably deleted. */
+  /** Lets the journal reuse the frames of a deleted log. Call once the partition's directory is durably deleted. */
   releaseDropped(partition: JournalPartition): void {
     partition.drop = { lsn: partition.newestLsn, state: "gone" };
     this.#ring.unpin(partition);

@@ -9,33 +9,39 @@ import type { JournalPartition } from "./journal-partition.ts";
 
 export const journalDirectory = "journal";
 
-/** The files grow by `growthFactor` when the load would fill the whole ring within this time. */
+/** The journal's files grow by `growthFactor` when the load would fill all of them within this time. */
 const lapMsMin = 30_000;
 const growthFactor = 4;
-/** They also grow to this size per log, since reusing a file takes a checkpoint of every log. */
+/** The journal's files grow to at least this size per log, since reusing a file takes a checkpoint of every log. */
 export const fileBytesPerLogMin = 256;
 
-/** Recovery reads this much per log in less time than it takes to open the log. */
+/** How much journal per log recovery can read in less time than it takes to open the log. So much may stay in use. */
 const cheapBytesPerLog = 1_024;
-/** The free files that commits need while the oldest file's logs are synced. */
+/** The free journal files that commits need while the oldest file's logs are synced. */
 const spareFilesMin = 3;
 
 export interface RingFile {
   readonly name: string;
   readonly file: DiskFile;
   sizeBytes: number;
-  /** The position of the next commit. */
+  /** The bytes used in this journal file, which is the position of the next commit. */
   usedBytes: number;
   firstLsn: number;
-  /** The newest LSN of each partition that pins this file. */
+  /** The newest LSN of each partition that keeps this journal file in use. */
   readonly newest: Map<JournalPartition, number>;
-  /** The ring's `#sweeps` when the file was first written after its last erasure; undefined if it is all zeros. */
+  /**
+   * The round of erasing (`Ring.#sweeps`) in which this file was first written since its last erasure; undefined
+   * if it is all zeros.
+   */
   writtenInSweep: number | undefined;
-  /** The file takes no more commits, and must be freed even if the ring has space. */
+  /**
+   * Whether the file awaits erasure. It then takes no more commits, and must be freed even if the journal has
+   * space.
+   */
   isRetired: boolean;
 }
 
-/** The space allocated to a commit. */
+/** The space in a journal file that is allocated to one commit. */
 export interface RingSlot {
   readonly file: RingFile;
   readonly position: number;
@@ -51,7 +57,7 @@ export interface RingOptions {
   readonly files: number;
   readonly fileBytes: number;
   readonly firstFileBytesMax: number;
-  /** Disk space that growth must leave free. */
+  /** The disk space that the growth of journal files must leave free. */
   readonly diskFreeBytesMin: number;
   readonly logCount: () => number;
 }
@@ -60,24 +66,24 @@ export class Ring {
   readonly #ports: RingPorts;
   readonly #options: RingOptions;
   readonly #free: RingFile[];
-  /** Oldest first; the last one is being written. */
+  /** The journal files that hold frames, oldest first. The last one is being written. */
   readonly #used: RingFile[] = [];
-  /** The size of the largest file. */
+  /** The largest possible commit, which is the size of the largest journal file. */
   commitBytesMax: number;
-  /** The size to which `grow` brings every file but the first. */
+  /** The size to which `grow` brings every journal file but the first. */
   #targetBytes: number;
   #isClosed = false;
   #lapBytes = 0;
   #lapStartedMs: number;
-  /** Whether an earlier process has left files, which may hold its frames. */
+  /** Whether an earlier process has left journal files, which may hold its frames. */
   readonly isInherited: boolean;
-  /** Inherited files that are too short to use. `grow` deletes them. */
+  /** The journal files of an earlier process that are too short to use. `grow` deletes them. */
   readonly #tooShort: string[];
-  /** Counts the calls of `expireWritten`. */
+  /** How many rounds of erasing have begun, each with a call of `expireWritten`. */
   #sweeps = 0;
   /** The free file that is being erased, which neither commits nor `grow` may touch. */
   #erasing: RingFile | undefined;
-  /** The file that `grow` has taken out of `#free`. */
+  /** The free journal file that `grow` is extending, and has taken out of `#free` meanwhile. */
   #extending: RingFile | undefined;
 
   private constructor(ports: RingPorts, options: RingOptions, files: RingFile[], inherited: readonly string[]) {
@@ -92,7 +98,7 @@ export class Ring {
     this.#lapStartedMs = ports.clock.monotonicMs();
   }
 
-  /** Opens the existing files, whose frames must all be obsolete, or creates the first one. */
+  /** Opens the existing journal files, whose frames must all be obsolete, or creates the first one. */
   static async open(ports: RingPorts, wanted: RingOptions): Promise<Ring> {
     const options = { ...wanted, fileBytes: alignCommit(wanted.fileBytes) };
     const { disk } = ports;
@@ -116,7 +122,7 @@ export class Ring {
     return [...this.#free, ...this.#used].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   }
 
-  /** Bytes that cannot be reused yet. */
+  /** The bytes of the journal that cannot be reused yet. */
   get usedBytes(): number {
     return this.#used.reduce(
       (sum, { usedBytes }, at) => sum + (at === this.#used.length - 1 ? usedBytes : this.#used[at]!.sizeBytes),
@@ -124,17 +130,17 @@ export class Ring {
     );
   }
 
-  /** The space left for commits, without a file that is growing. */
+  /** The journal space left for commits, not counting a file that is growing. */
   get freeBytes(): number {
     return this.sizeBytes - this.usedBytes;
   }
 
-  /** Whether the used files can stay in use: they add little to a recovery, and commits have enough others. */
+  /** Whether the used journal files can stay in use: they add little to a recovery, and commits have enough others. */
   get hasSlack(): boolean {
     return this.#free.length >= spareFilesMin && this.usedBytes < this.#options.logCount() * cheapBytesPerLog;
   }
 
-  /** Files that hold frames, oldest first; the last one is being written. */
+  /** The journal files that hold frames, oldest first. The last one is being written. */
   get used(): readonly RingFile[] {
     return this.#used;
   }
@@ -176,7 +182,7 @@ export class Ring {
     this.#free.push(file);
   }
 
-  /** Makes every file that may hold frames *expired*, until it has been erased. */
+  /** Marks every journal file that may hold frames as *expired*, which means that it must be erased. */
   expireWritten(): void {
     this.#sweeps++;
   }
@@ -185,7 +191,10 @@ export class Ring {
     return [...this.#free, ...this.#used, this.#extending].some(this.#isExpired);
   }
 
-  /** Withholds an expired free file from commits until `giveBack`. It is the last in line, as for `undersized`. */
+  /**
+   * Takes a free journal file that must be erased, and withholds it from commits until `giveBack`. It picks the
+   * last in line, so that commits do not wait for it.
+   */
   takeExpired(): RingFile | undefined {
     invariant(this.#erasing === undefined, "two journal files are being erased");
     this.#erasing = this.#free.findLast(this.#isExpired);
@@ -197,7 +206,10 @@ export class Ring {
     this.#erasing = undefined;
   }
 
-  /** Retires the used files up to the last expired one. @returns whether there are any. */
+  /**
+   * Marks the used journal files, up to the last that must be erased, as taking no more commits.
+   * @returns whether there are any.
+   */
   retireExpired(): boolean {
     const count = this.#used.findLastIndex(this.#isExpired) + 1;
     for (const file of this.#used.slice(0, count)) file.isRetired = true;
@@ -213,7 +225,10 @@ export class Ring {
     for (const file of this.#used) file.newest.delete(partition);
   }
 
-  /** Counts bytes committed through the ring. @returns whether the files should grow. */
+  /**
+   * Counts the bytes committed through the journal.
+   * @returns whether its files should grow.
+   */
   noteLoad(bytes: number, isPaced: boolean): boolean {
     const { files, fileBytes, logCount } = this.#options;
     this.#lapBytes += bytes;
@@ -230,7 +245,7 @@ export class Ring {
     return mustGrow;
   }
 
-  /** The free file that `grow` would extend: the last in line, so that commits do not wait for it. */
+  /** The free journal file that `grow` would extend: the last in line, so that commits do not wait for it. */
   get undersized(): RingFile | undefined {
     return this.#free.findLast(
       (file) => file.sizeBytes < this.#targetBytes && file.name !== ringName(0) && file !== this.#erasing,
@@ -278,7 +293,10 @@ export class Ring {
     while (this.undersized !== undefined && !isStopped()) await this.#extendOne(blank, onGrown);
   }
 
-  /** Such a file may hold old records, and is not in the ring to be erased. @returns whether all are gone. */
+  /**
+   * Deletes the journal files that are too short to use. They may hold old records, and would never be erased.
+   * @returns whether all are gone.
+   */
   async #deleteTooShort(onTransientError: (error: DiskError) => void): Promise<boolean> {
     try {
       for (; this.#tooShort.length > 0; this.#tooShort.pop())
@@ -313,7 +331,7 @@ export class Ring {
     onGrown();
   }
 
-  /** Continued load raises the target again. */
+  /** Gives up extending the journal's files for lack of disk space. Continued load raises the target size again. */
   #postponeGrowth({ name, sizeBytes }: RingFile): void {
     this.#targetBytes = sizeBytes;
     this.#ports.logger.debug("not enough free space to extend a journal file", { file: name });
@@ -326,7 +344,7 @@ export class Ring {
   }
 }
 
-/** The ring's file names, sorted. Creates the directory if it is missing. */
+/** The names of the journal's files, sorted. Creates their directory if it is missing. */
 export async function listRing(disk: Disk): Promise<readonly string[]> {
   try {
     return (await disk.list(journalDirectory)).filter((name) => /^[0-9]{4}\.journal$/.test(name));

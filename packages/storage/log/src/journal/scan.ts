@@ -17,7 +17,7 @@ import {
 import { journalDirectory, listRing } from "./ring.ts";
 
 const readBytes = 1_048_576;
-/** A file that starts with two blocks of zeros is taken to be unused. */
+/** A journal file that starts with this many zeros, two blocks, is taken to be unused. */
 const unusedBytes = 2 * commitAlignmentBytes;
 
 export interface ScanPorts {
@@ -26,7 +26,7 @@ export interface ScanPorts {
   readonly compression: Compression;
 }
 
-/** The consecutive valid frames of one file. */
+/** The consecutive valid frames of one journal file. */
 export interface ScannedRun {
   readonly name: string;
   readonly firstLsn: number;
@@ -36,20 +36,20 @@ export interface ScannedRun {
 
 export interface Scan {
   readonly runs: readonly ScannedRun[];
-  /** The last frame of the unbroken sequence; one below the floor if there is none. */
+  /** The LSN of the last frame in the unbroken sequence; one below the lowest live LSN if there is none. */
   readonly lastLsn: number;
   /** The highest LSN found anywhere, including after a torn frame. */
   readonly newestLsn: number;
-  /** The last commit, which may exist only in the page cache. */
+  /** Where the journal's last commit is stored. It may exist only in the page cache. */
   readonly lastCommit: { readonly name: string; readonly position: number; readonly endBytes: number } | undefined;
 }
 
 /**
+ * Reads the journal's frames in LSN order, up to the first invalid one.
  * @param floorLsn frames below it are obsolete.
  * @param visit called with each frame in order; `batches` is valid only during the call.
- * @throws {CorruptionError} if a later commit follows the first invalid frame, or if the next
- * frame's sector is unreadable, since it may have been synced. Other unreadable sectors are
- * skipped.
+ * @throws {CorruptionError} if a later commit follows the first invalid frame, or if the next frame's sector is
+ * unreadable, since it may have been synced. Other unreadable sectors are skipped.
  */
 export async function scanJournal(
   ports: ScanPorts,
@@ -104,7 +104,10 @@ export async function scanJournal(
   };
 }
 
-/** Reads the runs of a scan again. @param visit as for `scanJournal`; awaited when it returns a promise. */
+/**
+ * Reads the frames that `scanJournal` has found a second time.
+ * @param visit as for `scanJournal`; awaited when it returns a promise.
+ */
 export async function replayRuns(
   ports: ScanPorts,
   generation: Generation,
@@ -145,7 +148,10 @@ interface FoundFrame {
   readonly frame: Frame;
 }
 
-/** The next frame either follows directly in the same commit, or starts one at the next boundary. */
+/**
+ * Reads the next journal frame, which either follows directly in the same commit, or starts one at the next
+ * boundary.
+ */
 async function nextFrame(file: RingReader, at: number, lsn: number, commit: number): Promise<FoundFrame | undefined> {
   const same = at === 0 ? undefined : await frameAt(file, at, lsn);
   if (same !== undefined && (same.header.commit === commit || (same.header.commit === lsn && at === alignCommit(at))))
@@ -225,7 +231,10 @@ function throwCorruption(
   );
 }
 
-/** Discarding data is the operator's decision, so recovery only suggests it. */
+/**
+ * The advice in the error for a corrupt journal. Discarding data is the operator's decision, so recovery only
+ * suggests it.
+ */
 const operatorAdvice =
   "To start from the segments alone and lose data held only in the journal, replace it with one empty file 0000.journal";
 
@@ -236,7 +245,7 @@ class RingReader {
   readonly sizeBytes: number;
   readonly #ports: ScanPorts;
   readonly #generation: Generation;
-  /** The window: `bytes[0]` is at file position `start`. */
+  /** The loaded window of the journal file: `bytes[0]` is at file position `start`. */
   bytes: Uint8Array = new Uint8Array(0);
   start = 0;
   /** Whether the last request failed on an unreadable sector. */
@@ -270,7 +279,10 @@ class RingReader {
     return (await this.#ensureLoaded(0, length)) && this.bytes.subarray(0, length).every((byte) => byte === 0);
   }
 
-  /** @returns whether the window now holds the whole range. */
+  /**
+   * Loads a range of the file unless the window has it.
+   * @returns whether the window now holds the whole range.
+   */
   async #ensureLoaded(at: number, length: number): Promise<boolean> {
     const isCutShort = !this.#holds(at, length) && (await this.#load(at, length));
     const isHeld = this.#holds(at, length);
@@ -282,7 +294,10 @@ class RingReader {
     return at >= this.start && at + length <= this.start + this.bytes.length;
   }
 
-  /** @returns whether the window ends at an unreadable sector. */
+  /**
+   * Fills the window from the file position `at`.
+   * @returns whether the window ends at an unreadable sector.
+   */
   async #load(at: number, length: number): Promise<boolean> {
     const { clock } = this.#ports;
     if (clock.monotonicMs() >= this.#budgetEndsMs) await turn(clock);

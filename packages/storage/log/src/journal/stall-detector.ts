@@ -6,8 +6,8 @@ import type { Clock, Logger, Timer } from "@varve/runtime";
 import type { CommitTotals } from "../log.ts";
 
 /**
- * A longer commit is a stall. SSD garbage collection or kernel writeback can delay a healthy fsync
- * by a second or two.
+ * A commit that takes longer than this counts as a disk stall. SSD garbage collection or kernel writeback can
+ * delay a healthy fsync by a second or two.
  */
 export const commitMsMax = 3_000;
 /**
@@ -20,25 +20,28 @@ export const pollIntervalMs = 250;
 export interface StallDetectorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** `stall` has changed. */
+  /** Called when the disk has become stalled, or has recovered. */
   readonly onStall: () => void;
 }
 
 interface Commit {
   isRunning: boolean;
   startedMs: number;
-  /** Counting polls keeps a paused process from looking like a slow disk. */
+  /**
+   * The number of polls before this commit started. Counting polls keeps a paused process from looking like a slow
+   * disk.
+   */
   pollsBefore: number;
 }
 
 export class StallDetector {
   readonly #options: StallDetectorOptions;
-  /** Each owner's latest commit. A poll removes those that have ended. */
+  /** The latest commit of each committer. A poll removes those that have ended. */
   readonly #commits = new Map<object, Commit>();
   readonly #totals = { count: 0, durationMs: 0, bytes: 0 };
   #lastEndedMs: number;
   #polls = 0;
-  /** Polls since the last one that found a slow commit. */
+  /** The number of polls since the last one that found a slow commit. */
   #healthyPolls = 0;
   #stall: Failure | undefined;
   #timer: Timer | undefined;
@@ -68,7 +71,7 @@ export class StallDetector {
     return this.#stall;
   }
 
-  /** Call when a commit starts, or starts waiting for a journal file. */
+  /** Starts timing a commit. Call when it starts, or starts waiting for a journal file. */
   commitStarted(owner: object): void {
     const commit = this.#commits.get(owner) ?? { isRunning: false, startedMs: 0, pollsBefore: 0 };
     if (commit.isRunning) return;
@@ -79,12 +82,12 @@ export class StallDetector {
     this.#schedulePoll();
   }
 
-  /** Call with the size of each commit. */
+  /** Adds a commit's size to the totals. */
   addBytes(bytes: number): void {
     this.#totals.bytes += bytes;
   }
 
-  /** Call when the commit is durable. */
+  /** Stops timing a commit. Call when it is durable. */
   commitEnded(owner: object): void {
     const commit = this.#commits.get(owner);
     if (commit?.isRunning !== true) return;

@@ -5,9 +5,9 @@ import type { Offset } from "@varve/model";
 import type { EpochEnd } from "../log.ts";
 import type { EpochStart } from "../log-tiering.ts";
 
-/** Beyond this many entries, the oldest are dropped. */
+/** The most leader epochs that a log remembers. Beyond this, the oldest are dropped. */
 const epochsMax = 65_536;
-/** A larger checkpoint is treated as corrupt. */
+/** A leader epoch checkpoint that is larger than this is treated as corrupt. */
 export const epochCheckpointBytesMax = 4_194_304;
 
 const version = 0;
@@ -54,7 +54,7 @@ export class EpochCache {
     return this.#entries[this.#find((entry) => entry.epoch < epoch) + 1]?.startOffset ?? Number.POSITIVE_INFINITY;
   }
 
-  /** See `PartitionLog.endOfEpoch`. */
+  /** The end of the largest known leader epoch ≤ `epoch`, if there is one. See `PartitionLog.endOfEpoch`. */
   endOf(epoch: number, logEnd: Offset): EpochEnd | undefined {
     const index = this.#find((entry) => entry.epoch <= epoch);
     const found = this.#entries[index];
@@ -118,13 +118,16 @@ export class EpochCache {
   }
 }
 
-/** Version, count, then one `epoch startOffset` per line. */
+/** Encodes the leader epoch checkpoint: a version, a count, then one `epoch startOffset` per line. */
 export function encodeEpochs(entries: readonly EpochStart[]): Uint8Array {
   const lines = entries.map(({ epoch, startOffset }) => `${epoch} ${startOffset}\n`);
   return new TextEncoder().encode(`${version}\n${entries.length}\n${lines.join("")}`);
 }
 
-/** @returns undefined if the file is malformed or its entries do not increase. */
+/**
+ * Parses the leader epoch checkpoint.
+ * @returns undefined if the file is malformed or its entries do not increase.
+ */
 export function decodeEpochs(bytes: Uint8Array): readonly EpochStart[] | undefined {
   const lines = new TextDecoder().decode(bytes).split("\n");
   if (lines[0] !== String(version) || lines.at(-1) !== "" || lines[1] !== String(lines.length - 3)) return undefined;

@@ -2,7 +2,7 @@
 
 export class IndexCache {
   readonly #bytesMax: number;
-  /** Least recently used first. */
+  /** The cached index files by path, least recently used first. */
   readonly #loaded = new Map<string, Uint8Array>();
   #bytes = 0;
 
@@ -22,7 +22,10 @@ export class IndexCache {
     return bytes;
   }
 
-  /** Takes ownership of `bytes`. An index larger than the cache is kept alone until the next `put`. */
+  /**
+   * Caches an index file, and takes ownership of `bytes`. An index larger than the cache is kept alone until the
+   * next `put`.
+   */
   put(path: string, bytes: Uint8Array): void {
     this.drop(path);
     for (const oldest of this.#loaded.keys()) {

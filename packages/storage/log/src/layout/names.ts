@@ -3,8 +3,8 @@
 import type { Offset } from "@varve/model";
 
 /**
- * Only Kafka writes `txnindex` files; Varve deletes them with their segment, and uses their names
- * as cache keys for aborted transactions.
+ * The extensions of a segment's files. Only Kafka writes `txnindex` files; Varve deletes them with their segment,
+ * and uses their names as cache keys for aborted transactions.
  */
 export type SegmentSuffix = "log" | "index" | "timeindex" | "txnindex" | "snapshot";
 
@@ -17,7 +17,7 @@ export const cleanerSupersededName = "cleaner-superseded";
 const offsetDigits = 20;
 const pattern = /^([0-9]{20})\.(log|index|timeindex|txnindex|snapshot)$/;
 
-/** `<directory>/00000000000000000042.log` */
+/** The path of one of a segment's files, such as `<directory>/00000000000000000042.log`. */
 export function segmentPath(directory: string, offset: number, suffix: SegmentSuffix): string {
   return `${directory}/${String(offset).padStart(offsetDigits, "0")}.${suffix}`;
 }
@@ -27,7 +27,7 @@ export interface SegmentFileName {
   readonly suffix: SegmentSuffix;
 }
 
-/** @returns undefined for an unrecognized name. */
+/** Parses the name of a segment's file into its offset and extension. Undefined for an unrecognized name. */
 export function parseSegmentName(name: string): SegmentFileName | undefined {
   const match = pattern.exec(name);
   if (match === null) return undefined;
@@ -36,7 +36,10 @@ export function parseSegmentName(name: string): SegmentFileName | undefined {
   return { offset: offset as Offset, suffix: match[2] as SegmentSuffix };
 }
 
-/** Ends the name of a truncated segment's copy. A compaction pass may be writing the segment's `.tmp` file meanwhile. */
+/**
+ * The suffix of a truncated segment's copy. It differs from `.tmp`, which a compaction pass may be writing
+ * meanwhile.
+ */
 export const truncationCopySuffix = ".truncated";
-/** Likewise for a repaired segment's copy. */
+/** The suffix of a repaired segment's copy, which likewise differs from compaction's `.tmp`. */
 export const repairCopySuffix = ".repaired";

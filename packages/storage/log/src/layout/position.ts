@@ -11,25 +11,25 @@ export interface LogPosition {
 
 /** The part of a log that `openSegmentedLog` assumes to be intact. */
 export type Trusted =
-  /** After a clean shutdown, at which the log ended at `end`. */
+  /** The whole log is intact, after a clean shutdown at which it ended at `end`. */
   | { readonly kind: "all"; readonly end?: Offset | undefined }
-  /** Everything below the recovery point. With `isSettled`, a log that ends there also does so on disk. */
+  /** Everything below the recovery point is intact. With `isSettled`, a log that ends there also does so on disk. */
   | { readonly kind: "position"; readonly position: LogPosition; readonly isSettled?: boolean }
   /**
-   * Everything below an offset whose byte position is unknown: the start of a log without a
-   * recovery point, or a batch boundary to which the log was truncated below its recovery point.
+   * Everything is intact below an offset whose byte position is unknown: the start of a log without a recovery
+   * point, or a batch boundary to which the log was truncated below its recovery point.
    */
   | { readonly kind: "offset"; readonly offset: Offset };
 
-/** The result of `SegmentedLog.adoptTail`. */
+/** What became of the batches past a log's trusted end when it was opened. See `SegmentedLog.adoptTail`. */
 export interface AdoptedTail {
   /** The new log end. */
   readonly end: Offset;
   readonly keptBytes: number;
   readonly truncatedBytes: number;
-  /** Undefined if nothing was truncated. */
+  /** Why the rest of the log was truncated. Undefined if nothing was. */
   readonly truncationReason: string | undefined;
 }
 
-/** `records` leaves out the indexes and snapshot that only speed up the next startup. */
+/** What a sync of a log covers. `records` leaves out the indexes and snapshot that only speed up the next startup. */
 export type SyncScope = "records" | "all";

@@ -11,20 +11,23 @@ export interface IndexFormat {
   readonly entryBytes: number;
 }
 
-/** int32 relative last offset of a batch; int32 position of that batch. */
+/** The offset index. An entry is a batch's relative last offset and its byte position, an int32 each. */
 export const offsetFormat: IndexFormat = { suffix: "index", entryBytes: 8 };
-/** int64 max timestamp so far; int32 relative last offset of the batch that has it. */
+/**
+ * The time index. An entry is the max timestamp so far (int64), and the relative last offset of the batch that has
+ * it (int32).
+ */
 export const timeFormat: IndexFormat = { suffix: "timeindex", entryBytes: 12 };
 
-/** The largest offset relative to the segment base that an entry can hold. */
+/** The largest offset relative to the segment base that an index entry can hold. */
 export const relativeOffsetMax = 2_147_483_647;
 
 const pendingBytesMin = 96;
 const noEntries = new Uint8Array(0);
 
-/** The segment's extent, which all entries must lie within. */
+/** The extent of a segment, within which all its index entries must lie. */
 export interface IndexBounds {
-  /** Offsets that the segment spans. */
+  /** The number of offsets that the segment spans. */
   readonly offsets: number;
   /** The segment's length. */
   readonly bytes: number;
@@ -75,11 +78,11 @@ export class GrowingIndex {
   readonly format: IndexFormat;
   readonly #directory: string;
   readonly #base: Offset;
-  /** Valid entries in the file. The next flush truncates anything after them. */
+  /** The number of valid entries in the index file. The next flush truncates anything after them. */
   flushed: number;
   #pending: Uint8Array = noEntries;
   #pendingCount = 0;
-  /** The file may hold stale entries after the first `flushed`. */
+  /** Whether the index file may hold stale entries after the first `flushed`. */
   #mayBeLonger: boolean;
 
   constructor(format: IndexFormat, directory: string, base: Offset, flushed: number, mayBeLonger: boolean) {
@@ -118,7 +121,8 @@ export class GrowingIndex {
   }
 
   /**
-   * Flushes up to entry `count`. Entries may be added meanwhile, but flushes must not overlap.
+   * Writes the entries up to `count` to the index file. Entries may be added meanwhile, but flushes must not
+   * overlap.
    * @throws {DiskError} and can be retried.
    */
   async flush(
@@ -159,7 +163,7 @@ export class GrowingIndex {
     this.flushed += entries;
   }
 
-  /** @returns where the next entry goes. */
+  /** Makes space for one more entry, and returns its byte position. */
   #reserveEntry(): number {
     const at = this.#pendingCount * this.format.entryBytes;
     if (at + this.format.entryBytes > this.#pending.length) {

@@ -7,13 +7,16 @@ import { defaultTuning } from "../journal-tuning.ts";
 export class FlushSchedule {
   readonly #clock: Clock;
   readonly #flush: () => Promise<void>;
-  /** Appended since the last flush began. */
+  /** The number of records appended since the last flush began. */
   #records = 0;
   #timer: Timer | undefined;
   #isDue = false;
   #isFlushing = false;
 
-  /** @param flush handles its own errors. */
+  /**
+   * Creates the schedule for one log.
+   * @param flush syncs the log, and handles its own errors.
+   */
   constructor(clock: Clock, flush: () => Promise<void>) {
     this.#clock = clock;
     this.#flush = flush;

@@ -21,8 +21,9 @@ export interface LogEnd {
 }
 
 /**
- * A follower's log may end inside a range that the leader has compacted into one gap batch.
- * @returns `batches`, or a copy whose leading gap batch begins at `end`.
+ * Trims a leading gap batch so that it begins at the follower's log end. That log may end inside a range which the
+ * leader has compacted into one gap batch.
+ * @returns `batches`, or a trimmed copy.
  */
 export function trimLeadingGap(batches: Uint8Array, end: number, compression: Compression): Uint8Array {
   if (baseOffsetOf(batches, 0) >= end || checkStoredBatch(batches, 0, compression) !== undefined) return batches;
@@ -33,7 +34,10 @@ export function trimLeadingGap(batches: Uint8Array, end: number, compression: Co
   return trimmed;
 }
 
-/** @throws {ClusterError} CORRUPT_MESSAGE unless the bytes are whole batches that continue the log. */
+/**
+ * Checks the batches that a follower has received.
+ * @throws {ClusterError} CORRUPT_MESSAGE unless the bytes are whole batches that continue the log.
+ */
 export function checkStamped(batches: Uint8Array, { name, ...log }: LogEnd, compression: Compression): void {
   let { end, epoch } = log;
   for (let at = 0; at < batches.length; at += batchSize(batches, at)) {

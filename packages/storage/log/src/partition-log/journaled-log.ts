@@ -308,7 +308,7 @@ export class JournaledLog implements PartitionLog {
     );
   }
 
-  /** See `SegmentedLog.compact`. */
+  /** Runs one compaction pass if one is due. See `SegmentedLog.compact`. */
   compact(resources: PassResources): Promise<PassResult | undefined> {
     return this.#rewrites.compact(resources);
   }
@@ -317,7 +317,7 @@ export class JournaledLog implements PartitionLog {
     return this.#rewrites.repair(sources);
   }
 
-  /** Verifies about `bytesMax` bytes. */
+  /** Checks about `bytesMax` more bytes of the log for corruption. */
   scrub(bytesMax: number): Promise<ScrubStep> {
     return this.#pins.hold(() => this.segments.scrubStep(bytesMax));
   }

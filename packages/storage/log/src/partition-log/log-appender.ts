@@ -31,7 +31,7 @@ export class LogAppender {
   readonly #roller: SegmentRoller;
   readonly #options: JournaledLogOptions;
   readonly #flushes: FlushSchedule;
-  /** The segment that took the last append. */
+  /** The base offset of the segment that took the last append. */
   #lastAppendedBase = -1;
 
   constructor({ segments, partition, changes, roller, config }: AppendTarget, options: JournaledLogOptions) {
@@ -92,7 +92,7 @@ export class LogAppender {
     this.#flushes.cancel();
   }
 
-  /** Writes to the segment first, so that no frame is journaled for a failed append. */
+  /** Writes batches to the segment and then to the journal, so that no frame is journaled for a failed append. */
   #write(batches: Uint8Array, writeClass: WriteClass): Failure | undefined {
     if (!this.#changes.locks.end.isFree)
       throw new InvariantError(`${partitionKey(this.#partition.id)}: append during a change to the log end`);

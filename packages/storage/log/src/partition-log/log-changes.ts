@@ -14,9 +14,12 @@ type ErrorPolicy = "block-appends" | "allow-appends";
 
 export class LogChanges {
   readonly locks: LogLocks = new LogLocks();
-  /** Once set, all appends, reads and changes fail with it. */
+  /** Why the log is offline, if it is. Once set, all appends, reads and changes fail with this error. */
   offline: Failure | undefined;
-  /** Blocks appends until any partial write is removed and any pending truncation is finished. */
+  /**
+   * The transient disk error that blocks appends, until any partial write is removed and any pending truncation is
+   * finished.
+   */
   blockedBy: DiskError | undefined;
   readonly #id: PartitionId;
   readonly #options: JournaledLogOptions;
@@ -52,7 +55,7 @@ export class LogChanges {
     return this.rejection("user")!;
   }
 
-  /** Runs a change that excludes all others. */
+  /** Runs a change to the log while no other change runs. */
   exclusive<Value>(change: () => Promise<Value>): Promise<Value> {
     this.#options.onBusy(this.#id);
     return this.locks.both(() => this.withBothLocksHeld(change));
@@ -66,7 +69,7 @@ export class LogChanges {
       : this.locks.end.run(() => this.#runAtOneEnd(change, "block-appends"));
   }
 
-  /** Appends and rolls continue during the change, even if it fails. The caller retries. */
+  /** Runs a change to the log start. Appends and rolls continue during it, even if it fails. The caller retries. */
   atStart<Value>(change: () => Promise<Value>): Promise<Value> {
     return this.#truncator.isUnfinished
       ? this.exclusive(change)
@@ -122,7 +125,7 @@ export class LogChanges {
   }
 }
 
-/** Awaits a change whose error has already been recorded, and which the next append reports. */
+/** Awaits a change and swallows its `ClusterError`, which is already recorded and which the next append reports. */
 export async function ignoreClusterError(changed: Promise<void>): Promise<void> {
   try {
     await changed;

@@ -24,7 +24,7 @@ export class LogRetention {
     this.#options = options;
   }
 
-  /** See `PartitionLog.raiseLogStart`. */
+  /** Deletes all records below `start`, durably. Implements `PartitionLog.raiseLogStart`. */
   async raiseLogStart(start: Offset): Promise<void> {
     const { segments, partition, changes } = this.#options;
     await changes.atStart(async () => {
@@ -65,8 +65,8 @@ export class LogRetention {
   }
 
   /**
-   * Recovery starts at the saved recovery point, so that must first move to a surviving segment.
-   * This can take as long as syncing a whole segment.
+   * Deletes the segments below the log start, and returns how many. Recovery starts at the saved recovery point,
+   * so that must first move to a surviving segment. This can take as long as syncing a whole segment.
    */
   async #deleteBelowStart(): Promise<number> {
     const { segments, journal, partition } = this.#options;

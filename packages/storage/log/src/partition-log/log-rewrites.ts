@@ -22,7 +22,7 @@ export class LogRewrites {
     this.#options = options;
   }
 
-  /** See `SegmentedLog.compact`. */
+  /** Runs one compaction pass under the log's locks, if one is due. See `SegmentedLog.compact`. */
   compact(resources: PassResources): Promise<PassResult | undefined> {
     const { segments, journal, partition, changes, pins, highWatermark, roll, onCompacted } = this.#options;
     return segments.compact({
@@ -56,7 +56,10 @@ export class LogRewrites {
     }
   }
 
-  /** See `RepairHost.moveRecoveryPoint`. */
+  /**
+   * Makes a recovery point durable that refers to no segment below `end`. Implements
+   * `RepairHost.moveRecoveryPoint`.
+   */
   async #moveRecoveryPoint(end: Offset): Promise<void> {
     const { segments, journal, partition, changes, truncator } = this.#options;
     await changes.atStart(() => journal.saveRecoveryPoint(partition));

@@ -16,21 +16,21 @@ export interface OpenedLog {
   readonly start: { readonly offset: Offset; readonly lsn: number };
 }
 
-/** One instance serves all logs of a store. */
+/** The dependencies and callbacks that the store passes to its logs. One instance serves them all. */
 export interface JournaledLogOptions {
   readonly journal: Journal;
   readonly clock: Clock;
   readonly compression: Compression;
   /** Disk space that a repair must leave free. */
   readonly repairFreeBytesMin: number;
-  /** Why the store is rejecting such appends, if it is. */
+  /** Returns why the store is rejecting appends of this class, if it is. */
   readonly rejection: (writeClass: WriteClass) => Failure | undefined;
   readonly onAppended: (bytes: number, writeClass: WriteClass) => void;
-  /** A log has begun a new segment while it exceeds its `retention.bytes`. */
+  /** Called when a log has begun a new segment while it exceeds its `retention.bytes`. */
   readonly onOversized: (id: PartitionId, excessBytes: number) => void;
-  /** An append or change failed. Call `resumeWrites` when a retry may succeed. */
+  /** Called when an append or change has failed. Call `resumeWrites` when a retry may succeed. */
   readonly onTransientError: (error: DiskError) => void;
-  /** The log has started something that may stall it. */
+  /** Called when a log has started something that may stall it. */
   readonly onBusy: (id: PartitionId) => void;
   /** Reports a fatal disk error. */
   readonly onFailure: (error: unknown) => void;

@@ -3,7 +3,10 @@
 import { ClusterError, type PartitionId, partitionKey } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
-/** Longer than any read on a healthy disk. */
+/**
+ * The time without a completed read after which a log's reads count as stalled. No read on a healthy disk takes
+ * this long.
+ */
 export const readMsMax = 5_000;
 
 export class PendingReads {
@@ -30,7 +33,7 @@ export class PendingReads {
     throw new ClusterError("KAFKA_STORAGE_ERROR", `${partitionKey(id)}: disk reads are stalled`);
   }
 
-  /** Runs searches one at a time. They can be slow on a healthy disk too, so no timeout applies. */
+  /** Runs searches of the log one at a time. They can be slow on a healthy disk too, so no timeout applies. */
   serialize<Value>(search: () => Promise<Value>): Promise<Value> {
     const found = this.#lastSearch.then(search);
     this.#lastSearch = found.catch(() => {});

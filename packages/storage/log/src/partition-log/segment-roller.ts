@@ -5,7 +5,7 @@ import type { JournalPartition } from "../journal/journal-partition.ts";
 import type { SegmentedLog } from "../segmented-log/segmented-log.ts";
 import type { LogChanges } from "./log-changes.ts";
 
-/** Rolled segments that may stay open awaiting their sync. A further roll syncs them first. */
+/** How many rolled segments may stay open awaiting their sync. A further roll syncs them first. */
 export const sealedFilesMax = 4;
 
 export class SegmentRoller {
@@ -21,7 +21,10 @@ export class SegmentRoller {
     this.#changes = changes;
   }
 
-  /** Rolls without an append, so it also syncs: nothing else would close the old segment's file. */
+  /**
+   * Rolls the active segment without an append. It also syncs, since nothing else would close the old segment's
+   * file.
+   */
   async rollIdle(): Promise<void> {
     const segments = this.#segments;
     // A failed append may have left bytes past the end, which must not stay in a closed segment.
@@ -36,7 +39,7 @@ export class SegmentRoller {
     return this.#changes.atStart(() => this.#journal.syncSegments(this.#partition));
   }
 
-  /** The caller holds the end lock. */
+  /** Rolls the active segment. The caller holds the lock on the log's end. */
   async roll(): Promise<void> {
     // A log that rolls faster than the flusher syncs would otherwise run out of file descriptors.
     if (this.#segments.sealedFiles >= sealedFilesMax) await this.#journal.syncSegments(this.#partition);

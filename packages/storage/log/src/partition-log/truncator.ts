@@ -10,11 +10,14 @@ export class Truncator {
   readonly #onApplied: () => void;
   /** The truncation that has not been applied yet. */
   #unfinished: (() => Promise<unknown>) | undefined;
-  /** A log that writes no frames was truncated, but its new recovery point is not durable yet. */
+  /** Whether a log that writes no journal frames was truncated, and its new recovery point is not durable yet. */
   #needsRecoveryPoint = false;
   #applying: Promise<void> | undefined;
 
-  /** @param onApplied called once the segments are truncated, before any recovery point is saved. */
+  /**
+   * Creates the truncator of one log.
+   * @param onApplied called once the segments are truncated, before any recovery point is saved.
+   */
   constructor(journal: Journal, partition: JournalPartition, onApplied: () => void) {
     this.#journal = journal;
     this.#partition = partition;
@@ -32,6 +35,7 @@ export class Truncator {
   }
 
   /**
+   * Applies a truncation to the segments, and keeps it for `finish` if it fails.
    * @param truncate must be safe to call again after it throws.
    * @throws {DiskError}
    */
@@ -41,7 +45,7 @@ export class Truncator {
   }
 
   /**
-   * Runs the remaining steps, if any.
+   * Runs the remaining steps of a truncation that has failed, if any.
    * @throws {DiskError}
    */
   async finish(): Promise<void> {

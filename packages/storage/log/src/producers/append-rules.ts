@@ -7,7 +7,7 @@ import { hasLocalMarker, isOnlyInherited, type Promotion } from "./inherited-pro
 import type { Producer } from "./producer.ts";
 import type { ProducerBudget } from "./producer-eviction.ts";
 
-/** Open transactions per partition: half of `producersMax`, since their producers cannot be evicted. */
+/** The most open transactions per partition: half of `producersMax`, since their producers cannot be evicted. */
 export const openTransactionsMax = 5000;
 
 /** Rejects a marker from an older producer or coordinator of this cluster. */
@@ -52,7 +52,7 @@ export function checkTransactionalBatch(
     : undefined;
 }
 
-/** Undefined unless the batch at `at` is a readable transaction marker. */
+/** Decodes the batch at `at` as a transaction marker. Undefined unless it is a readable one. */
 export function readMarker(
   bytes: Uint8Array,
   at: number,

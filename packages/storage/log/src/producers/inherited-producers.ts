@@ -4,13 +4,19 @@
 import { isTransactionalProducerId } from "@varve/model";
 import { none, type Producer } from "./producer.ts";
 
-/** Batches below this leader epoch, and so below this offset, came from the source. */
+/**
+ * Where a promoted mirror's own records begin. Batches below this leader epoch, and so below this offset, came
+ * from the source cluster.
+ */
 export interface Promotion {
   readonly epoch: number;
   readonly startOffset: number;
 }
 
-/** The markers with which a promotion aborts the source's transactions come from no coordinator. */
+/**
+ * Whether a coordinator of this cluster wrote the producer's last marker. The markers with which a promotion
+ * aborts the source's transactions come from no coordinator.
+ */
 export function hasLocalMarker(producer: Producer, promotion: Promotion): boolean {
   return (
     isTransactionalProducerId(producer.id) &&
@@ -19,7 +25,10 @@ export function hasLocalMarker(producer: Producer, promotion: Promotion): boolea
   );
 }
 
-/** Whether a local producer may take over the id. */
+/**
+ * Whether all of a producer's state came from a mirror's source cluster, so that a local producer may take over
+ * the id.
+ */
 export function isOnlyInherited(producer: Producer, promotion: Promotion): boolean {
   return (
     (producer.lastOffsets.at(-1) ?? none) < promotion.startOffset &&

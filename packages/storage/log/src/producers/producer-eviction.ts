@@ -7,19 +7,25 @@ import type { PartitionProducers, ProducerUsage } from "../producer-usage.ts";
 import { none, type Producer } from "./producer.ts";
 import { type ProducerRow, ProducerRows } from "./producer-rows.ts";
 
-/** Producer entries over all partitions of a broker. */
+/** The most producer entries over all partitions of a broker. */
 export const brokerProducersMax = 500_000;
 /** How long after its last write an evicted producer may retry: the SDK's longest delivery timeout. */
 export const evictedRetryWindowMs = 86_400_000;
-/** A rejection keeps the guard up this long, for the batches in flight behind it. */
+/**
+ * How long after rejecting a possible retry of an evicted producer a partition keeps doing so, for the batches in
+ * flight behind it.
+ */
 const inFlightWindowMs = 60_000;
 const rejectedProducersMax = 100;
 /** A full memory budget evicts producers that have been idle this long: Kafka's default delivery timeout. */
 export const sheddableIdleMs = 120_000;
-/** This many entries take too little memory to be worth an eviction. */
+/**
+ * A full memory budget evicts no producers while there are only this many entries, which take too little memory to
+ * matter.
+ */
 export const unsheddableEntries = 10_000;
 const rowsPerShed = 5_000;
-/** An entry's share of its table's map and of the list of tables. */
+/** The heap that one producer entry takes, in its partition's map and in the list of tables. */
 const entryHeapBytes = 50;
 
 /** The largest producer id, epoch and timestamp among evicted batches. A retry exceeds none of them. */
@@ -33,7 +39,10 @@ export interface EvictedBounds {
 export class EvictionGuard {
   #bounds: EvictedBounds | undefined;
   #untilMs = Number.NEGATIVE_INFINITY;
-  /** Epochs by producer id. A later batch of a rejected epoch must not overtake the rejected one. */
+  /**
+   * The epochs whose batches were rejected, by producer id. A later batch of such an epoch must not overtake the
+   * rejected one.
+   */
   #rejected: Map<number, number> | undefined;
 
   bounds(nowMs: number): EvictedBounds | undefined {
@@ -60,7 +69,7 @@ export class EvictionGuard {
   }
 
   /**
-   * Whether a batch of an unknown producer may be a retry.
+   * Whether a batch of an unknown producer must be rejected, because it may be an evicted producer's retry.
    * @param keepsTimestamps false when the log stores its own timestamps, which say nothing about the batch's.
    */
   rejects(batch: Uint8Array, nowMs: number, keepsTimestamps: boolean): boolean {
@@ -82,23 +91,23 @@ export class EvictionGuard {
 }
 
 interface Table extends PartitionProducers {
-  /** Must call `ProducerBudget.remove`. */
+  /** Makes a partition forget a producer. The implementation must call `ProducerBudget.remove`. */
   evict(id: number, nowMs: number): void;
   /** Tells the table that a producer's row has another number now. */
   renumber(id: number, row: number): void;
 }
 
 /**
- * Holds the entries of all partitions. It evicts them in second-chance order, which costs a known
- * producer's append only a flag.
+ * Holds and bounds the producer entries of all partitions. It evicts them in second-chance order, which costs a
+ * known producer's append only a flag.
  */
 export class ProducerBudget implements ProducerUsage {
-  /** Over all tables, which keep it current. */
+  /** The number of open transactions over all partitions, whose producer tables keep it current. */
   openTransactions = 0;
   readonly entriesMax: number;
   readonly partitions: Set<PartitionProducers> = new Set();
   readonly #rows = new ProducerRows();
-  /** The table of each row. */
+  /** For each row of producer state, the partition's table that owns it. */
   readonly #tables: Table[] = [];
   /** The row at which `shed` continues. */
   #shedRow = 0;
@@ -119,7 +128,10 @@ export class ProducerBudget implements ProducerUsage {
     return this.#rows.bufferBytes;
   }
 
-  /** Their producers cannot be evicted, so they may fill only half of the budget. */
+  /**
+   * The most open transactions on the broker. Their producers cannot be evicted, so they may fill only half of the
+   * budget.
+   */
   get openTransactionsMax(): number {
     return Math.floor(this.entriesMax / 2);
   }
@@ -136,7 +148,7 @@ export class ProducerBudget implements ProducerUsage {
     return this.#rows.add(producer);
   }
 
-  /** Call once the row's table has forgotten it. */
+  /** Frees a producer's row. Call once the row's table has forgotten it. */
   remove(row: number): void {
     if (this.#tables[row]!.size === 0) this.partitions.delete(this.#tables[row]!);
     this.#rows.remove(row);

@@ -31,7 +31,7 @@ interface Page {
   readonly integers: Int32Array;
 }
 
-/** A view of one row, with the fields of `Producer`. It is valid until a row is added or removed. */
+/** A view of one producer's stored row, with the fields of `Producer`. It is valid until a row is added or removed. */
 export class ProducerRow {
   readonly #doubles: Float64Array;
   readonly #integers: Int32Array;
@@ -89,13 +89,16 @@ export class ProducerRow {
     this.#doubles[this.#doubleAt + lastSeenAt] = nowMs;
   }
 
-  /** @param coordinatorEpoch undefined keeps the last one. */
+  /**
+   * Records the epochs of the producer's last transaction marker.
+   * @param coordinatorEpoch undefined keeps the last one.
+   */
   noteMarker(coordinatorEpoch: number | undefined, leaderEpoch: number): void {
     if (coordinatorEpoch !== undefined) this.#integers[this.#integerAt + coordinatorEpochAt] = coordinatorEpoch;
     this.#integers[this.#integerAt + markerLeaderEpochAt] = leaderEpoch;
   }
 
-  /** Forgets the oldest batch if the row is full. */
+  /** Remembers one of the producer's batches, and forgets the oldest if the row is full. */
   addBatch(lastSequence: number, lastOffset: number, offsetDelta: number, timestampMs: number): void {
     const doubles = this.#doubles;
     const integers = this.#integers;
@@ -114,7 +117,7 @@ export class ProducerRow {
     doubles[doubleAt + timestampsAt + batch] = timestampMs;
   }
 
-  /** Returns a copy. */
+  /** Returns a copy of the producer's state. */
   read(): Producer {
     const { id, epoch, lastSeenMs, transactionStart, batchCount } = this;
     return {
@@ -145,7 +148,10 @@ export class ProducerRow {
   }
 }
 
-/** The rows are numbered from 0 without gaps, so that memory returns as they go. They also form a queue. */
+/**
+ * Stores producer entries as rows of typed arrays. The rows are numbered from 0 without gaps, so that memory
+ * returns as they go. They also form a queue, in the order of eviction.
+ */
 export class ProducerRows {
   readonly #pages: Page[] = [];
   #count = 0;
@@ -156,7 +162,7 @@ export class ProducerRows {
     return this.#count;
   }
 
-  /** The row at the head of the queue, or -1. */
+  /** The row at the head of the eviction queue, or -1. */
   get oldest(): number {
     return this.#oldest;
   }
@@ -169,7 +175,10 @@ export class ProducerRows {
     return new ProducerRow(this.#pages[row >> pageShift]!, row % rowsPerPage);
   }
 
-  /** @returns the new row, which is the last by number and in the queue. */
+  /**
+   * Stores a producer.
+   * @returns its new row, which is the last by number and in the eviction queue.
+   */
   add(producer: Producer): number {
     const row = this.#count++;
     this.#pages[row >> pageShift] ??= {
@@ -181,13 +190,16 @@ export class ProducerRows {
     return row;
   }
 
-  /** Moves a row to the end of the queue. */
+  /** Moves a row to the end of the eviction queue. */
   requeue(row: number): void {
     this.#dequeue(row);
     this.#enqueue(row);
   }
 
-  /** The row with the highest number takes this one's number, and keeps its place in the queue. */
+  /**
+   * Removes a row. The row with the highest number takes this one's number, and keeps its place in the eviction
+   * queue.
+   */
   remove(row: number): void {
     this.#dequeue(row);
     const last = --this.#count;

@@ -19,7 +19,7 @@ import type { EndedTransactions } from "../transactions/transaction-tracker.ts";
 import { emptyProducer, type Producer, producerBatchesMax } from "./producer.ts";
 import type { EvictedBounds } from "./producer-eviction.ts";
 
-/** A larger file is treated as corrupt. */
+/** A producer snapshot that is larger than this is treated as corrupt. */
 export const snapshotBytesMax = 16_777_216;
 
 /** The active segment's state at the snapshot offset, so that opening need not scan below it. */
@@ -66,10 +66,11 @@ const evictedBytes = 18;
 const restartFlag = 1;
 const markerEpochsFlag = 2;
 const none = -1;
-/** Fills the place of the eviction bounds when only the section after them is needed. */
+/** A placeholder for the bounds of evicted producers, written when a snapshot needs only the section after them. */
 const nothingEvicted: EvictedBounds = { id: none, epoch: none, timestampMs: none };
 
 /**
+ * Encodes a `.snapshot` file.
  * @param restart undefined at a segment's base, where only producer state carries over.
  * @param isPromoted adds the leader epochs of markers, which releases without mirrors cannot read.
  */
@@ -118,6 +119,7 @@ export function encodeProducerSnapshot(
 }
 
 /**
+ * Decodes a `.snapshot` file.
  * @param nowMs becomes each producer's `lastSeenMs`.
  * @returns undefined if the snapshot is invalid.
  */
@@ -192,8 +194,8 @@ function writeExtension(
 }
 
 /**
- * The checksum has passed, so an extension that does not parse is from another version, and is
- * ignored.
+ * Reads Varve's extension after Kafka's part of a producer snapshot. The checksum has passed, so an extension that
+ * does not parse is from another version, and is ignored.
  */
 function readExtension(bytes: Uint8Array, extensionAt: number, producers: readonly Producer[]): ProducerSnapshot {
   const withoutExtension = { producers, restart: undefined };

@@ -33,8 +33,8 @@ import type { ProducerRow } from "./producer-rows.ts";
 import type { ProducerSnapshot } from "./producer-snapshot.ts";
 
 /**
- * Producers per partition. Beyond it the least recent writer without an open transaction
- * is evicted. See producer-eviction.ts.
+ * The most producers that a partition remembers. Beyond it the least recent writer without an open transaction is
+ * evicted. See producer-eviction.ts.
  */
 export const producersMax = 10_000;
 
@@ -54,7 +54,7 @@ export class ProducerTable {
   readonly id: PartitionId | undefined;
   /** Each producer's row in the budget, by producer id. Least recent writer first. */
   readonly #producers = new Map<number, number>();
-  /** The last key of `#producers`, if it is still there. */
+  /** The id of the producer that wrote last, which is the last key of `#producers` if it is still there. */
   #lastWriter = none;
   readonly #compression: Compression;
   readonly #holdsKafkaTransactions: boolean;
@@ -86,13 +86,13 @@ export class ProducerTable {
     return this.#producers.has(id);
   }
 
-  /** Returns a copy. */
+  /** Returns a copy of a producer's state, if the partition knows the producer. */
   get(id: number): Producer | undefined {
     const row = this.#producers.get(id);
     return row === undefined ? undefined : this.#budget.at(row).read();
   }
 
-  /** Yields copies. */
+  /** Yields a copy of each producer's state. */
   *all(): Iterable<Producer> {
     for (const row of this.#producers.values()) yield this.#budget.at(row).read();
   }
@@ -116,7 +116,7 @@ export class ProducerTable {
     this.#remove(id);
   }
 
-  /** Only for the budget, which has moved the producer to another row. */
+  /** Records a producer's new row number. Only `ProducerBudget` calls this, when it has moved the row. */
   renumber(id: number, row: number): void {
     this.#producers.set(id, row);
   }
@@ -241,7 +241,7 @@ export class ProducerTable {
     return this.#holdsKafkaTransactions || isTransactionalProducerId(id);
   }
 
-  /** @returns the producer's row. */
+  /** Stores a new producer, and returns its row. */
   #add(producer: Producer): number {
     // A snapshot of another program could list an id twice, and a row must not outlive its key.
     if (this.#producers.has(producer.id)) this.#remove(producer.id);
@@ -260,7 +260,7 @@ export class ProducerTable {
     this.#budget.remove(row);
   }
 
-  /** @returns the producer's row. */
+  /** Marks a producer as the most recent writer, adding it if needed, and returns its row. */
   #touch(id: number, epoch: number, nowMs: number): number {
     const row = this.#producers.get(id);
     if (row === undefined) return this.#add({ ...emptyProducer(id, epoch), lastSeenMs: nowMs });
@@ -272,7 +272,10 @@ export class ProducerTable {
     return row;
   }
 
-  /** Compaction empties a marker only after it has removed the transaction's records. */
+  /**
+   * Records a transaction marker, and ends the producer's open transaction. An emptied marker counts as a commit,
+   * since compaction empties one only after it has removed the transaction's records.
+   */
   #noteMarker(producer: ProducerRow, bytes: Uint8Array, at: number): void {
     const marker = readMarker(bytes, at, this.#compression);
     producer.noteMarker(marker?.coordinatorEpoch, leaderEpochOf(bytes, at));

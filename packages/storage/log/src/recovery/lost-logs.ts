@@ -13,16 +13,16 @@ import { readTextFile, replaceTextFile } from "../io/text-file.ts";
 import { journalDirectory } from "../journal/ring.ts";
 
 export const lostLogsFile = "lost-partitions";
-/** With more lost logs, the whole data directory counts as lost. */
+/** The most logs that are reported as lost one by one. With more, the whole data directory counts as lost. */
 export const lostLogsMax = 1_000;
 
-/** @returns the keys in the file; undefined if there is no file. */
+/** Reads the partition keys from the file of lost logs. Undefined if there is no such file. */
 export async function readLostLogs(disk: Disk): Promise<readonly string[] | undefined> {
   return (await readTextFile(disk, lostLogsFile))?.split("\n");
 }
 
 /**
- * Adds the keys in `lost` to the file and removes those in `present`. Durable when it resolves.
+ * Updates the file of lost logs, durably: adds the keys in `lost`, and removes those in `present`.
  * @returns all logs to report to the controller.
  * @throws {CorruptionError} if there are more than `lostLogsMax`.
  */
@@ -42,7 +42,7 @@ export async function recordLostLogs(
   return keys.map((key) => parseDirectoryName(key)!);
 }
 
-/** Call once the controller knows. Durable once the data directory is synced. */
+/** Deletes the file of lost logs. Call once the controller knows of them. Durable once the data directory is synced. */
 export async function clearLostLogs(disk: Disk): Promise<void> {
   await unlinkIfExists(disk, lostLogsFile);
 }

@@ -26,9 +26,9 @@ export interface RecoveredLog {
 
 export interface Recovery {
   readonly logs: readonly RecoveredLog[];
-  /** Higher than the LSN of any frame written so far. */
+  /** The LSN for the next journal frame, which is higher than that of any frame written so far. */
   readonly nextLsn: number;
-  /** See `LogStore.lostLogs`. */
+  /** The logs that have gone missing, and are not reported to the controller yet. */
   readonly lost: readonly PartitionId[];
 }
 
@@ -39,14 +39,20 @@ export interface RecoveryOptions {
   readonly configOf: (id: PartitionId) => TopicConfig;
   readonly points: RecoveryCheckpoint;
   readonly starts: ReadonlyMap<string, LogStartPoint>;
-  /** If true, missing logs are reported as lost instead of failing startup. */
+  /** Whether other brokers may hold replicas. If so, missing logs are reported as lost instead of failing startup. */
   readonly hasPeers: boolean;
-  /** If false, every log's directory was synced before the log was used. */
+  /**
+   * Whether the data directory has the newer format. If not, every log's directory was synced before the log was
+   * used.
+   */
   readonly isFormatRaised: boolean;
-  /** Whether the previous process left its marker; see settled-marker.ts. */
+  /**
+   * Whether the previous process left the marker that lets recovery skip the fsyncs of idle logs; see
+   * settled-marker.ts.
+   */
   readonly isSettled: boolean;
   readonly found: readonly FoundPartition[];
-  /** See `PartitionDirectories.incomplete`. */
+  /** The directories of logs that were never synced, or whose creation or deletion was interrupted. */
   readonly incomplete: readonly string[];
 }
 
@@ -125,7 +131,10 @@ async function findRestorable(
   return unsynced.except(new Set([...found.map(({ key }) => key), ...(lost ?? [])]));
 }
 
-/** @returns the options that a new listing of the data directory would give. */
+/**
+ * Creates the missing directories of logs that only the journal knows.
+ * @returns the options that a new listing of the data directory would give.
+ */
 async function restoreDirectories(options: RecoveryOptions, logs: readonly FoundPartition[]): Promise<RecoveryOptions> {
   await mapConcurrently(options.ports.disk, logs, (log) => restoreDirectory(options.ports.disk, log));
   options.logger.info("restored the directories of new partitions from the journal", { partitions: logs.length });
@@ -137,7 +146,10 @@ async function restoreDirectories(options: RecoveryOptions, logs: readonly Found
   };
 }
 
-/** @returns the opened logs and, if any could not be opened, the updated list of lost logs. */
+/**
+ * Opens each partition's log.
+ * @returns the opened logs and, if any could not be opened, the updated list of lost logs.
+ */
 async function openEach<Partition extends FoundPartition, Log>(
   options: RecoveryOptions,
   partitions: readonly Partition[],
@@ -168,8 +180,8 @@ async function openEach<Partition extends FoundPartition, Log>(
 }
 
 /**
- * The last commit may exist only in the page cache. It must be durable before recovery truncates or
- * deletes anything because of it.
+ * Writes and syncs the journal's last commit again, since it may exist only in the page cache. It must be durable
+ * before recovery truncates or deletes anything because of it.
  */
 async function rewriteLastCommit(disk: Disk, { lastCommit }: Scan): Promise<void> {
   if (lastCommit === undefined) return;

@@ -22,7 +22,10 @@ export class RedoWriter {
     this.#redo = redo;
   }
 
-  /** The caller may reuse the frame's bytes once this returns, or its promise resolves. */
+  /**
+   * Replays one append frame, possibly by buffering it. The caller may reuse the frame's bytes once this returns,
+   * or its promise resolves.
+   */
   add(frame: Frame): void | Promise<void> {
     if (frame.kind !== "append") return;
     const segments = this.#logs.get(frame.key)?.segments;
@@ -59,14 +62,14 @@ export class RedoWriter {
   }
 }
 
-/** Appends a copy, because the log keeps the bytes. */
+/** Appends a copy of the batches, because the log keeps the bytes that it is given. */
 async function append(segments: SegmentedLog, batches: Uint8Array): Promise<void> {
   const check = () => segments.checkWritable(batches.length, true);
   for (let writable = check(); writable !== true; writable = check()) await writable;
   segments.appendStamped(batches.slice());
 }
 
-/** Bytes of the batches that end at or below an offset. */
+/** The total size of the leading batches that end at or below the offset `limit`. */
 function lengthBelow(batches: Uint8Array, limit: number): number {
   if (limit === Number.POSITIVE_INFINITY) return batches.length;
   let at = 0;

@@ -26,12 +26,15 @@ export interface WantedRange extends OffsetRange {
 
 const crcAt = 17;
 const crcEnd = 21;
-/** Base offset, length and leader epoch; attributes and last offset delta; record count. */
+/**
+ * The byte positions of the 32-bit words that frame a batch: base offset, length and leader epoch; attributes and
+ * last offset delta; record count.
+ */
 const framingFieldsAt = [0, 4, 8, 12, 21, 23, 57];
 
 /**
- * @returns consecutive batches within the range, from the source that can start lowest; none if no
- * source has any.
+ * Gets intact batches for a corrupt range from the sources.
+ * @returns consecutive batches within the range, from the source that can start lowest; none if no source has any.
  */
 export async function fetchRange(
   state: LogState,
@@ -88,7 +91,7 @@ function verifiedBatches(
   return batches;
 }
 
-/** Replicas merge removed batches into gaps at different boundaries. */
+/** Trims a gap batch to the wanted range, since replicas merge removed batches into gaps at different boundaries. */
 function clampGap(state: LogState, batch: Uint8Array, { from, below }: OffsetRange): Uint8Array {
   if (batch.length !== batchHeaderBytes || producerIdOf(batch, 0) >= 0) return batch;
   const header = readBatchHeader(batch);
@@ -98,7 +101,10 @@ function clampGap(state: LogState, batch: Uint8Array, { from, below }: OffsetRan
   return buildGapBatch({ ...header, baseOffset, lastOffset }, state.context.ports.compression);
 }
 
-/** One leader wrote each epoch, so two logs with the same epoch at an offset have the same batch there. */
+/**
+ * Why a fetched batch does not belong in the corrupt range, judging by its offsets and leader epoch, if so. One
+ * leader wrote each epoch, so two logs with the same epoch at an offset have the same batch there.
+ */
 function placeProblem(
   { epochs, logStart }: LogState,
   source: RepairSource,

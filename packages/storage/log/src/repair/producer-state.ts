@@ -14,7 +14,7 @@ import { dropSnapshots, encodeSnapshot, saveRebuiltSnapshot } from "../segments/
 import { quiesce } from "../segments/writing/truncate.ts";
 
 /**
- * Whether the snapshot at the segment's end differs from what its batches give.
+ * Whether the producer snapshot at a repaired segment's end differs from what its batches give.
  * @param repaired the complete copy, not yet in place.
  */
 export async function isProducerStateStale(state: LogState, repaired: SegmentView): Promise<boolean> {
@@ -28,7 +28,10 @@ export async function isProducerStateStale(state: LogState, repaired: SegmentVie
   return isComplete && !agree(stored, snapshotOf(state, producers));
 }
 
-/** Rebuilds the snapshots after the segment's start, and the live state. The caller holds both locks. */
+/**
+ * Rebuilds the producer snapshots after a repaired segment's start, and the live producer state. The caller holds
+ * both locks.
+ */
 export async function rebuildProducerState(state: LogState, repaired: SegmentView): Promise<void> {
   const { disk, clock, logger } = state.context.ports;
   logger.warn("rebuilding the producer state after a repaired segment", { folder: state.directory });
@@ -95,7 +98,10 @@ function snapshotOf(state: LogState, producers: ProducerTable): ProducerSnapshot
   return decodeProducerSnapshot(bytes, compression, clock.monotonicMs(), state.holdsKafkaTransactions)!;
 }
 
-/** A producer without an open transaction may be absent from `stored`, since it can expire. */
+/**
+ * Whether a stored producer snapshot matches one that was replayed from the log. A producer without an open
+ * transaction may be absent from `stored`, since it can expire.
+ */
 function agree(stored: ProducerSnapshot, replayed: ProducerSnapshot): boolean {
   const transactionsOf = ({ producers, ended }: ProducerSnapshot) =>
     JSON.stringify([

@@ -11,7 +11,10 @@ import type { OffsetRange } from "../log-repair.ts";
 import { scanBatches, scanBytes } from "../segments/scanning/scan.ts";
 import { indexCacheBytesMax, type SegmentContext } from "../segments/state/context.ts";
 
-/** See `LogStore.readQuarantined`. @param key the partition's directory name. */
+/**
+ * Reads intact batches from the quarantined copies of a log. Implements `LogStore.readQuarantined`.
+ * @param key the partition's directory name.
+ */
 export async function readQuarantined(
   context: SegmentContext,
   key: string,

@@ -25,16 +25,16 @@ import { SegmentCopy } from "./segment-copy.ts";
 /** What a repair needs from the journaled log. `pinned` must not nest with the calls that take a lock. */
 export interface RepairHost extends Pick<PassHost, "freeBytesMin" | "isOnline" | "pinned" | "exclusive" | "roll"> {
   readonly sources: readonly RepairSource[];
-  /** Like `exclusive`, but appends wait too. */
+  /** Runs `work` while appends, truncation and retention wait. */
   withoutAppends(work: () => Promise<void>): Promise<void>;
   /** Makes a recovery point durable that refers to no segment below `end`, a segment's base. */
   moveRecoveryPoint(end: Offset): Promise<void>;
 }
 
-/** The segment was deleted, truncated or compacted meanwhile, or the log went offline. */
+/** Ends a repair whose segment was deleted, truncated or compacted meanwhile, or whose log went offline. */
 class RepairAborted extends Error {}
 
-/** See `SegmentedLog.repair`. */
+/** Makes one attempt to replace a log's corrupt ranges with intact batches. Implements `SegmentedLog.repair`. */
 export async function repairLog(state: LogState, host: RepairHost): Promise<void> {
   const errors: unknown[] = [];
   await locateLoss(state, host);
@@ -52,7 +52,7 @@ export async function repairLog(state: LogState, host: RepairHost): Promise<void
   if (errors.length > 0) throw errors[0];
 }
 
-/** See `PartitionLog.corruptOffsets`. */
+/** The ranges that reads have found corrupt, in offset order. Implements `PartitionLog.corruptOffsets`. */
 export function corruptOffsets({ corruption, logStart, active }: LogState): readonly OffsetRange[] {
   const ranges = corruption.ranges.map(({ from, resumeAt }) => ({ from, below: resumeAt }));
   const unreadable = corruption.unreadableEnd.persistentFrom;
@@ -68,7 +68,10 @@ function nextCorrupt(state: LogState, offset: number): OffsetRange | undefined {
   return range && { from: Math.max(range.from, offset) as Offset, below: range.below };
 }
 
-/** Opening a log knows only where a loss may begin. Reading from there finds its ranges. */
+/**
+ * Finds the ranges that a log has lost, by reading on from where the loss may begin. Opening the log tells only
+ * that start.
+ */
 async function locateLoss(state: LogState, host: RepairHost): Promise<void> {
   while (state.lostFrom !== undefined && host.isOnline()) {
     const { generation } = state;
@@ -96,7 +99,10 @@ class SegmentRepair {
     this.#host = host;
   }
 
-  /** @returns the offset below which nothing more can be repaired now. */
+  /**
+   * Repairs the segment that holds a corrupt range.
+   * @returns the offset below which nothing more can be repaired now.
+   */
   async run(range: OffsetRange): Promise<Offset> {
     const state = this.#state;
     const holder = state.segmentOf(range.from);
@@ -127,7 +133,10 @@ class SegmentRepair {
     return reached;
   }
 
-  /** @param original what holds the segment's offsets now: itself, or its predecessor if it is missing. */
+  /**
+   * Writes a repaired copy of a segment, and puts it in place.
+   * @param original what holds the segment's offsets now: itself, or its predecessor if it is missing.
+   */
   async #replace(segment: SegmentView, original: ClosedSegment | undefined): Promise<Offset> {
     const state = this.#state;
     const host = this.#host;
@@ -211,7 +220,11 @@ class SegmentRepair {
     return this.#host.pinned(work);
   }
 
-  /** Whatever changes a closed segment also replaces its object. @throws {RepairAborted} */
+  /**
+   * Checks that the log is online and the segment unchanged. Whatever changes a closed segment also replaces its
+   * object.
+   * @throws {RepairAborted}
+   */
   #check(): void {
     const isReplaced = this.#neighbour !== undefined && !this.#state.segments.includes(this.#neighbour);
     if (isReplaced || !this.#host.isOnline()) throw new RepairAborted();

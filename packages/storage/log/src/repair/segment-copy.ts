@@ -14,7 +14,10 @@ import type { ActiveSegment } from "../segments/state/segment.ts";
 import type { LogState, SegmentView } from "../segments/state/state.ts";
 import type { WantedRange } from "./fetch-range.ts";
 
-/** Index positions are int32, so a longer run of missing segments is restored as several. */
+/**
+ * The most bytes that one repaired segment takes from other replicas. Index positions are int32, so a longer run
+ * of missing segments is restored as several.
+ */
 const fetchedBytesMax = 1_073_741_824;
 
 export interface CopyOptions {
@@ -38,7 +41,11 @@ export class SegmentCopy {
   #next: Offset;
   #position = 0;
 
-  /** @param segment of 0 bytes if it is missing. @param file empty. */
+  /**
+   * Prepares the repaired copy of a segment.
+   * @param segment has 0 bytes if it is missing.
+   * @param file must be empty.
+   */
   constructor(state: LogState, segment: SegmentView, file: DiskFile, options: CopyOptions) {
     this.#state = state;
     this.#segment = segment;
@@ -48,7 +55,7 @@ export class SegmentCopy {
   }
 
   /**
-   * Resolves when the copy is durable, and has been read back.
+   * Writes the repaired copy, and resolves when it is durable and has been read back.
    * @throws {DiskError} also if bytes that no replica can replace are unreadable: they may recover.
    */
   async write(): Promise<ActiveSegment> {
@@ -111,7 +118,10 @@ export class SegmentCopy {
     return true;
   }
 
-  /** A base offset is outside the CRC, so a batch counts only if its successor does not contradict it. */
+  /**
+   * Finds the next intact batch after the corrupt bytes. A base offset is outside the CRC, so a batch counts only
+   * if its successor does not contradict it.
+   */
   #findNextValid(): Promise<ValidBatch | undefined> {
     const state = this.#state;
     const segment = this.#segment;

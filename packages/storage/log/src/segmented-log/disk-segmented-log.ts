@@ -298,7 +298,7 @@ class DiskSegmentedLog implements SegmentedLog {
     return this.#change(() => dropLog(this.#state, dispose));
   }
 
-  /** Runs a change that needs the log's directory, and every append in its segment. */
+  /** Runs a change to the log's files, after creating any deferred directory and writing any deferred appends. */
   #changeFiles<Value>(run: () => Promise<Value>, sides?: readonly LogSide[]): Promise<Value> {
     const { file } = this.#state;
     return this.#change(file.isDeferred ? () => file.flush().then(run) : run, sides);

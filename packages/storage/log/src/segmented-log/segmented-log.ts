@@ -18,9 +18,9 @@ export type { ProducerCheck } from "../producers/producers.ts";
 export type { ScrubStep } from "../segments/reading/scrub.ts";
 
 /**
- * The caller must serialize calls that change the log, except that `appendStamped` and `roll` may
- * overlap with `deleteBelowStart`. Read-only calls and `sync` may overlap with anything but `close`
- * and `drop`.
+ * One partition's segment files, without the journal. The caller must serialize calls that change the log, except
+ * that `appendStamped` and `roll` may overlap with `deleteBelowStart`. Read-only calls and `sync` may overlap with
+ * anything but `close` and `drop`.
  */
 export interface SegmentedLog {
   readonly directory: string;
@@ -31,18 +31,18 @@ export interface SegmentedLog {
   readonly activeBytes: number;
   /** The position of `logEnd`. */
   readonly position: LogPosition;
-  /** See `PartitionLog.oldestSegment`. */
+  /** The end offset and size of the first segment with records. */
   readonly oldestSegment: { readonly end: Offset; readonly bytes: number };
-  /** See `PartitionLog.segmentCount`. */
+  /** The number of local segments, including the active one. */
   readonly segmentCount: number;
-  /** Bytes of all segments. */
+  /** The total size of the log's local segments. */
   readonly byteLength: number;
   readonly latestEpoch: { readonly epoch: number; readonly startOffset: Offset } | undefined;
   /** Whether any write, truncation or deletion is unsynced. */
   readonly isDirty: boolean;
-  /** Unsynced batch bytes. */
+  /** The size of the appended batches that are not synced yet. */
   readonly dirtyBytes: number;
-  /** Rolled segments that stay open until the next `sync`. */
+  /** The number of rolled segments that stay open until the next `sync`. */
   readonly sealedFiles: number;
   /**
    * Whether `appendStamped` can take this many bytes now, into the active segment's file or as a deferred append.
@@ -52,16 +52,16 @@ export interface SegmentedLog {
   checkWritable(bytes: number, isJournaled: boolean): true | Promise<void>;
   /** Whether bytes past the log end must be adopted or truncated before the next append. */
   readonly hasResidue: boolean;
-  /** Segments lie wholly below `logStart`, and `deleteBelowStart` would delete them. */
+  /** Whether any segments lie wholly below `logStart`, so that `deleteBelowStart` would delete them. */
   readonly hasExpired: boolean;
   /**
-   * The active segment should be rolled: all its records are deleted, some are and it is large, or it alone exceeds
-   * `retention.bytes`.
+   * Whether the active segment should be rolled for retention: all its records are deleted, some are and it is
+   * large, or it alone exceeds `retention.bytes`.
    */
   readonly blocksRetention: boolean;
-  /** Ranges of offsets that are known to be offline. */
+  /** The ranges of offsets that reads have found corrupt, each with its error. */
   readonly corruptRanges: readonly CorruptRange[];
-  /** See `PartitionLog.corruptOffsets`. */
+  /** The corrupt ranges within the log's bounds, in offset order. */
   readonly corruptOffsets: readonly OffsetRange[];
   /** Whether records are known to be missing or corrupt. */
   readonly isCorrupt: boolean;
@@ -78,7 +78,7 @@ export interface SegmentedLog {
   roll(): Promise<void>;
 
   /**
-   * See `ProducerTable.check`.
+   * Validates a batch's producer epoch and sequence. See `ProducerTable.check`.
    * @param batch has a valid header; its base offset and leader epoch are ignored.
    * @param nowMs monotonic.
    */
@@ -92,10 +92,10 @@ export interface SegmentedLog {
    */
   appendStamped(batches: Uint8Array): void;
 
-  /** See `PartitionLog.read`. */
+  /** Reads whole batches from the offset `from`. See `PartitionLog.read`. */
   read(from: Offset, bytesMax: number, below: Offset, memory?: ReadMemory): ReadResult | Promise<ReadResult>;
 
-  /** See `PartitionLog.readCommitted`. */
+  /** Reads whole batches, and reports which were aborted. See `PartitionLog.readCommitted`. */
   readCommitted(
     from: Offset,
     bytesMax: number,
@@ -103,23 +103,26 @@ export interface SegmentedLog {
     memory?: ReadMemory,
   ): CommittedReadResult | Promise<CommittedReadResult>;
 
-  /** See `PartitionLog.readStored`. */
+  /** Reads whole batches from the disk, bypassing the tail cache. See `PartitionLog.readStored`. */
   readStored(from: Offset, bytesMax: number, below: Offset): Promise<ReadResult>;
 
-  /** See `PartitionLog.isOnDiskOnly`. */
+  /** Whether the records at `from` are not cached, so that `read` would return a promise. */
   isOnDiskOnly(from: Offset): boolean;
-  /** See `PartitionLog.findByTime`. */
+  /** Finds the first batch with a max timestamp ≥ `timestampMs`. See `PartitionLog.findByTime`. */
   findByTime(timestampMs: number, below: Offset, from?: Offset): Promise<ReadResult | undefined>;
-  /** See `PartitionLog.endOfEpoch`. */
+  /** The end of the largest known leader epoch ≤ `epoch`, if there is one (KIP-279). */
   endOfEpoch(epoch: number): EpochEnd | undefined;
-  /** See `PartitionLog.producers`. */
+  /** Copies of the state of the idempotent producers that have written here. Iterate synchronously. */
   producers(): Iterable<ProducerState>;
   producer(id: number): ProducerState | undefined;
-  /** See `PartitionLog.openTransactions`. */
+  /** The producers with a transaction that has no marker here yet, oldest transaction first. */
   openTransactions(): Iterable<ProducerState>;
-  /** See `PartitionLog.lastStableOffset`. */
+  /**
+   * The first offset of the oldest transaction that has no marker below `highWatermark`. See
+   * `PartitionLog.lastStableOffset`.
+   */
   lastStableOffset(highWatermark: Offset): Offset;
-  /** See `PartitionLog.recordsEnd`. */
+  /** The high watermark, less the transaction markers just below it. A consumer at this offset has no lag. */
   recordsEnd(highWatermark: Offset): Offset;
   /** Forgets the transactions whose markers are committed. */
   noteHighWatermark(highWatermark: Offset): void;
@@ -172,11 +175,12 @@ export interface SegmentedLog {
    */
   compact(host: PassHost): Promise<PassResult | undefined>;
   /**
-   * See `PartitionLog.repair`. It may overlap with other calls; `host` does the locking.
+   * Replaces corrupt ranges with intact batches, as `PartitionLog.repair` describes. It may overlap with other
+   * calls; `host` does the locking.
    * @throws {DiskError | CorruptionError | ClusterError} and leaves the log usable.
    */
   repair(host: RepairHost): Promise<void>;
-  /** Verifies about `bytesMax` bytes, continuing from the previous step. */
+  /** Checks about `bytesMax` bytes of the log for corruption, continuing from the previous step. */
   scrubStep(bytesMax: number): Promise<ScrubStep>;
   /**
    * Drops producers idle for `producerExpiryMs`.
@@ -185,7 +189,10 @@ export interface SegmentedLog {
    */
   expireProducers(nowMs: number): number;
 
-  /** See `LogTiering` for these. */
+  /**
+   * Describes the closed segment that holds `from`, for an upload. `LogTiering` documents this and the next
+   * members.
+   */
   exportSegment(from: Offset, below: Offset): Promise<ExportedSegment | undefined>;
   producersAt(offset: Offset): Promise<Uint8Array | undefined>;
   epochsBetween(from: Offset, below: Offset): readonly EpochStart[];
@@ -193,7 +200,7 @@ export interface SegmentedLog {
   closedBytesFrom(offset: Offset): number;
   isDueForUpload(nowMs: number): boolean;
   readonly lacksProducerState: boolean;
-  /** Loads the snapshot, and saves and syncs it at the base of the empty log. */
+  /** Gives an empty log the producer state of `snapshot`, and saves and syncs it at the log's base. */
   seedProducers(snapshot: Uint8Array | undefined): Promise<void>;
 
   /** Sets the active segment's length again unless it is known to be durable, so that the next sync covers it. */

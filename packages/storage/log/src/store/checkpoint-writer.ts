@@ -19,7 +19,10 @@ export class CheckpointWriter {
   /** The content of the log start checkpoint. */
   #savedStarts: ReadonlyMap<string, LogStartPoint>;
 
-  /** @param logs the store's own map, by partition key. */
+  /**
+   * Creates the writer of a store's checkpoints.
+   * @param logs the store's own map, by partition key.
+   */
   constructor(opened: OpenedDirectory, logs: ReadonlyMap<string, JournaledLog>, creator: LogCreator) {
     this.#opened = opened;
     this.#logs = logs;

@@ -16,7 +16,7 @@ export interface LogCleanerOptions extends Pick<Ports, "clock" | "entropy" | "lo
   readonly diskFreeBytesMin: number;
 }
 
-/** A log whose passes keep failing is retried after at most this many times `backoffMs`. */
+/** A log whose compaction keeps failing is retried after at most this many times `backoffMs`. */
 const retryFactorMax = 32;
 
 export class LogCleaner {
@@ -52,7 +52,7 @@ export class LogCleaner {
   }
 
   /**
-   * Gives each log a pass in turn, and repeats while a log has more keys than one pass takes.
+   * Gives each log a compaction pass in turn, and repeats while a log has more keys than one pass takes.
    * @throws {DiskError} if the disk has failed for good.
    */
   async run(gate?: CompactionGate): Promise<void> {
@@ -75,7 +75,10 @@ export class LogCleaner {
     }
   }
 
-  /** @returns whether the log made progress and needs another pass. */
+  /**
+   * Runs one compaction pass on a log.
+   * @returns whether the log made progress and needs another pass.
+   */
   async #clean(log: JournaledLog, resources: PassResources): Promise<boolean> {
     const { clock, logger } = this.#options;
     const partition = partitionKey(log.id);

@@ -13,7 +13,7 @@ import { createSegmentedLog } from "../segmented-log/disk-segmented-log.ts";
 import type { SegmentedLog } from "../segmented-log/segmented-log.ts";
 import type { SegmentContext } from "../segments/state/context.ts";
 
-/** New logs that are synced concurrently. Each takes a descriptor, and threads that commits need. */
+/** The most new logs that are synced concurrently. Each takes a descriptor, and threads that commits need. */
 const creationSyncsAtOnceMax = 16;
 
 export interface NewLog {
@@ -21,7 +21,10 @@ export interface NewLog {
   readonly key: string;
   readonly topicName: string;
   readonly config: TopicConfig;
-  /** Whether recovery would restore the directory. If not, it is synced before the log is used. */
+  /**
+   * Whether recovery could restore the new log's directory from the journal. If not, the directory is synced
+   * before the log is used.
+   */
   readonly isRestorable: boolean;
   /** Whether a restorable log may wait until its first sync to make its directory. */
   readonly mayDefer: boolean;
@@ -33,7 +36,7 @@ export class LogCreator {
   readonly #journal: Pick<Journal, "create">;
   readonly #entries: DirectoryEntries;
   readonly #syncs = new Semaphore(creationSyncsAtOnceMax);
-  /** Restorable logs that have a `create` frame, but are not registered yet. */
+  /** The new logs that have a `create` frame in the journal, but that the store has not registered yet. */
   readonly #unregistered = new Map<string, PartitionRecoveryPoint>();
   /**
    * Directories whose removal is not durable yet. It is retried on the next attempt or at
@@ -41,7 +44,7 @@ export class LogCreator {
    */
   readonly #leftovers = new Set<string>();
 
-  /** See `OpenedDirectory.incomplete`. */
+  /** The partition directories that were incomplete at startup. Those with records may still exist. */
   readonly #incomplete: ReadonlySet<string>;
 
   constructor(disk: Disk, context: SegmentContext, journal: Pick<Journal, "create">, incomplete: readonly string[]) {
@@ -53,9 +56,8 @@ export class LogCreator {
   }
 
   /**
-   * The log survives power loss when this resolves.
-   * @param register adds the log to those that checkpoints list. `incarnation` is the LSN of its
-   * `create` frame.
+   * Creates a log, which survives a power loss when this resolves.
+   * @param register adds the log to those that checkpoints list. `incarnation` is the LSN of its `create` frame.
    * @throws {ClusterError} KAFKA_STORAGE_ERROR if the directory already holds records.
    * @throws {DiskError}
    */
@@ -95,18 +97,21 @@ export class LogCreator {
     }
   }
 
-  /** The unregistered logs that a checkpoint must list, because its floor passes their `create` frame. */
+  /** The unregistered new logs that a checkpoint must list, because it makes their `create` frames obsolete. */
   unregisteredBelow(floorLsn: number): readonly (readonly [key: string, PartitionRecoveryPoint])[] {
     return [...this.#unregistered].filter(([, { coveredLsn }]) => coveredLsn < floorLsn);
   }
 
-  /** Removes the leftovers of failed attempts. */
+  /** Removes the directories that failed creations have left. */
   async clear(): Promise<void> {
     for (const key of this.#leftovers) await removePartitionDirectory(this.#disk, key);
     if (this.#leftovers.size > 0) await this.#disk.syncDirectory("");
   }
 
-  /** @returns the new directory's entry in the data directory. */
+  /**
+   * Creates a log's directory.
+   * @returns the number of its entry in the data directory, for `DirectoryEntries.sync`.
+   */
   async #makeDirectory(key: string): Promise<number> {
     if (this.#leftovers.has(key)) await this.#removeLeftover(key);
     try {
@@ -134,7 +139,7 @@ export class LogCreator {
     this.#leftovers.delete(key);
   }
 
-  /** Cleans up now, because the topic may be deleted before any retry. */
+  /** Removes what a failed creation has made. It does so at once, because the topic may be deleted before any retry. */
   async #rollBack(key: string, segments: SegmentedLog | undefined): Promise<void> {
     const disk = this.#disk;
     this.#leftovers.add(key);

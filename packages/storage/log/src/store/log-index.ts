@@ -27,7 +27,10 @@ export class LogIndex {
     this.#busy.add(log);
   }
 
-  /** See `LogStore.takeBusy`. */
+  /**
+   * The logs that may be stalled, because they have started or are still running disk work. See
+   * `LogStore.takeBusy`.
+   */
   takeBusy(): readonly JournaledLog[] {
     const logs = [...this.#busy];
     for (const log of logs) if (!log.isBusy) this.#busy.delete(log);

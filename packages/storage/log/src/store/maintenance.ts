@@ -11,9 +11,9 @@ import type { JournaledLog } from "../partition-log/journaled-log.ts";
 import { unreadableMsMax } from "../segments/state/unreadable-end.ts";
 import type { LogCleaner } from "./log-cleaner.ts";
 
-/** After this long on one log, move on to the next, in case its I/O hangs. */
+/** How long maintenance waits for one log before it moves on to the next, in case that log's I/O hangs. */
 export const stepMsMax = 5_000;
-/** The interval between scrub steps. */
+/** The interval between the steps of the scrub, the background search for corruption. */
 export const scrubStepMs = 1_000;
 /** Each log counts as at least this much of the scrub's rate, since it costs an open and a seek. */
 export const scrubbedLogBytesMin = 16_384;
@@ -22,13 +22,22 @@ export const scrubbedLogBytesMin = 16_384;
  * the first.
  */
 export const scrubIntervalMs = 86_400_000;
-/** A broker with peers scrubs soon after startup, to repair corruption from while it was down. */
+/**
+ * The delay before the first scrub on a broker with peers. It is short, to repair corruption from while the broker
+ * was down.
+ */
 export const scrubFirstMs = 10_000;
 /** A log gives up its descriptor after one to two of these intervals without a write. */
 export const unusedFileCheckMs = 30_000;
-/** A log that exceeds its size limit by less waits for the periodic check, so small segments cost no extra work. */
+/**
+ * By how much a log must exceed its size limit for retention to run before the periodic check. So small segments
+ * cost no extra work.
+ */
 const earlyExcessBytesMin = 8_388_608;
-/** An operator who sets a longer interval than the default wants to hold retention back, as after a restore. */
+/**
+ * Retention runs early only if the check interval is at most this, the default. An operator who sets a longer one
+ * wants to hold retention back, as after a restore.
+ */
 const earlyCheckIntervalMsMax = 300_000;
 
 export interface MaintenanceOptions {
@@ -45,13 +54,16 @@ export interface MaintenanceOptions {
 }
 
 interface ScrubOutcome {
-  /** "done" also covers a log that has to be skipped for now. */
+  /**
+   * Whether the log has more to scrub, is done or is unreadable. "done" also covers a log that has to be skipped
+   * for now.
+   */
   readonly kind: "more" | "done" | "unreadable";
   readonly readBytes: number;
 }
 
 export class Maintenance {
-  /** See `LogStore.gateExpiry`. */
+  /** Returns the function that limits a log's retention, if it has one. See `LogStore.gateExpiry`. */
   gateOf: ((id: PartitionId) => ExpiryGate | undefined) | undefined;
   compactionGate: CompactionGate | undefined;
   readonly #options: MaintenanceOptions;

@@ -129,7 +129,10 @@ async function readPoints(disk: Disk, compression: Compression): Promise<Recover
   return points;
 }
 
-/** An interrupted startup may already have written the next generation's checkpoint. */
+/**
+ * Whether a clean-shutdown marker belongs to the checkpoint's generation or the one before. An interrupted startup
+ * may already have written the next generation's checkpoint.
+ */
 function matchesCheckpoint(marker: CleanMarker, { generation }: RecoveryCheckpoint): boolean {
   return marker.generation === generation.number || marker.generation + 1 === generation.number;
 }

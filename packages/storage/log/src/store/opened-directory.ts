@@ -22,15 +22,18 @@ export interface OpenedDirectory {
   readonly context: SegmentContext;
   readonly lock: DiskLock;
   readonly identity: LogStoreIdentity;
-  /** See `StoredIdentity.isFormatRaised`. */
+  /** Whether the data directory has the newest format, so that no older release opens it. */
   readonly isFormatRaised: boolean;
   readonly startedClean: boolean;
   readonly mayLackUnsynced: boolean;
-  /** This process's journal generation. */
+  /** The number and salt that mark the journal frames of this process. */
   readonly generation: Generation;
-  /** See `LogStore.generations`. */
+  /**
+   * The data directory's recent starts (generations), oldest first, ending with this one. Empty on a broker
+   * without peers.
+   */
   readonly generations: readonly Generation[];
-  /** Without the recovered logs, which would stay in memory after their deletion. */
+  /** The result of recovery, without the recovered logs, which would otherwise stay in memory after their deletion. */
   readonly recovery: Omit<Recovery, "logs">;
   /** The partition directories that were incomplete at startup. Those with records may still exist. */
   readonly incomplete: readonly string[];

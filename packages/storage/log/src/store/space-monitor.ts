@@ -6,15 +6,16 @@ import type { Failure } from "@varve/model";
 import type { Clock, Disk, DiskError, Logger, Timer } from "@varve/runtime";
 import type { WriteClass } from "../log.ts";
 
-/** The polling interval while appends are rejected or a retry is pending. */
+/** How often free disk space is polled while appends are rejected or a retry is pending. */
 export const spacePollMs = 1_000;
 /** Free space is also checked after every `freeBytesMin / appendedShare` bytes appended. */
 const appendedShare = 8;
-/** Appends resume at this multiple of `freeBytesMin`. */
+/** Rejected appends resume once the free space reaches this multiple of `freeBytesMin`. */
 const resumeFactor = 1.5;
 /**
- * The reserve is `freeBytesMin`, up to this. Overflow writes may add a quarter of it, while half of it
- * is free. State writes leave the last quarter, for metadata, segment rolls and a restart.
+ * The largest disk reserve for writes that let a backlog drain. The reserve is `freeBytesMin`, up to this.
+ * Overflow writes may add a quarter of it, while half of it is free. State writes leave the last quarter, for
+ * metadata, segment rolls and a restart.
  */
 export const reserveBytesMax = 268_435_456;
 
@@ -28,7 +29,7 @@ export interface SpaceMonitorOptions {
   readonly freeBytesMin: number;
   /** The space that accepted writes have yet to take, which does not count as free. */
   readonly owedBytes: () => number;
-  /** Writes that failed earlier should be retried now. */
+  /** Called when writes that failed earlier should be retried. */
   readonly onRetry: () => void;
   readonly onFailure: (error: unknown) => void;
 }
@@ -38,13 +39,13 @@ export class SpaceMonitor {
   freeFiles: number = Number.POSITIVE_INFINITY;
   readonly #options: SpaceMonitorOptions;
   #rejection: Failure | undefined;
-  /** A write hit a transient error. */
+  /** Whether a write has hit a transient error, and awaits a retry. */
   #mustRetry = false;
   #shortage: { readonly message: string; readonly untilMs: number } | undefined;
   #appendedBytes = 0;
-  /** The last measurement, less what was appended since it began. */
+  /** The free disk space at the last measurement, less what was appended since that began. */
   #freeBytes = 0;
-  /** Appended as "overflow" since user writes were last accepted. */
+  /** The bytes appended with the write class "overflow" since user writes were last accepted. */
   #overflowBytes = 0;
   #totalBytes = 0;
   #isChecking = false;
@@ -60,7 +61,10 @@ export class SpaceMonitor {
     return this.#rejection;
   }
 
-  /** See `LogStore.rejectionOf`. */
+  /**
+   * The error for a write of this class while the disk is nearly full, unless the reserve has space left for the
+   * class.
+   */
   rejectionOf(writeClass: WriteClass): Failure | undefined {
     if (this.#rejection === undefined || writeClass === "user") return this.#rejection;
     const quarter = Math.min(this.#options.freeBytesMin, reserveBytesMax) / 4;
@@ -71,7 +75,7 @@ export class SpaceMonitor {
     return fits ? undefined : this.#rejection;
   }
 
-  /** See `LogStore.descriptorShortage`. */
+  /** The error message, if a write failed for lack of file descriptors in the last few seconds. */
   get descriptorShortage(): string | undefined {
     const shortage = this.#shortage;
     return shortage !== undefined && this.#options.clock.monotonicMs() < shortage.untilMs

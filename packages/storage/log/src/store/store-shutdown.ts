@@ -19,9 +19,9 @@ import type { SpaceMonitor } from "./space-monitor.ts";
 export interface StoreShutdownOptions {
   readonly opened: OpenedDirectory;
   readonly store: Pick<LogStore, "lostLogs" | "mayLackUnsynced">;
-  /** The store's own map, by partition key, as is `changing`. */
+  /** The store's own map of its logs, by partition key. */
   readonly logs: ReadonlyMap<string, JournaledLog>;
-  /** Logs being created or deleted. */
+  /** The store's own map of the logs that are being created or deleted, by partition key. */
   readonly changing: ReadonlyMap<string, Promise<unknown>>;
   readonly journal: Journal;
   readonly space: SpaceMonitor;
@@ -68,7 +68,7 @@ export class StoreShutdown {
   }
 
   /**
-   * Shuts down without the marker. Waits for all I/O, so that none races with the directory's next
+   * Shuts down without the clean-shutdown marker. Waits for all I/O, so that none races with the directory's next
    * owner.
    */
   async uncleanly(cause: DiskError): Promise<void> {

@@ -56,7 +56,7 @@ export class JournaledLogStore implements LogStore {
   #raisingFormat: Promise<void> | undefined;
   #isFormatRaised: boolean;
   #lostLogs: readonly PartitionId[];
-  /** The keys in the file of lost logs, which stays until shutdown. */
+  /** The partition keys in the file of lost logs, which stays until shutdown. */
   readonly #lostKeys: ReadonlySet<string>;
   #state: "open" | "closing" | "closed" | "failed" = "open";
   /** The fatal disk error, if any. */
@@ -135,9 +135,9 @@ export class JournaledLogStore implements LogStore {
   }
 
   /**
-   * Starts a generation. Its first checkpoint, durable when this resolves, makes all older frames
-   * obsolete.
-   * @param recovered already durable.
+   * Starts the store on an opened directory. Its first checkpoint, durable when this resolves, makes all older
+   * journal frames obsolete.
+   * @param recovered the logs, which are already durable.
    */
   static async start(opened: OpenedDirectory, recovered: readonly RecoveredLog[]): Promise<JournaledLogStore> {
     const { ports, options, recovery, generation } = opened;
@@ -254,8 +254,8 @@ export class JournaledLogStore implements LogStore {
   }
 
   /**
-   * A `drop` frame pins the journal until the files are deleted. The store must do the retrying,
-   * because the caller's retry could queue behind tasks that wait for the journal.
+   * Tries once to delete a log. Its `drop` frame pins the journal until the files are gone. The store must do the
+   * retrying, because the caller's retry could queue behind tasks that wait for the journal.
    * @returns false if the deletion should be retried.
    */
   async #tryRemove(log: JournaledLog, key: string): Promise<boolean> {

@@ -5,16 +5,19 @@ import type { ReadMemory } from "@varve/model";
 import { release, retain, slabBytesMin, slabs } from "@varve/runtime";
 
 const sharedSlabBytes = 32_768;
-/** One unsent copy pins a whole slab, which its listener does not count. So stalled readers can pin only this many. */
+/**
+ * The most slabs that small copies from the tail cache share. One unsent copy pins a whole slab, which its
+ * listener does not count, so this bounds what stalled readers can pin.
+ */
 export const sharedSlabsMax = 128;
 
 export class TailCopies {
-  /** The slab that takes small copies, from `#end`. */
+  /** The slab into which small copies go next, from the position `#end`. */
   #slab: Uint8Array | undefined;
   #end = 0;
   #slabCount = 0;
 
-  /** The caller fills the result, and releases it unless `memory` is `owned`. */
+  /** Allocates memory for a copy of cached batches. The caller fills it, and releases it unless `memory` is `owned`. */
   allocate(length: number, memory: ReadMemory): Uint8Array {
     if (memory === "owned") return new Uint8Array(length);
     if (memory === "pooled" || length >= slabBytesMin) return slabs.take(length);

@@ -6,20 +6,23 @@
 import { isLeased, isSliver, release, retain, slabBytesMin, slabs } from "@varve/runtime";
 import { TailCopies } from "./tail-copies.ts";
 
-/** The initial ring size. Ring sizes are always powers of two. */
+/** The initial number of slots for cached batches. The number is always a power of two. */
 const slotsMin = 16;
 const sharedBlockBytesMax = 262_144;
-/** A shared block is freed as a whole, so it must be a small part of the cache. */
+/**
+ * The fewest shared blocks into which the tail cache is divided. A block is freed as a whole, so it must be a
+ * small part of the cache.
+ */
 const sharedBlocksMin = 16;
 
 export interface TailOwner {
-  /** The pool has dropped the owner's oldest batch. */
+  /** Called when the tail cache has dropped this log's oldest batch. */
   evict(): void;
 }
 
 interface Block {
   readonly bytes: Uint8Array;
-  /** What it counts toward the limit. */
+  /** The bytes that this block counts toward the tail cache's limit. */
   readonly costBytes: number;
   batchCount: number;
 }
@@ -35,13 +38,16 @@ export class TailPool {
   #oldest = 0;
   #next = 0;
   #heldBytes = 0;
-  /** Takes small batches, from `#sharedEnd`. */
+  /** The block into which small batches are copied next, from the position `#sharedEnd`. */
   #shared: Block | undefined;
   #sharedEnd = 0;
   /** The slab of the last large batch, which may also hold the next. */
   #retained: Block | undefined;
 
-  /** @param bytesMax 0 disables the cache. */
+  /**
+   * Creates an empty tail cache.
+   * @param bytesMax 0 disables the cache.
+   */
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
     this.#sharedBlockBytes = Math.min(sharedBlockBytesMax, Math.floor(bytesMax / sharedBlocksMin));
@@ -83,7 +89,10 @@ export class TailPool {
     return this.#next++;
   }
 
-  /** The owner has dropped this batch. Its bytes stay until their turn, but a deleted log's owner must not. */
+  /**
+   * Notes that a log has dropped this batch. The bytes stay until they are evicted, but the reference to the log
+   * goes now, so that a deleted log can be collected.
+   */
   disown(serial: number): void {
     this.#owners[serial % this.#owners.length] = undefined;
   }

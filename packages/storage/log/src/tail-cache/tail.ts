@@ -5,9 +5,15 @@ import { isLeased, retain, slabBytesMin } from "@varve/runtime";
 import type { ReadResult } from "../log.ts";
 import type { TailOwner, TailPool } from "./tail-pool.ts";
 
-/** Listeners count the length of unsent chunks, so a chunk may pin a slab of at most this multiple. */
+/**
+ * A chunk that is read from the tail cache may pin a slab of at most this multiple of its size. Listeners count
+ * only the length of unsent chunks.
+ */
 const pinFactorMax = 4;
-/** A power of two. Most logs of a large broker have hardly any batches in the cache. */
+/**
+ * The initial number of slots for one log's cached batches, a power of two. Most logs of a large broker have
+ * hardly any.
+ */
 const slotsMin = 2;
 /** A log without readers caches no batch of this size or more. Copying it would only evict the batches of other logs. */
 const skippedBytesMin = 4_096;
@@ -21,11 +27,14 @@ export class LogTail implements TailOwner {
   #ends: number[] = [];
   #head = 0;
   #count = 0;
-  /** Offset of the first batch. */
+  /** The offset of the first cached batch. */
   #start = 0;
   /** How many batches were added since the last read. */
   #unreadCount = 0;
-  /** False from the eviction of a batch that no read has followed, until the next read. */
+  /**
+   * Whether the log seems to have readers. False from the eviction of a batch that no read has followed, until the
+   * next read.
+   */
   #hasReaders = true;
 
   constructor(pool: TailPool) {
@@ -37,7 +46,10 @@ export class LogTail implements TailOwner {
     return this.#count === 0 ? undefined : this.#start;
   }
 
-  /** @param batch is borrowed. It covers the offsets [base, end), directly after the previous batch. */
+  /**
+   * Caches an appended batch.
+   * @param batch is borrowed. It covers the offsets [base, end), directly after the previous batch.
+   */
   add(batch: Uint8Array, base: number, end: number): void {
     if (batch.length > this.#pool.bytesMax) return this.clear();
     if (!this.#hasReaders && batch.length >= skippedBytesMin) return this.clear();
@@ -54,6 +66,7 @@ export class LogTail implements TailOwner {
   }
 
   /**
+   * Reads batches from the tail cache.
    * @param from below the log's end.
    * @param memory unless it is `owned`, large batches are not copied.
    * @returns undefined when the batch that holds `from` is not in memory.

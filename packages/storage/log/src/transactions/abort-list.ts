@@ -3,7 +3,7 @@
 
 import { type Offset, readInt64, writeInt64 } from "@varve/model";
 
-/** The producer's batches in [firstOffset, markerOffset) were aborted. */
+/** One aborted transaction: the producer's batches in [firstOffset, markerOffset). */
 export interface AbortedRange {
   readonly producerId: number;
   readonly firstOffset: Offset;
@@ -15,12 +15,12 @@ const firstOffsetAt = 8;
 const markerOffsetAt = 16;
 const decidedBelowAt = 24;
 
-/** The list of the active segment. */
+/** The aborted transactions whose markers lie in the active segment. */
 export class AbortList {
   #buffer: Uint8Array;
   #bytes: number;
 
-  /** Takes ownership of `entries`. */
+  /** Creates the list from encoded entries, and takes ownership of them. */
   constructor(entries: Uint8Array) {
     this.#buffer = entries;
     this.#bytes = entries.length;
@@ -30,12 +30,15 @@ export class AbortList {
     return this.#bytes / abortEntryBytes;
   }
 
-  /** Later additions do not change the returned bytes. */
+  /** The aborted transactions as encoded entries. Later additions do not change the returned bytes. */
   get entries(): Uint8Array {
     return this.#buffer.subarray(0, this.#bytes);
   }
 
-  /** @param decidedBelow no transaction that starts below this offset is open after the marker. */
+  /**
+   * Adds an aborted transaction.
+   * @param decidedBelow no transaction that starts below this offset is open after the marker.
+   */
   add({ producerId, firstOffset, markerOffset }: AbortedRange, decidedBelow: number): void {
     const at = this.#bytes;
     if (at === this.#buffer.length) {
@@ -60,7 +63,7 @@ export class AbortList {
 }
 
 /**
- * Adds the entries that overlap [from, below) to `into`.
+ * Adds the aborted transactions that overlap [from, below) to `into`.
  * @returns true if no later marker can end a transaction that starts below `below`.
  */
 export function collectAborted(entries: Uint8Array, from: number, below: number, into: AbortedRange[]): boolean {

@@ -29,7 +29,10 @@ export function encodeEndedTransactions({
   return bytes;
 }
 
-/** @returns undefined unless `bytes` start with a whole section. The result shares their memory. */
+/**
+ * Decodes a producer snapshot's section of ended transactions. The result shares the memory of `bytes`.
+ * @returns undefined unless they start with a whole section.
+ */
 export function decodeEndedTransactions(bytes: Uint8Array): EndedTransactions | undefined {
   if (bytes.length < headerBytes) return undefined;
   const unreplicatedCount = readInt32(bytes, 8) >>> 0;

@@ -4,9 +4,12 @@
 import type { Offset } from "@varve/model";
 import { AbortList } from "./abort-list.ts";
 
-/** Aborted transactions per segment. The segment rolls at this count, which bounds their memory. */
+/** The most aborted transactions per segment. The segment rolls at this count, which bounds their memory. */
 export const segmentAbortsMax = 8192;
-/** Beyond this many, unreplicated transactions are merged, which only delays the last stable offset. */
+/**
+ * The most ended transactions with uncommitted markers that are tracked apart. Further ones are merged, which only
+ * delays the last stable offset.
+ */
 const unreplicatedMax = 1024;
 
 /** A transaction whose marker is not known to be below the high watermark. */
@@ -15,15 +18,21 @@ export interface UnreplicatedTransaction {
   readonly markerOffset: number;
 }
 
-/** What a snapshot stores besides the open transactions, which are part of the producer entries. */
+/**
+ * The transaction state that a producer snapshot stores besides the open transactions, which are part of the
+ * producer entries.
+ */
 export interface EndedTransactions {
   /** The offset of the newest abort marker that ended a transaction, or -1. */
   readonly lastAbortOffset: number;
   /** The newest run of consecutive markers, as [start, end). */
   readonly markerRun: { readonly start: number; readonly end: number };
-  /** Both offsets ascend. */
+  /**
+   * The ended transactions whose markers are not known to be committed. Their first and their marker offsets both
+   * ascend.
+   */
   readonly unreplicated: readonly UnreplicatedTransaction[];
-  /** The entries of the segment that holds the last batch. See abort-list.ts. */
+  /** The encoded aborted transactions of the segment that holds the last batch. See abort-list.ts. */
   readonly aborts: Uint8Array;
 }
 
@@ -35,7 +44,7 @@ export const noEndedTransactions: EndedTransactions = {
 };
 
 export class TransactionTracker {
-  /** First offsets by producer id, oldest first. */
+  /** The first offset of each open transaction, by producer id, oldest first. */
   readonly #open = new Map<number, number>();
   #unreplicated: UnreplicatedTransaction[] = [];
   #lastAbortOffset = -1;
@@ -46,7 +55,7 @@ export class TransactionTracker {
     return this.#open.size;
   }
 
-  /** Oldest transaction first. */
+  /** The ids of the producers with an open transaction, oldest transaction first. */
   openProducerIds(): Iterable<number> {
     return this.#open.keys();
   }
@@ -55,12 +64,15 @@ export class TransactionTracker {
     return this.#lastAbortOffset;
   }
 
-  /** Those of the active segment. */
+  /** The aborted transactions whose markers lie in the active segment. */
   get aborts(): AbortList {
     return this.#aborts;
   }
 
-  /** Undefined if a snapshot has nothing to store. Encode it before the next append. */
+  /**
+   * The state of ended transactions for a snapshot, or undefined if there is none to store. Encode it before the
+   * next append.
+   */
   get ended(): EndedTransactions | undefined {
     if (this.#markerRun.end < 0) return undefined;
     return {
@@ -86,19 +98,19 @@ export class TransactionTracker {
     this.#open.set(producerId, firstOffset);
   }
 
-  /** Takes every marker, also one that ends no transaction. */
+  /** Records the offset of a transaction marker. Call for every marker, even one that ends no transaction. */
   noteMarker(offset: number): void {
     const { start, end } = this.#markerRun;
     this.#markerRun = { start: offset === end ? start : offset, end: offset + 1 };
   }
 
-  /** See `PartitionLog.recordsEnd`. */
+  /** The high watermark, less the transaction markers just below it. See `PartitionLog.recordsEnd`. */
   recordsEnd(highWatermark: number): number {
     const { start, end } = this.#markerRun;
     return highWatermark <= end ? Math.min(start, highWatermark) : highWatermark;
   }
 
-  /** The producer must have an open transaction. */
+  /** Ends a producer's open transaction at its marker. The producer must have one. */
   end(producerId: number, markerOffset: Offset, isAborted: boolean): void {
     let firstOffset = this.#open.get(producerId)!;
     this.#open.delete(producerId);

@@ -14,13 +14,20 @@ export class BlockIndexer {
   #maxTimestampMs = -1;
   #checksum = 0;
 
-  /** @param targetBytes only a block of one batch is longer. */
+  /**
+   * Starts dividing a segment into blocks.
+   * @param targetBytes a block is longer only if it holds a single batch.
+   */
   constructor(compression: Compression, targetBytes: number) {
     this.#compression = compression;
     this.#targetBytes = targetBytes;
   }
 
-  /** @param chunk whole batches that follow those added before. @returns its CRC-32C. */
+  /**
+   * Adds the next chunk of a segment to its blocks.
+   * @param chunk whole batches that follow those added before.
+   * @returns the chunk's CRC-32C.
+   */
   add(chunk: Uint8Array): number {
     let checksum = 0;
     let summed = 0;
@@ -46,7 +53,10 @@ export class BlockIndexer {
     return this.#blocks;
   }
 
-  /** Adds the range to the open block's checksum. @returns the range's own. */
+  /**
+   * Adds a range of the chunk to the open block's checksum.
+   * @returns the range's own checksum.
+   */
   #sum(chunk: Uint8Array, from: number, to: number): number {
     const checksum = crc32c(chunk, from, to, this.#compression);
     this.#checksum = joinedCrc32c(this.#checksum, checksum, to - from);

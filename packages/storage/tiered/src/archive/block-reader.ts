@@ -13,15 +13,18 @@ import { LoadingCache } from "./loading-cache.ts";
 import { type Block, decodeSidecar, type Sidecar } from "./sidecar.ts";
 import type { StoreClient } from "./store-client.ts";
 
-/** Requests in flight for waiting readers. Prefetches are bounded by their bytes instead. */
+/** The most block requests in flight for waiting readers. Prefetches are bounded by their bytes instead. */
 const demandRequestsMax = 16;
 const sidecarRequestsMax = 8;
-/** Further reads fail at once, so that an outage builds no endless queue. */
+/**
+ * The most loads from the object store that may be pending. Further reads fail at once, so that an outage builds
+ * no endless queue.
+ */
 const loadsMax = 1_024;
 const firstWindowBlocks = 2;
-/** 24 MiB per round trip: 800 MB/s at 30 ms. */
+/** The most blocks that are prefetched ahead of a reader. 24 MiB per round trip gives 800 MB/s at 30 ms. */
 const windowBlocksMax = 24;
-/** Blocks per request in a wide window. Fewer requests cost less CPU at both ends. */
+/** How many blocks one request prefetches for a fast reader. Fewer requests cost less CPU at both ends. */
 const runBlocksMax = 4;
 const prefetchesMax = 128;
 /** The heap cost of a cache entry, and of an item of a sidecar. */
@@ -41,7 +44,10 @@ export class BlockReader implements RemoteReader {
   readonly #unreadBytesMax: number;
   #unreadBytes = 0;
 
-  /** @param closed ends all loads. */
+  /**
+   * Creates a reader with empty caches.
+   * @param closed ends all loads when it aborts.
+   */
   constructor(client: StoreClient, layout: Layout, cacheBytes: number, closed: AbortSignal) {
     this.#client = client;
     this.#layout = layout;
@@ -140,7 +146,7 @@ export class BlockReader implements RemoteReader {
     );
   }
 
-  /** The caller releases the block. */
+  /** Returns a block from the cache or the object store, for a waiting reader. The caller releases it. */
   async #demand(key: string, block: Block, signal: AbortSignal): Promise<Uint8Array> {
     const blockKey = blockKeyOf(key, block);
     const load = () => this.#queue(this.#demandRequests, (within) => this.#client.getBlock(key, block, within));
@@ -165,12 +171,12 @@ export class BlockReader implements RemoteReader {
     return requests.run(() => load(this.#loadSignal()));
   }
 
-  /** A signal per load keeps the listeners of `#closed` few. */
+  /** Returns a new abort signal for one load, which keeps the listeners of `#closed` few. */
   #loadSignal(): AbortSignal {
     return anySignal([this.#closed]);
   }
 
-  /** Never rejects: a read that needs a block meets its error itself. */
+  /** Loads the next `window` blocks into the cache. Never rejects: a read that needs a block meets its error itself. */
   async #prefetch(id: PartitionId, segments: readonly RemoteSegment[], first: number, window: number): Promise<void> {
     const runBlocks = window >= 2 * runBlocksMax ? runBlocksMax : 1;
     let left = window;
@@ -190,7 +196,10 @@ export class BlockReader implements RemoteReader {
     }
   }
 
-  /** @returns false if too much is unread or in flight already. */
+  /**
+   * Starts prefetching adjacent blocks.
+   * @returns false if too much is unread or in flight already.
+   */
   #loadAhead(key: string, run: readonly Block[], window: number): boolean {
     const runBytes = run.reduce((sum, { bytes }) => sum + bytes, 0);
     if (this.#unreadBytes + runBytes > this.#unreadBytesMax || this.#blocks.loadCount >= prefetchesMax) return false;
@@ -204,7 +213,10 @@ export class BlockReader implements RemoteReader {
     return true;
   }
 
-  /** @returns the window that prefetched the block, if it was unread. */
+  /**
+   * Marks a prefetched block as read.
+   * @returns the size of the window that prefetched it, if it was unread.
+   */
   #takeUnread(blockKey: string): number | undefined {
     const unread = this.#unread.get(blockKey);
     this.#unread.delete(blockKey);

@@ -23,17 +23,17 @@ import { type ArchivePorts, StoreClient } from "./store-client.ts";
 
 export interface ArchiveOptions {
   readonly clusterId: string;
-  /** Of blocks and sidecars. Default 64 MiB. */
+  /** The size of the cache of remote blocks and segment indexes (sidecars). Default 64 MiB. */
   readonly cacheBytes?: number | undefined;
   /** The target size of an uploaded block. Default 1 MiB. */
   readonly blockBytes?: number | undefined;
-  /** Ends prefetches, and other loads that outlive their reads. */
+  /** Aborts when the node closes. That ends prefetches, and other loads that outlive their reads. */
   readonly closed: AbortSignal;
 }
 
 const concurrentDeletes = 8;
 
-/** One per node. */
+/** Stores and reads this cluster's tiered segments in an object store. Each node has one instance. */
 export class BucketArchive implements Archive {
   readonly reader: BlockReader;
   readonly client: StoreClient;

@@ -41,7 +41,7 @@ export class ClusterView {
       .sort((one, other) => one - other);
   }
 
-  /** Oldest first. */
+  /** Lists a partition's manifests in the bucket, oldest first. */
   async manifests(id: PartitionId, signal: AbortSignal): Promise<ListedManifest[]> {
     const prefix = this.layout.manifests(id);
     const manifests: ListedManifest[] = [];
@@ -52,7 +52,7 @@ export class ClusterView {
     return manifests.sort((one, other) => (one.key < other.key ? -1 : 1));
   }
 
-  /** Data objects and sidecars. Skips keys that it does not recognize. */
+  /** Lists a partition's data objects and their sidecars. Skips keys that it does not recognize. */
   async *segmentObjects(
     id: PartitionId,
     signal: AbortSignal,
@@ -64,7 +64,7 @@ export class ClusterView {
     }
   }
 
-  /** See `Archive.describe`. */
+  /** Reads a segment's manifest entry from its sidecar, the object with its index and state. */
   async describe(
     id: PartitionId,
     { baseOffset, uploadId }: SegmentName,
@@ -78,7 +78,10 @@ export class ClusterView {
     return { ...name, endOffset, bytes: position + bytes, maxTimestampMs: maxTimestampOf(blocks) };
   }
 
-  /** The newest manifest. If that is corrupt, an older one is no substitute: it would hide records. */
+  /**
+   * Reads a partition's newest manifest. If that is corrupt, an older one is no substitute, since it would hide
+   * records.
+   */
   async readManifest(id: PartitionId, signal: AbortSignal): Promise<BucketManifest | undefined> {
     let failure: { readonly key: string; readonly error: Error } | undefined;
     for (;;) {

@@ -4,7 +4,7 @@ import { ByteReader, ByteWriter, type Compression, readUint32, writeInt32 } from
 import { crc32c } from "@varve/record";
 import { RemoteObjectError } from "../contract.ts";
 
-/** Of a sidecar or a manifest, which are read whole. */
+/** The largest size of a sidecar or a manifest, which are read whole. */
 export const envelopeBytesMax = 134_217_728;
 const checksumBytes = 4;
 
@@ -19,7 +19,7 @@ export class EnvelopeWriter extends ByteWriter {
     this.int16(version);
   }
 
-  /** Any safe integer. */
+  /** Writes any safe integer, including a negative one. */
   signed(value: number): void {
     this.int64(BigInt(Math.trunc(value)));
   }
@@ -48,7 +48,7 @@ export class EnvelopeWriter extends ByteWriter {
   }
 }
 
-/** Every method throws a `RemoteObjectError` that names the object. */
+/** Reads the fields of a sidecar or manifest. Every method throws a `RemoteObjectError` that names the object. */
 export class EnvelopeReader extends ByteReader {
   readonly version: number;
   readonly #key: string;
@@ -70,7 +70,7 @@ export class EnvelopeReader extends ByteReader {
     return corruptObject(this.#key, problem);
   }
 
-  /** An offset, size or id. */
+  /** Reads a non-negative integer, such as an offset, size or id. */
   natural<Value extends number = number>(): Value {
     const value = this.int64();
     if (value < 0 || !Number.isSafeInteger(value)) throw this.error(`${value} is out of range`);

@@ -11,15 +11,16 @@ import type { StoreClient } from "./store-client.ts";
 const historiesMax = 100;
 
 /**
- * The ids derive from the topic's, so that a successor continues an interrupted copy. Each holds one
- * history of one partition, so its directory gains nothing between an operator's restore and deletion.
+ * The id under which a partition's `index`th unservable history is saved in the bucket. It derives from the
+ * topic's id, so that a successor continues an interrupted copy. Each id holds one history of one partition, so
+ * its directory gains nothing between an operator's restore and deletion.
  */
 function keptId({ topicId, partition }: PartitionId, index: number): PartitionId {
   const prefix = `kept${index}-${partition}-`;
   return { topicId: (prefix + topicId.slice(prefix.length)) as TopicId, partition };
 }
 
-/** See `Archive.keptTopics`. */
+/** Lists the bucket-only topics in which `keepHistory` has saved the partition's segments. */
 export async function keptTopics(view: ClusterView, id: PartitionId, signal: AbortSignal): Promise<TopicId[]> {
   const topicIds: TopicId[] = [];
   // An operator may have deleted any of them.
@@ -31,7 +32,10 @@ export async function keptTopics(view: ClusterView, id: PartitionId, signal: Abo
   return topicIds;
 }
 
-/** See `Archive.keep`. */
+/**
+ * Copies segments that a partition cannot serve to a topic that exists only in the bucket. Implements
+ * `Archive.keep`.
+ */
 export async function keepHistory(
   client: StoreClient,
   view: ClusterView,

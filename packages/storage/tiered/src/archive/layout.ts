@@ -10,7 +10,10 @@ function padded(value: number, digits = 20): string {
   return String(value).padStart(digits, "0");
 }
 
-/** A cluster id is normally a valid key. Any other is escaped, with a dot that tells it from those. */
+/**
+ * The name of a cluster's directory in the bucket. A cluster id is normally a valid key. Any other is escaped,
+ * with a dot that tells it from those.
+ */
 export function clusterDirectory(clusterId: string): string {
   if (/^[\w-]+$/.test(clusterId)) return clusterId;
   return `_${clusterId.replace(/[^\w-]/g, (char) => `.${char.charCodeAt(0).toString(16)}.`)}`;
@@ -23,7 +26,10 @@ export function isTopicDirectory(name: string): name is TopicId {
 export class Layout {
   readonly root: string;
 
-  /** @param directory from `clusterDirectory` or a listing. */
+  /**
+   * Creates the key layout of one cluster.
+   * @param directory from `clusterDirectory` or a listing.
+   */
   constructor(directory: string) {
     this.root = `${directory}/`;
   }
@@ -32,7 +38,7 @@ export class Layout {
     return `${this.root}${topicId}/`;
   }
 
-  /** Holds an empty object, named after the topic from which this one was restored. */
+  /** The prefix of an empty object that is named after the topic from which this one was restored. */
   sources(topicId: TopicId): string {
     return `${this.topic(topicId)}restored-from/`;
   }
@@ -62,13 +68,19 @@ export class Layout {
   }
 }
 
-/** @param name what follows `Layout.segments` in a key. */
+/**
+ * Parses the name of a segment's object.
+ * @param name what follows `Layout.segments` in a key.
+ */
 export function parseSegmentName(name: string): SegmentName | undefined {
   const [, base, uploadId] = segmentPattern.exec(name) ?? [];
   return uploadId === undefined ? undefined : { baseOffset: Number(base) as Offset, uploadId };
 }
 
-/** @param name what follows `Layout.manifests` in a key. */
+/**
+ * Parses the name of a manifest's object.
+ * @param name what follows `Layout.manifests` in a key.
+ */
 export function parseManifestName(name: string): ManifestName | undefined {
   const [, epoch, end, start] = manifestPattern.exec(name) ?? [];
   if (epoch === undefined) return undefined;

@@ -1,7 +1,7 @@
 // A cache bounded in bytes that evicts the least recently used value, and shares concurrent loads.
 
 export interface CacheOptions<Value> {
-  /** The newest value is kept even if it alone is larger. */
+  /** The size of the cache. The newest value is kept even if it alone is larger. */
   readonly bytesMax: number;
   sizeOf(value: Value): number;
   /** The buffer that a value keeps alive besides its own size. Values that share one count it once. */
@@ -11,7 +11,7 @@ export interface CacheOptions<Value> {
 
 export class LoadingCache<Value> {
   readonly #options: CacheOptions<Value>;
-  /** Least recently used first. */
+  /** The cached values by key, least recently used first. */
   readonly #values = new Map<string, Value>();
   readonly #loads = new Map<string, Promise<Value>>();
   /** How many cached values share each buffer. */
@@ -35,7 +35,7 @@ export class LoadingCache<Value> {
     return this.#values.has(key) || this.#loads.has(key);
   }
 
-  /** The cached value, which counts as a use. */
+  /** Returns the cached value, if any, and marks it as recently used. */
   cached(key: string): Value | undefined {
     const value = this.#values.get(key);
     if (value === undefined) return undefined;
@@ -44,7 +44,7 @@ export class LoadingCache<Value> {
     return value;
   }
 
-  /** A failure is not cached. */
+  /** Returns the cached value, or loads and caches it. A failure is not cached. */
   async get(key: string, load: () => Promise<Value>): Promise<Value> {
     const known = this.cached(key) ?? this.#loads.get(key);
     if (known !== undefined) return known;

@@ -4,7 +4,7 @@ import type { Compression, Offset } from "@varve/model";
 import type { BucketManifest, RemoteSegment } from "../contract.ts";
 import { EnvelopeReader, EnvelopeWriter } from "./envelope.ts";
 
-/** "VMAN" */
+/** The magic number that starts a manifest: "VMAN" in ASCII. */
 const magic = 0x56_4d_41_4e;
 
 export function encodeManifest(manifest: BucketManifest, compression: Compression): Uint8Array {
@@ -31,7 +31,10 @@ export function encodeManifest(manifest: BucketManifest, compression: Compressio
   return writer.finish(compression);
 }
 
-/** @throws {RemoteObjectError} */
+/**
+ * Decodes the bucket's copy of a partition's manifest.
+ * @throws {RemoteObjectError} if it is corrupt.
+ */
 export function decodeManifest(key: string, bytes: Uint8Array, compression: Compression): BucketManifest {
   const reader = new EnvelopeReader(key, bytes, magic, compression);
   let previousEnd = 0;

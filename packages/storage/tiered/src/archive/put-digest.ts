@@ -6,18 +6,18 @@ import { crc32c, joinedCrc32c } from "@varve/record";
 export interface CheckedRange {
   readonly position: number;
   readonly bytes: number;
-  /** CRC-32C. */
+  /** The CRC-32C of the range's bytes. */
   readonly checksum: number;
 }
 
-/** A range is read back with one request. */
+/** The size from which a range of an uploaded object is closed. Each range is read back with one request. */
 const rangeBytesMin = 2_097_152;
 const tailBytesMax = 256;
 
 export class PutDigest {
-  /** They cover the object. */
+  /** The checksummed ranges that together cover the object. */
   readonly ranges: CheckedRange[] = [];
-  /** Its last bytes. Empty for an empty object. */
+  /** The checksummed range of the object's last bytes. Empty for an empty object. */
   tail: readonly CheckedRange[] = [];
   readonly #compression: Compression;
   #length = 0;
@@ -26,7 +26,10 @@ export class PutDigest {
     this.#compression = compression;
   }
 
-  /** @param chunkChecksum the chunk's CRC-32C, if the caller has it. */
+  /**
+   * Adds the next chunk of the object.
+   * @param chunkChecksum the chunk's CRC-32C, if the caller has it.
+   */
   add(chunk: Uint8Array, chunkChecksum: number = crc32c(chunk, 0, chunk.length, this.#compression)): void {
     const { length } = chunk;
     if (length === 0) return;

@@ -27,7 +27,10 @@ export interface SegmentCopyOptions extends SegmentReadOptions {
 
 const readAheadBlocks = 4;
 
-/** The sidecar is written last. @throws {RemoteObjectError} if the source is missing or corrupt, or as `StoreClient`. */
+/**
+ * Copies a remote segment to another topic's prefix, and writes its sidecar last.
+ * @throws {RemoteObjectError} if the source is missing or corrupt, or as `StoreClient`.
+ */
 export async function copySegment(options: SegmentCopyOptions, segment: RemoteSegment): Promise<void> {
   const { client, source, target, onBytes, signal } = options;
   if (await isCopied(options, segment)) return onBytes?.(segment.bytes);
@@ -37,7 +40,10 @@ export async function copySegment(options: SegmentCopyOptions, segment: RemoteSe
   await client.put(target.layout.sidecar(target.id, segment), bytes, signal);
 }
 
-/** @throws as `StoreClient`, unless an object is missing or corrupt. */
+/**
+ * Whether a remote segment's objects exist and match their checksums.
+ * @throws as `StoreClient`, unless an object is missing or corrupt.
+ */
 export async function isSegmentIntact(
   options: SegmentReadOptions,
   prefix: PartitionPrefix,
@@ -57,7 +63,10 @@ export async function isSegmentIntact(
   }
 }
 
-/** The caller may delete the source next, so an earlier attempt's copy is read in full. */
+/**
+ * Whether an earlier attempt has copied the segment intact. The caller may delete the source next, so that copy is
+ * read in full.
+ */
 async function isCopied(
   { client, target, existing, signal }: SegmentCopyOptions,
   segment: RemoteSegment,

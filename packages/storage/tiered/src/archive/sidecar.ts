@@ -4,14 +4,14 @@ import type { Compression, Offset } from "@varve/model";
 import type { RemoteSegment, SegmentName, SegmentState } from "../contract.ts";
 import { EnvelopeReader, EnvelopeWriter } from "./envelope.ts";
 
-/** A run of whole batches: the unit of indexing, checksums, requests and caching. */
+/** A run of whole batches in a remote segment: the unit of indexing, checksums, requests and caching. */
 export interface Block {
   readonly position: number;
   readonly bytes: number;
-  /** The offset after its last batch. */
+  /** The offset after the block's last batch. */
   readonly endOffset: Offset;
   readonly maxTimestampMs: number;
-  /** CRC-32C. Unlike a batch's own, it also covers base offsets and leader epochs. */
+  /** The block's CRC-32C. Unlike a batch's own, it also covers base offsets and leader epochs. */
   readonly checksum: number;
 }
 
@@ -19,9 +19,9 @@ export interface Sidecar extends SegmentState {
   readonly blocks: readonly Block[];
 }
 
-/** "VSEG" */
+/** The magic number that starts a sidecar: "VSEG" in ASCII. */
 const magic = 0x56_53_45_47;
-/** Above the largest `max.message.bytes`. */
+/** The largest valid block of a remote segment, which is above the largest `max.message.bytes`. */
 const blockBytesMax = 16_777_216;
 
 export function encodeSidecar(name: SegmentName, sidecar: Sidecar, compression: Compression): Uint8Array {
@@ -47,7 +47,10 @@ export function encodeSidecar(name: SegmentName, sidecar: Sidecar, compression: 
   return writer.finish(compression);
 }
 
-/** @throws {RemoteObjectError} unless the bytes are the sidecar of `segment`, and agree with its entry. */
+/**
+ * Decodes a remote segment's sidecar: its block index and log state.
+ * @throws {RemoteObjectError} unless the bytes are the sidecar of `segment`, and agree with its entry.
+ */
 export function decodeSidecar(
   key: string,
   bytes: Uint8Array,

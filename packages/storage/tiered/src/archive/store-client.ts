@@ -32,18 +32,27 @@ export type ArchivePorts = Pick<Ports, "clock" | "entropy" | "compression" | "me
 
 type Operation = "put" | "get" | "list" | "delete";
 
-/** The first attempt's deadline. Each retry doubles it, so that a slow link still gets through. */
+/**
+ * The timeout of the first attempt at an object store request. Each retry doubles it, so that a slow link still
+ * gets through.
+ */
 const firstDeadlineMs = 5_000;
 const attemptsMax = 4;
 /** An upload fails once the store has taken no chunk, or sent no response, for this long. */
 const uploadStallMs = 30_000;
-/** Corruption in transit is unlikely to repeat, unlike corruption at rest. */
+/**
+ * The most times that an object is read while its checksum fails. Corruption in transit is unlikely to repeat,
+ * unlike corruption at rest.
+ */
 const verificationsMax = 8;
 
-/** The store acknowledged a put, but does not have its bytes. */
+/** The error for an upload that the store acknowledged, but whose bytes it does not have. */
 class UnverifiedPutError extends ClusterError {}
 
-/** Calls throw `RemoteObjectError`, KAFKA_STORAGE_ERROR or the signal's reason. */
+/**
+ * Calls the object store with deadlines, retries and checksums. Calls throw `RemoteObjectError`,
+ * KAFKA_STORAGE_ERROR or the signal's reason.
+ */
 export class StoreClient {
   readonly compression: Compression;
   readonly url: string;
@@ -116,12 +125,15 @@ export class StoreClient {
     }
   }
 
-  /** @param decode throws `RemoteObjectError` if the bytes are corrupt. */
+  /**
+   * Reads and decodes a whole object.
+   * @param decode throws `RemoteObjectError` if the bytes are corrupt.
+   */
   getWhole<Value>(key: string, decode: (bytes: Uint8Array) => Value, signal: AbortSignal): Promise<Value> {
     return this.#get(key, 0, envelopeBytesMax, decode, signal);
   }
 
-  /** The result may be leased, as may those of `getBlocks`. */
+  /** Reads and verifies a range of an object. The result may be pooled memory, as may those of `getBlocks`. */
   getBlock(key: string, { position, bytes: length, checksum }: CheckedRange, signal: AbortSignal): Promise<Uint8Array> {
     const verify = (bytes: Uint8Array) => {
       if (bytes.length !== length) throw corruptObject(key, `it ends before byte ${position + length}`);

@@ -32,7 +32,10 @@ export class ArchiveBrowser {
     this.#client = client;
   }
 
-  /** @throws {ClusterError} INVALID_REQUEST unless the source names one directory of the store. */
+  /**
+   * Returns a read-only view of the source cluster's objects.
+   * @throws {ClusterError} INVALID_REQUEST unless the source names one directory of the store.
+   */
   viewOf({ clusterId, topicId }: ArchiveSource): ClusterView {
     if (!isClusterDirectory(clusterId) || !isTopicDirectory(topicId))
       throw new ClusterError("INVALID_REQUEST", "the source must be a cluster id and a topic id from the listing");
@@ -82,6 +85,7 @@ export class ArchiveBrowser {
   }
 
   /**
+   * Reads the manifest from which a partition is restored.
    * @returns undefined if the partition has no objects.
    * @throws {RemoteObjectError} also if it has segments but no manifest.
    */
@@ -93,7 +97,10 @@ export class ArchiveBrowser {
     return undefined;
   }
 
-  /** Empty for a topic without manifests, such as one that is being deleted. */
+  /**
+   * Describes a topic in the bucket. The result is empty for one without manifests, such as a topic that is being
+   * deleted.
+   */
   async #summarize(source: ArchiveSource, signal: AbortSignal): Promise<ArchivedTopic[]> {
     const known = await this.viewOf(source).partitions(source.topicId, signal);
     const manifest = await this.#firstManifest(source, known, signal).catch(keepObjectError);
@@ -104,7 +111,10 @@ export class ArchiveBrowser {
     return [{ ...source, name: manifest.topicName, partitionCount, writtenAtMs: manifest.writtenAtMs, problem: "" }];
   }
 
-  /** The first readable one. @throws {RemoteObjectError} if there are only corrupt ones. */
+  /**
+   * Reads the first readable manifest among these partitions.
+   * @throws {RemoteObjectError} if there are only corrupt ones.
+   */
   async #firstManifest(
     source: ArchiveSource,
     partitions: readonly number[],

@@ -25,7 +25,7 @@ export interface CopyOptions {
 export const concurrentSegments = 4;
 
 export class PartitionCopy {
-  /** Includes the segments of earlier attempts. */
+  /** The bytes copied so far, including the segments of earlier attempts. */
   copiedBytes = 0;
   readonly #options: CopyOptions;
   readonly #sourceId: PartitionId;
@@ -35,7 +35,10 @@ export class PartitionCopy {
     this.#sourceId = { topicId: options.request.source.topicId, partition: options.request.id.partition };
   }
 
-  /** @throws {ClusterError} or the signal's reason. */
+  /**
+   * Copies the partition's segments, and then writes its manifest.
+   * @throws {ClusterError} or the signal's reason.
+   */
   async run(): Promise<ArchivedPartition> {
     const { archive, browser, request, topic, signal } = this.#options;
     const { id, source, allowGaps } = request;
@@ -68,7 +71,7 @@ export class PartitionCopy {
     return summaryOf(id.partition, manifest);
   }
 
-  /** Keeps a repeated restore from mixing two sources in one topic. */
+  /** Records the restore's source in the bucket, so that a repeated restore cannot mix two sources in one topic. */
   async #claimSource(): Promise<void> {
     const { archive, request, topic, signal } = this.#options;
     const prefix = archive.layout.sources(request.id.topicId);
@@ -86,7 +89,10 @@ export class PartitionCopy {
     }
   }
 
-  /** @returns the segments that are now in place. */
+  /**
+   * Copies the source's segments.
+   * @returns those that are now in place.
+   */
   async #copySegments(source: Layout, segments: readonly RemoteSegment[]): Promise<RemoteSegment[]> {
     const { archive, slots, request, signal } = this.#options;
     const { client, layout } = archive;

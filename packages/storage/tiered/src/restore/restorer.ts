@@ -39,7 +39,7 @@ interface Job {
   expiry: Timer | undefined;
 }
 
-/** A copy stops this long after its last poll began. */
+/** A partition's restore is stopped this long after the client's last poll of it began. */
 const abandonedMs = 4 * restorePollMs;
 export const restoreJobsMax = 32;
 
@@ -121,7 +121,10 @@ export class Restorer implements RestoreApi {
     if (this.#jobs.get(key) === job) this.#jobs.delete(key);
   }
 
-  /** The topic's own deletion may have run before the copy's last put. */
+  /**
+   * Deletes the copied objects if their topic no longer exists. The topic's own deletion may have run before the
+   * copy's last put.
+   */
   async #removeIfDeleted(topicId: TopicId, topic: string): Promise<void> {
     const { archive, logger, targetOf, closed } = this.#options;
     if (closed.aborted || targetOf(topicId) !== undefined) return;

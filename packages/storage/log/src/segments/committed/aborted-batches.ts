@@ -13,15 +13,18 @@ import type { CommittedReadResult, ReadResult } from "../../log.ts";
 import type { AbortedRange } from "../../transactions/abort-list.ts";
 
 export class AbortedBatches {
-  /** By producer id, newest first. */
+  /** The aborted transactions by producer id, newest first. */
   readonly #ranges: Map<number, AbortedRange[]>;
 
-  /** @param ranges in marker order. */
+  /**
+   * Prepares to match batches to aborted transactions.
+   * @param ranges in marker order.
+   */
   constructor(ranges: readonly AbortedRange[]) {
     this.#ranges = Map.groupBy(ranges.toReversed(), ({ producerId }) => producerId);
   }
 
-  /** The range that holds the data batch at `at`, if any. Takes batches in offset order. */
+  /** The aborted transaction that holds the data batch at `at`, if any. Pass batches in offset order. */
   rangeOf(bytes: Uint8Array, at: number): AbortedRange | undefined {
     const attributes = attributesOf(bytes, at);
     if (!isTransactional(attributes) || isControl(attributes)) return undefined;
@@ -35,8 +38,8 @@ export class AbortedBatches {
 }
 
 /**
- * Reports only ranges that have records in this read. Compaction may have removed the marker of any
- * other range, and a reader that waited for that marker would drop the producer's later commits.
+ * Adds to a read the aborted transactions that have records in it. Others are left out: compaction may have
+ * removed their markers, and a reader that waited for one would drop the producer's later commits.
  */
 export function withAborted(
   read: Extract<ReadResult, { kind: "batches" }>,

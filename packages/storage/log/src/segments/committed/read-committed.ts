@@ -10,7 +10,7 @@ import { findAborted, findAbortedInMemory } from "../snapshots/abort-index.ts";
 import type { LogState } from "../state/state.ts";
 import { withAborted } from "./aborted-batches.ts";
 
-/** See `PartitionLog.readCommitted`. */
+/** Reads whole batches, and reports which were aborted. Implements `PartitionLog.readCommitted`. */
 export function readCommitted(
   state: LogState,
   from: Offset,
@@ -52,7 +52,10 @@ async function readFromDisk(
   }
 }
 
-/** Matching aborted ranges reads every batch header, which must not come from a mapping. */
+/**
+ * Whether a read's batches can be matched to aborted transactions. That reads every batch header, which must not
+ * come from memory-mapped chunks.
+ */
 function canMatch({ chunks }: Extract<ReadResult, { kind: "batches" }>, ranges: readonly AbortedRange[]): boolean {
   return ranges.length === 0 || !chunks.some(isMapped);
 }

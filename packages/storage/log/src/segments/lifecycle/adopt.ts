@@ -10,7 +10,10 @@ import type { LogState } from "../state/state.ts";
 import { sealIndexes, writeBaseSnapshot } from "../syncing/side-files.ts";
 import { quiesce, truncateLog } from "../writing/truncate.ts";
 
-/** See `SegmentedLog.adoptTail`. */
+/**
+ * Keeps the valid batches past an opened log's trusted end, and truncates the rest. Implements
+ * `SegmentedLog.adoptTail`.
+ */
 export async function adoptTail(state: LogState): Promise<AdoptedTail> {
   if (state.residue === undefined && !state.unsynced.active)
     return { end: state.active.end, keptBytes: 0, truncatedBytes: 0, truncationReason: undefined };
@@ -32,7 +35,10 @@ function residueBytes({ residue, active }: LogState): number {
   return residue.activeFileBytes - active.bytes + residue.segments.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-/** @returns why the scan stopped early; undefined if everything was valid. */
+/**
+ * Adds the valid batches past the trusted end to the log, segment by segment.
+ * @returns why the scan stopped early; undefined if everything was valid.
+ */
 async function adoptSegments(state: LogState): Promise<string | undefined> {
   for (;;) {
     const { activeFileBytes, segments } = state.residue!;

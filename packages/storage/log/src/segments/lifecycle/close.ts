@@ -9,10 +9,13 @@ import { writeCheckpoint } from "../syncing/side-files.ts";
 import { syncLog } from "../syncing/sync.ts";
 import { quiesce, truncateLog } from "../writing/truncate.ts";
 
-/** Reading this much at startup costs less than writing two indexes and a snapshot at shutdown. */
+/**
+ * The most bytes that a log leaves for the next startup to scan. Reading this much costs less than writing two
+ * indexes and a snapshot at shutdown.
+ */
 export const rescannedBytesMax = 16_384;
 
-/** See `SegmentedLog.close`. */
+/** Syncs a log and closes its files. Implements `SegmentedLog.close`. */
 export async function closeLog(state: LogState): Promise<void> {
   await quiesce(state);
   if (state.residue?.isDiscardable === true) await truncateLog(state, state.active.end);
@@ -41,7 +44,7 @@ function prefersRescan({ context, active, checkpointBytes, generation, producers
   return context.deferral.hasManyLogs && scanBytes <= rescannedBytesMax && producers.transactions.ended === undefined;
 }
 
-/** See `SegmentedLog.drop`. */
+/** Closes a log and deletes its directory. Implements `SegmentedLog.drop`. */
 export async function dropLog(state: LogState, dispose?: (directory: string) => Promise<void>): Promise<void> {
   await quiesce(state);
   const { disk } = state.context.ports;

@@ -20,17 +20,17 @@ import { finishMerge } from "./recover-compaction.ts";
 const fixedNames = [epochCheckpointName, cleanerCheckpointName, cleanerKeysName, cleanerSupersededName];
 
 export interface Inventory {
-  /** In offset order. */
+  /** The segment files in the log's directory, in offset order. */
   readonly segments: readonly FoundSegment[];
-  /** Snapshot offsets, ascending. */
+  /** The offsets of the producer snapshots in the log's directory, ascending. */
   readonly snapshots: readonly number[];
-  /** Undefined if the checkpoint is missing or corrupt. */
+  /** The leader epochs in the log's checkpoint. Undefined if that is missing or corrupt. */
   readonly epochs: readonly EpochStart[] | undefined;
   readonly cleaner: CleanerState;
 }
 
 /**
- * Also deletes leftover temporary files.
+ * Lists the files of a log's directory, and deletes leftover temporary ones.
  * @throws {DiskError} not-found if the directory is missing.
  */
 export async function takeInventory(context: SegmentContext, directory: string): Promise<Inventory> {

@@ -26,7 +26,7 @@ export interface PendingDirectory {
   readonly complete?: () => Promise<void>;
 }
 
-/** See `createSegmentedLog`. */
+/** Creates the state and first segment of an empty log. See `createSegmentedLog`. */
 export async function createLog(
   context: SegmentContext,
   directory: string,
@@ -45,7 +45,7 @@ export async function createLog(
   return state;
 }
 
-/** See `openSegmentedLog`. */
+/** Opens an existing log up to its trusted end. See `openSegmentedLog`. */
 export async function openLog(
   context: SegmentContext,
   directory: string,
@@ -204,8 +204,8 @@ async function restoreActive(state: LogState, trusted: Trusted, fileBytes: numbe
 }
 
 /**
- * The log end at shutdown, the recovery point, or the truncation offset unless a batch spans
- * it.
+ * The offset at which an opened log should end: its end at shutdown, the recovery point, or the truncation offset
+ * unless a batch spans it.
  */
 function expectedEndOf(trusted: Trusted, snapshot: TakenSnapshot, done: ScanEnd, active: ActiveSegment): number {
   if (trusted.kind === "all") return Math.max(snapshot.offset, trusted.end ?? 0);
@@ -213,7 +213,10 @@ function expectedEndOf(trusted: Trusted, snapshot: TakenSnapshot, done: ScanEnd,
   return done.kind === "stopped" ? active.end : trusted.offset;
 }
 
-/** Resumes from the snapshot's restart point if it applies, or else from the segment's start. */
+/**
+ * Sets where the scan of the active segment starts: at the snapshot's restart point if it applies, or else at the
+ * segment's start.
+ */
 function restartAt(state: LogState, snapshot: TakenSnapshot, bytesMax: number): ActiveSegment {
   const { base } = state.active;
   const { restart, offset } = snapshot;

@@ -41,8 +41,9 @@ export async function finishMerge(
 }
 
 /**
- * A recovery point or truncation at the end of the last sealed segment refers to bytes that may
- * have been rewritten. The start of the next segment is the same offset, and does not move.
+ * Moves a trusted point at the end of the last compactable (sealed) segment to the start of the next. Compaction
+ * may have rewritten the bytes that it refers to, while the next segment's start is the same offset and does not
+ * move.
  */
 export function outsideSealed(trusted: Trusted, { sealedOffset }: CleanerCheckpoint): Trusted {
   if (trusted.kind === "all" || sealedOffset === 0) return trusted;

@@ -12,10 +12,10 @@ import type { LogState, SegmentView } from "../state/state.ts";
 import { readLog } from "./read.ts";
 import { contradictsBatch, maxTimestampOfClosed } from "./time-bounds.ts";
 
-/** Bytes per read. */
+/** The size of each disk read in a search by timestamp. */
 const searchBytes = 65_536;
 
-/** See `PartitionLog.findByTime`. */
+/** Finds the first batch with a max timestamp ≥ `timestampMs`. Implements `PartitionLog.findByTime`. */
 export async function findByTime(
   state: LogState,
   timestampMs: number,

@@ -9,7 +9,8 @@ import { inspectBatch } from "../scanning/scan.ts";
 import type { LogState } from "../state/state.ts";
 
 /**
- * It needs no lock: whatever replaces or truncates a file first forgets its verified ranges.
+ * Returns verified batches straight from the page cache, without reading them. It needs no lock, since whatever
+ * replaces or truncates a file first forgets its verified ranges.
  * @param from in [logStart, below).
  * @returns undefined if the batches must be read.
  */

@@ -22,7 +22,7 @@ const readBytesMin = 4096;
 /** How many later segments to probe when the rest of a segment is unreadable. */
 const segmentsProbedMax = 16;
 
-/** See `PartitionLog.read`. */
+/** Reads whole batches from the cache or the disk. Implements `PartitionLog.read`. */
 export function readLog(
   state: LogState,
   from: Offset,
@@ -32,7 +32,7 @@ export function readLog(
   return readFromMemory(state, from, bytesMax, below) ?? readFromDisk(state, from, bytesMax, below);
 }
 
-/** As `readLog`; undefined if the disk must be read. */
+/** Reads whole batches from memory, as `readLog` does. Undefined if the disk must be read. */
 export function readFromMemory(
   state: LogState,
   from: Offset,
@@ -45,7 +45,7 @@ export function readFromMemory(
   return cached ?? (memory === "mapped" ? readMapped(state, from, Math.min(bytesMax, readBytesMax), limit) : undefined);
 }
 
-/** See `PartitionLog.readStored`. */
+/** Reads whole batches from the disk, bypassing the tail cache. Implements `PartitionLog.readStored`. */
 export async function readStored(
   state: LogState,
   from: Offset,
@@ -63,7 +63,7 @@ function checkBounds({ logStart, active }: LogState, from: Offset, below: Offset
   return from >= Math.min(below, logEnd) ? { kind: "batches", chunks: [], byteLength: 0, nextOffset: from } : undefined;
 }
 
-/** See `PartitionLog.isOnDiskOnly`. */
+/** Whether the records at `from` are not cached. Implements `PartitionLog.isOnDiskOnly`. */
 export function isOnDiskOnly({ logStart, active, tail }: LogState, from: Offset): boolean {
   return from >= logStart && from < Math.min(active.end, tail.start ?? active.end);
 }
@@ -93,7 +93,7 @@ export async function readFromDisk(
   return readLog(state, from, bytesMax, below);
 }
 
-/** One read, which scans a single segment from a position at or before `from`. */
+/** One read from the disk, which scans a single segment from a position at or before the wanted offset. */
 class DiskRead {
   readonly #state: LogState;
   readonly #from: Offset;
@@ -108,7 +108,7 @@ class DiskRead {
   #position = 0;
   #expected: number | undefined;
   #indexEntry: IndexedBatch | undefined;
-  /** An index entry did not match its batch. */
+  /** Whether an index entry did not match its batch during this read. */
   #indexIsSuspect = false;
   #sawCorruption = false;
   #bytesWanted: number;

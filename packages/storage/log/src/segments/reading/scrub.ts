@@ -6,13 +6,13 @@ import { readFromDisk } from "./read.ts";
 
 export interface ScrubStep {
   readonly readBytes: number;
-  /** Corrupt ranges that this step hit, whether new or already known. */
+  /** The number of corrupt ranges that this scrub step hit, whether new or already known. */
   readonly corruptRanges: number;
-  /** The step reached the log end; the next one starts over. */
+  /** Whether the scrub step reached the log end, so that the next one starts over. */
   readonly reachedEnd: boolean;
 }
 
-/** See `SegmentedLog.scrubStep`. */
+/** Checks about `bytesMax` more bytes of a log for corruption. Implements `SegmentedLog.scrubStep`. */
 export async function scrubStep(state: LogState, bytesMax: number): Promise<ScrubStep> {
   const from = Math.max(state.scrubFrom, state.logStart) as Offset;
   const { end } = state.active;

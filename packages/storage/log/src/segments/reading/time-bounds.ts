@@ -10,7 +10,10 @@ import type { ClosedSegment } from "../state/segment.ts";
 import type { LogState, SegmentView } from "../state/state.ts";
 import { readFromDisk } from "./read.ts";
 
-/** Cached; -1 if no batch has a timestamp. Invalid if `state.generation` changed during the call. */
+/**
+ * A closed segment's max timestamp, which is cached; -1 if no batch has one. The result is invalid if
+ * `state.generation` changed during the call.
+ */
 export async function maxTimestampOfClosed(state: LogState, segment: ClosedSegment): Promise<number> {
   if (segment.maxTimestampMs !== undefined) return segment.maxTimestampMs;
   const { generation } = state;
@@ -25,9 +28,10 @@ export async function maxTimestampOfClosed(state: LogState, segment: ClosedSegme
 }
 
 /**
- * Whether the entry disagrees with its batch or, without an entry, the first batch has a timestamp.
- * @param generation the log's generation at the index lookup. If it has changed, the result is
- * false, since the batch may have been removed or replaced.
+ * Whether a segment's last time index entry disagrees with its batch or, without an entry, the first batch has a
+ * timestamp.
+ * @param generation the log's generation at the index lookup. If it has changed, the result is false, since the
+ * batch may have been removed or replaced.
  */
 export async function contradictsBatch(
   state: LogState,

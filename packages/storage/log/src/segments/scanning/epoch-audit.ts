@@ -16,7 +16,7 @@ interface EpochRun extends EpochStart {
   batches: number;
 }
 
-/** @returns a description if the batch's leader epoch disagrees with the cache. */
+/** Describes the mismatch if a batch's leader epoch disagrees with the log's epoch cache. */
 export function epochProblem(state: LogState, bytes: Uint8Array, at: number): string | undefined {
   const baseOffset = baseOf(bytes, at);
   const known = state.epochs.at(baseOffset);

@@ -24,10 +24,7 @@ export interface TimeEntry {
   readonly lastOffset: number;
 }
 
-/**
- * @returns the last indexed batch of the segment whose last offset is at most `offset`; undefined
- * when there is none.
- */
+/** Looks up the last indexed batch of the segment whose last offset is at most `offset`. Undefined if there is none. */
 export function indexedAtOrBelow(
   state: LogState,
   segment: SegmentView,
@@ -46,7 +43,7 @@ export function indexedAtOrBelow(
   });
 }
 
-/** @returns the first indexed batch after position `bytes`, if any. */
+/** Looks up the first indexed batch after the position `bytes`, if any. */
 export async function indexedAfter(
   state: LogState,
   segment: SegmentView,
@@ -68,7 +65,7 @@ export async function indexedAfter(
   return undefined;
 }
 
-/** @returns the last entry at or below `timestampMs`. All earlier batches have smaller timestamps. */
+/** Looks up the last time index entry at or below `timestampMs`. All earlier batches have smaller timestamps. */
 export async function timeEntryAtOrBelow(
   state: LogState,
   segment: SegmentView,
@@ -87,7 +84,7 @@ export async function timeEntryAtOrBelow(
   );
 }
 
-/** @returns the entry with a closed segment's max timestamp; undefined if no batch has a timestamp. */
+/** Looks up the time index entry with a closed segment's max timestamp. Undefined if no batch has a timestamp. */
 export async function lastTimeEntry(state: LogState, segment: SegmentView): Promise<TimeEntry | undefined> {
   const loaded = await loadIndex(state, segment, timeFormat);
   return timeEntryOf(segment, loaded, loaded.length / timeFormat.entryBytes - 1);
@@ -124,7 +121,7 @@ export async function loadIndex(state: LogState, segment: SegmentView, format: I
   return valid;
 }
 
-/** Undefined for a closed segment. */
+/** The number of entries in the active segment's index file. Undefined for a closed segment. */
 function flushedEntries(state: LogState, segment: SegmentView, format: IndexFormat): number | undefined {
   if (segment !== state.active) return undefined;
   return format === offsetFormat ? state.active.offsets.flushed : state.active.times.flushed;
@@ -147,7 +144,7 @@ function validEntries(
   return format === offsetFormat && isTooShort(state, segment, bytes) ? undefined : bytes;
 }
 
-/** Whether more data follows the last entry than the index interval allows. */
+/** Whether an index lacks entries: more data follows its last one than the index interval allows. */
 function isTooShort(state: LogState, segment: SegmentView, bytes: Uint8Array): boolean {
   const lastPosition = bytes.length === 0 ? 0 : readInt32(bytes, bytes.length - 4);
   return segment.bytes - lastPosition > batchBytesMax + state.config["index.interval.bytes"];

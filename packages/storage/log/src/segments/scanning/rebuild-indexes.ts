@@ -77,7 +77,10 @@ async function rebuild(state: LogState, segment: SegmentView, because: string): 
   return rebuilt;
 }
 
-/** Tolerates transient errors, so that reads work on a full disk using the cached index. */
+/**
+ * Writes a rebuilt index to its file. It tolerates transient errors, so that reads work on a full disk using the
+ * cached index.
+ */
 async function saveIndex({ context, directory }: LogState, path: string, entries: Uint8Array): Promise<void> {
   const { disk, logger } = context.ports;
   try {
@@ -95,7 +98,7 @@ function flushedBytes(state: LogState): number {
   return new DataView(offsets.pending.buffer, offsets.pending.byteOffset).getInt32(4);
 }
 
-/** Waits for running rebuilds. Call it before changing segment files. */
+/** Waits for the running index rebuilds. Call it before changing segment files. */
 export async function rebuildsDone(state: LogState): Promise<void> {
   await Promise.allSettled([...(state.rebuilding?.values() ?? []), ...(state.rebuildingSnapshots?.values() ?? [])]);
 }

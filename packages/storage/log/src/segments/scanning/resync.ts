@@ -8,10 +8,14 @@ import { indexedAfter } from "./index-lookup.ts";
 import { batchBytesMax } from "./scan.ts";
 import { nextByLength, type ValidBatch, validBatchAt } from "./skip-corrupt.ts";
 
-/** The last batches of a segment have no index entry after them, so only their lengths lead to an intact one. */
+/**
+ * The most corrupt batches in a row that are skipped by their lengths. The last batches of a segment have no index
+ * entry after them, so only lengths lead to an intact one.
+ */
 const skipsMax = 64;
 
 /**
+ * Finds the next valid batch after a corrupt one.
  * @param position of the corrupt batch, which should have started at `offset`.
  * @returns undefined if no valid batch was found in the rest of the segment.
  */

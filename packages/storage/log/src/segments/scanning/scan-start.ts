@@ -12,7 +12,7 @@ export interface BatchPosition {
   readonly offset: Offset;
 }
 
-/** @returns the nearest indexed batch that starts at or below `offset`. */
+/** Finds where to start scanning for `offset`: the nearest indexed batch that starts at or below it. */
 export async function findScanStart(state: LogState, segment: SegmentView, offset: number): Promise<BatchPosition> {
   const indexed = await indexedAtOrBelow(state, segment, offset);
   const batch =

@@ -7,11 +7,11 @@ import { type Clock, type DiskError, stepBudgetMs, turn } from "@varve/runtime";
 import type { OpenFiles } from "../../descriptors/open-files.ts";
 import { readUntilError } from "../../io/partial-read.ts";
 
-/** Twice the largest `max.message.bytes`; a longer batch is corrupt. */
+/** The largest plausible batch, which is twice the largest `max.message.bytes`. A longer one is corrupt. */
 export const batchBytesMax = 16_777_216;
-/** Bytes per read. */
+/** The size of each disk read in a scan of a segment. */
 export const scanBytes = 1_048_576;
-/** The first read is smaller, because most scans are short. */
+/** The size of a scan's first read. It is smaller than the others, because most scans are short. */
 const firstScanBytes = 65_536;
 
 /** A byte position, and the base offset expected there if known. */
@@ -27,7 +27,7 @@ export interface ScanEnd {
   readonly offset: number | undefined;
   /** Whether the scan reached its end, was stopped by the visitor, or hit an invalid batch. */
   readonly kind: "end" | "stopped" | "bad";
-  /** What is wrong at `bytes`; empty unless `bad`. */
+  /** What is wrong with the batch at which the scan ended; empty unless `kind` is `bad`. */
   readonly problem: string;
   /** Set if the problem is an unreadable block. */
   readonly readError?: DiskError;
@@ -50,6 +50,7 @@ export interface ScanPorts {
 }
 
 /**
+ * Reads and verifies a segment's batches in order, and visits each.
  * @param end the byte position to stop at.
  * @param onRun awaited for each buffer of valid batches, with its position.
  */
@@ -141,8 +142,9 @@ export function inspectBatch(
 }
 
 /**
+ * Validates the batch at `at`.
  * @param offset the expected base offset, if known.
- * @returns why the batch at `at` is invalid or incomplete; undefined if it is valid.
+ * @returns why the batch is invalid or incomplete; undefined if it is valid.
  */
 export function batchProblem(
   bytes: Uint8Array,

@@ -20,7 +20,7 @@ export interface ValidBatch {
   readonly baseOffset: number;
 }
 
-/** @returns the unverified batch at `position`, if its length is plausible. */
+/** Reads the batch at `position` without verifying it. Undefined if its length is implausible. */
 export async function readBatchAt(
   state: LogState,
   segment: SegmentView,
@@ -38,7 +38,8 @@ export async function readBatchAt(
 }
 
 /**
- * @param skipsMax how many corrupt batches in a row may be skipped.
+ * Skips corrupt batches by their length fields.
+ * @param skipsMax how many in a row may be skipped.
  * @returns the batch after the corrupt ones at `position`, if it is valid and starts above `offset`.
  */
 export async function nextByLength(
@@ -59,7 +60,7 @@ export async function nextByLength(
 }
 
 /**
- * @returns the batch at `bytes` if it is valid, above `offset`, within the segment, and ends at any
+ * Returns the batch at the position `bytes` if it is valid, above `offset`, within the segment, and ends at any
  * given `lastOffset`.
  */
 export async function validBatchAt(

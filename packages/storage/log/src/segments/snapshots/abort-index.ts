@@ -9,13 +9,16 @@ import type { LogState, SegmentView } from "../state/state.ts";
 import { rebuildSnapshot } from "./rebuild-snapshot.ts";
 import { readSnapshot } from "./restore-producers.ts";
 
-/** A cached list follows the first offset of the oldest transaction open at the segment's end. */
+/**
+ * The byte position of the entries in a segment's cached list of aborted transactions. Before them is the first
+ * offset of the oldest transaction open at the segment's end.
+ */
 const entriesAt = 8;
 const nothingAborted: readonly AbortedRange[] = [];
 
 /**
- * Returns a promise only for disk reads. The caller must keep segment swaps out, and discard the
- * result if `state.generation` changes meanwhile.
+ * Finds the aborted transactions that overlap [from, below). It returns a promise only for disk reads. The caller
+ * must keep segment swaps out, and discard the result if `state.generation` changes meanwhile.
  * @throws {ClusterError} KAFKA_STORAGE_ERROR during a truncation. Otherwise as `rebuildSnapshot`.
  */
 export function findAborted(
@@ -28,14 +31,14 @@ export function findAborted(
   return missing === undefined ? found : loadAndCollect(state, missing, below, from, found);
 }
 
-/** As `findAborted`; undefined if the disk must be read. */
+/** Finds the aborted transactions that overlap [from, below), or returns undefined if the disk must be read. */
 export function findAbortedInMemory(state: LogState, from: number, below: number): readonly AbortedRange[] | undefined {
   if (from > state.producers.transactions.lastAbortOffset && !state.isRestoringProducers) return nothingAborted;
   const found: AbortedRange[] = [];
   return collectCached(state, from, below, from, found) === undefined ? found : undefined;
 }
 
-/** Call it when the segment at `base` is truncated or replaced. */
+/** Forgets a segment's cached aborted transactions. Call it when the segment at `base` is truncated or replaced. */
 export function dropCachedAborts({ context, directory }: LogState, base: number): void {
   context.indexes.drop(segmentPath(directory, base, "txnindex"));
 }
@@ -62,7 +65,7 @@ async function loadAndCollect(
 }
 
 /**
- * Collects from the segments at and after `offset`.
+ * Collects the cached aborted transactions of the segments at and after `offset`.
  * @returns the first segment that is needed but not cached.
  */
 function collectCached(
@@ -87,7 +90,10 @@ function collectCached(
   return undefined;
 }
 
-/** @returns true if no later segment matters. */
+/**
+ * Collects a closed segment's aborted transactions that overlap [from, below).
+ * @returns true if no later segment matters.
+ */
 function collectClosed(
   list: Uint8Array,
   segment: SegmentView,

@@ -13,7 +13,7 @@ import { encodeSnapshot, saveRebuiltSnapshot } from "../syncing/side-files.ts";
 import { loadSnapshot, newestSnapshot } from "./restore-producers.ts";
 
 /**
- * Concurrent calls share one rebuild.
+ * Rebuilds the producer snapshot at a closed segment's end from the batches. Concurrent calls share one rebuild.
  * @throws {ClusterError} KAFKA_STORAGE_ERROR if a marker may be among corrupt batches.
  * @throws {DiskError}
  */

@@ -10,15 +10,12 @@ import { findScanStart } from "../scanning/scan-start.ts";
 import { scanSkippingCorrupt } from "../scanning/skip-corrupt.ts";
 import type { LogState, SegmentView } from "../state/state.ts";
 
-/** A snapshot and the offset it was taken at. */
+/** A producer snapshot and the offset at which it was taken. */
 export interface TakenSnapshot extends ProducerSnapshot {
   readonly offset: Offset;
 }
 
-/**
- * @returns the newest valid, accepted snapshot at or below `offset`, or an empty one at the first
- * segment.
- */
+/** Returns the newest valid, accepted producer snapshot at or below `offset`, or an empty one at the first segment. */
 export async function newestSnapshot(
   state: LogState,
   offset: number,
@@ -33,7 +30,7 @@ export async function newestSnapshot(
   return { producers: [], restart: undefined, offset: first as Offset };
 }
 
-/** @returns undefined if the snapshot is missing or invalid. */
+/** Reads the producer snapshot at `offset`. Undefined if it is missing or invalid. */
 export async function readSnapshot(state: LogState, offset: number): Promise<ProducerSnapshot | undefined> {
   const { disk, compression, clock } = state.context.ports;
   const bytes = await readSideFile(disk, segmentPath(state.directory, offset, "snapshot"), snapshotBytesMax);
@@ -52,6 +49,7 @@ export function loadSnapshot(state: LogState, producers: ProducerTable, snapshot
 }
 
 /**
+ * Rebuilds the log's producer state at `end` from a snapshot and the batches after it.
  * @param snapshot taken at or below `end`.
  * @param segments hold the batches between it and `end`.
  */

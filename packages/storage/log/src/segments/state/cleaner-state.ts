@@ -9,11 +9,14 @@ import type { CleaningProgress, ReplicaCleaning } from "../../log.ts";
 import type { SegmentContext } from "./context.ts";
 
 export interface CleanerCheckpoint extends CleaningProgress {
-  /** A segment base. Segments below it may have been rewritten and never become active again. */
+  /** The segment base below which compaction may have rewritten segments. Those never become active again. */
   readonly sealedOffset: Offset;
   /** The earliest delete horizon below `cleanedOffset`, and the last offset of its batch. */
   readonly expiry?: { readonly timeMs: number; readonly offset: number } | undefined;
-  /** A merged segment may have replaced the one at `base`, leaving the others below `end` behind. */
+  /**
+   * The merge of segments that was last begun. The merged segment may have replaced the one at `base`, leaving the
+   * others below `end` behind.
+   */
   readonly merge?: { readonly base: Offset; readonly end: Offset } | undefined;
 }
 
@@ -25,20 +28,23 @@ const neverCleaned: CleanerCheckpoint = {
 const checkpointBytesMax = 4096;
 
 export class CleanerState implements CleaningProgress {
-  /** What the file holds. */
+  /** The compaction progress that the log's checkpoint file holds. */
   checkpoint: CleanerCheckpoint = neverCleaned;
-  /** These two rise before the file does: a failed write may still have reached the disk. */
+  /**
+   * The offset up to which compaction is heading. It and `sealedOffset` rise before the checkpoint is written,
+   * since a failed write may still have reached the disk.
+   */
   targetOffset: Offset = offsetZero;
   sealedOffset: Offset = offsetZero;
-  /** The leader's latest summary of all replicas. */
+  /** How far all replicas are compacted, according to the leader's latest summary. */
   replicas: ReplicaCleaning | undefined;
-  /** See `PartitionLog.adviseCompaction`. */
+  /** Returns true to compact the log whatever its dirty ratio. See `PartitionLog.adviseCompaction`. */
   shouldCompact: (() => boolean) | undefined;
   /** The high watermark when `shouldCompact` last returned true. */
   advisedOffset: Offset = offsetZero;
   /** Bases of merged segments whose files still have to be deleted. */
   obsolete: Offset[] = [];
-  /** Counts the calls of `abortPass`. */
+  /** The number of calls of `abortPass`. A running compaction pass stops when it changes. */
   aborts = 0;
   readonly #ports: SegmentContext["ports"];
   readonly #path: string;
@@ -53,18 +59,18 @@ export class CleanerState implements CleaningProgress {
     return this.checkpoint.cleanedOffset;
   }
 
-  /** Tombstones below it are no longer needed by any replica. */
+  /** The offset up to which all replicas are compacted. No replica needs the tombstones below it. */
   get cleanedByAll(): number {
     return Math.min(this.cleanedOffset, this.replicas?.cleanedByAll ?? 0);
   }
 
-  /** Adopts the other replicas' target as far as this log is committed. */
+  /** Adopts the other replicas' compaction target, as far as this log is committed. */
   followReplicas(highWatermark: Offset): void {
     if (this.replicas === undefined) return;
     this.targetOffset = Math.max(this.targetOffset, Math.min(this.replicas.targetOffset, highWatermark)) as Offset;
   }
 
-  /** Ignores a corrupt file: the log is then compacted again from its start. */
+  /** Reads the compaction checkpoint. A corrupt file is ignored, and the log is then compacted again from its start. */
   async load(): Promise<void> {
     this.#mayHaveFile = true;
     const bytes = await readSideFile(this.#ports.disk, this.#path, checkpointBytesMax);
@@ -77,7 +83,7 @@ export class CleanerState implements CleaningProgress {
     this.sealedOffset = this.checkpoint.sealedOffset;
   }
 
-  /** Durable when it resolves. */
+  /** Writes the compaction checkpoint with these changes. It is durable when this resolves. */
   async save(changes: Partial<Pick<CleanerCheckpoint, "cleanedOffset" | "expiry" | "merge">>): Promise<void> {
     const { sealedOffset } = this;
     const checkpoint = {
@@ -92,12 +98,12 @@ export class CleanerState implements CleaningProgress {
     this.checkpoint = checkpoint;
   }
 
-  /** Makes a running pass stop before it changes anything more. */
+  /** Makes a running compaction pass stop before it changes anything more. */
   abortPass(): void {
     this.aborts += 1;
   }
 
-  /** Forgets all progress. Can be retried; the caller syncs the directory. */
+  /** Forgets all compaction progress. Can be retried; the caller syncs the directory. */
   async reset(): Promise<void> {
     this.abortPass();
     this.checkpoint = neverCleaned;

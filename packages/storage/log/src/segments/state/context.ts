@@ -10,12 +10,12 @@ import { IndexCache } from "../../layout/index-cache.ts";
 import { ProducerBudget } from "../../producers/producer-eviction.ts";
 import { TailPool } from "../../tail-cache/tail-pool.ts";
 
-/** Enough for the indexes of about forty default-sized segments. */
+/** The size of the index cache, which is enough for the indexes of about forty default-sized segments. */
 export const indexCacheBytesMax = 33_554_432;
 
 /**
- * Side files are written at this interval, which bounds the scan below the recovery point at
- * startup.
+ * A log writes its indexes and a producer snapshot each time it has grown by this much. That bounds the scan below
+ * the recovery point at startup.
  */
 export const checkpointIntervalBytes = 8_388_608;
 
@@ -37,7 +37,10 @@ export interface SegmentContext {
   onCorruption: (directory: string) => void;
 }
 
-/** @param options see `LogStoreOptions`; `checkpointIntervalBytes` is for tests. */
+/**
+ * Creates the caches and file pools that all logs of a broker share.
+ * @param options see `LogStoreOptions`; `checkpointIntervalBytes` is for tests.
+ */
 export function createSegmentContext(
   ports: SegmentContext["ports"],
   options: {

@@ -15,14 +15,14 @@ export interface CorruptRange {
 
 export class CorruptRanges {
   readonly unreadableEnd: UnreadableEnd = new UnreadableEnd();
-  /** In the order in which they were found. */
+  /** The log's corrupt offset ranges, in the order in which they were found. */
   #ranges: CorruptRange[] = [];
 
   get ranges(): readonly CorruptRange[] {
     return this.#ranges;
   }
 
-  /** Whether any offset from `start` on is affected. A read can also pass corrupt batches below it. */
+  /** Whether any offset from `start` on is corrupt. A read can also pass corrupt batches below it. */
   reaches(start: number): boolean {
     return this.#ranges.some(({ resumeAt }) => resumeAt > start) || this.unreadableEnd.isPersistent;
   }
@@ -31,7 +31,10 @@ export class CorruptRanges {
     return this.#ranges.find((range) => range.from <= offset && offset < range.resumeAt);
   }
 
-  /** @returns whether the range is new. */
+  /**
+   * Records a corrupt range.
+   * @returns whether it is new.
+   */
   add(range: CorruptRange): boolean {
     if (this.#ranges.some((known) => known.from === range.from && known.resumeAt === range.resumeAt)) return false;
     this.#ranges.push(range);

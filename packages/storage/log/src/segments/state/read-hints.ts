@@ -2,7 +2,7 @@
 
 import type { Offset } from "@varve/model";
 
-/** Per log; each sequential reader uses one. */
+/** How many read positions each log remembers. Each sequential reader uses one. */
 const readHintsMax = 16;
 
 export class ReadHints {
@@ -24,7 +24,7 @@ export class ReadHints {
     this.#bytes[slot] = bytes;
   }
 
-  /** @returns the byte position of `offset`, if known. */
+  /** The byte position of `offset` in its segment, if a recent read ended there. */
   at(offset: Offset): number | undefined {
     const slot = this.#offsets.indexOf(offset);
     return slot < 0 ? undefined : this.#bytes[slot];

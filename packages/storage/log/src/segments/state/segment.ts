@@ -7,9 +7,12 @@ import { segmentPath } from "../../layout/names.ts";
 import { GrowingIndex, offsetFormat, relativeOffsetMax, timeFormat } from "../../layout/sparse-index.ts";
 import type { RestartPoint } from "../../producers/producer-snapshot.ts";
 
-/** Snapshots store the counter as an int32. This exceeds all but the largest `index.interval.bytes`. */
+/**
+ * The cap on the count of bytes since the last index entry, which snapshots store as an int32. It exceeds all but
+ * the largest `index.interval.bytes`.
+ */
 export const bytesSinceIndexEntryMax = 2_147_483_647;
-/** No timestamp or offset. */
+/** The value that stands for no timestamp or offset. */
 const none = -1;
 
 /** A segment file found when opening a log. */
@@ -18,16 +21,16 @@ export interface FoundSegment {
   readonly bytes: number;
 }
 
-/** A rolled segment. */
+/** A segment that has been rolled, and takes no more appends. */
 export interface ClosedSegment {
   readonly base: Offset;
   readonly path: string;
   readonly bytes: number;
   /** The next segment's base. The last batch ends there unless data was lost. */
   readonly end: Offset;
-  /** -1 if no batch has a timestamp; undefined until loaded. */
+  /** The segment's max timestamp; -1 if no batch has one, and undefined until loaded. */
   maxTimestampMs: number | undefined;
-  /** Its last batch is known to end at `end`. */
+  /** Whether the segment's last batch is known to end at `end`. */
   reachesEnd: boolean;
 }
 
@@ -35,13 +38,13 @@ export interface ClosedSegment {
 export class ActiveSegment {
   readonly base: Offset;
   readonly path: string;
-  /** The valid length; the file may be longer after a failed append. */
+  /** The segment's valid length in bytes. Its file may be longer after a failed append. */
   bytes = 0;
   /** The log end offset. */
   end: Offset;
   /** When the first batch arrived, estimated after a restart. `segment.ms` counts from here. */
   openedMs: number;
-  /** Its fraction of `segment.jitter.ms`, from 0 to 1; set on first use. */
+  /** The fraction of `segment.jitter.ms` that applies to this segment, from 0 to 1. It is set on first use. */
   jitter: number | undefined;
   /** The max timestamp of the first batch, or -1. */
   firstTimestampMs: number = none;
@@ -53,7 +56,10 @@ export class ActiveSegment {
   readonly offsets: GrowingIndex;
   readonly times: GrowingIndex;
 
-  /** @param restart the state to resume from; omitted for an empty segment. */
+  /**
+   * Creates the in-memory state of an active segment.
+   * @param restart the state to resume from; omitted for an empty segment.
+   */
   constructor(
     directory: string,
     base: Offset,
@@ -103,7 +109,7 @@ export class ActiveSegment {
     this.indexedTimestampMs = this.maxTimestampMs;
   }
 
-  /** The state to store in a snapshot. Valid once the indexes are flushed. */
+  /** The active segment's state to store in a producer snapshot. It is valid once the indexes are flushed. */
   restartPoint(epochs: readonly EpochStart[]): RestartPoint {
     return {
       segmentBase: this.base,

@@ -15,20 +15,20 @@ import { ReadHints } from "./read-hints.ts";
 import type { ActiveSegment, ClosedSegment } from "./segment.ts";
 import { SwapLock } from "./swap-lock.ts";
 
-/** What the next sync must cover. */
+/** The changes to a log's files that its next sync must cover. */
 export interface Unsynced {
   /** Batch bytes appended since the last sync started. */
   contentBytes: number;
-  /** The active segment's file has changed. */
+  /** Whether the active segment's file has changed since the last sync started. */
   active: boolean;
   /** Files of closed segments, still open for their last sync. */
   sealed: WriteFile[];
   /** Paths of rolled segments' indexes and end snapshots. */
   sideFiles: string[];
   epochs: boolean;
-  /** Files were created, renamed or deleted. */
+  /** Whether files were created, renamed or deleted in the log's directory. */
   directory: boolean;
-  /** Set until a new log's first sync. See `createSegmentedLog`. */
+  /** Completes a new log's directory during its first sync, and is then cleared. See `createSegmentedLog`. */
   completeDirectory: (() => Promise<void>) | undefined;
 }
 
@@ -38,14 +38,14 @@ export interface Residue {
   readonly activeFileBytes: number;
   /** Segments after the active one, in offset order. */
   readonly segments: readonly { readonly base: Offset; readonly bytes: number }[];
-  /** True if this process left it, so that it holds nothing to recover. */
+  /** Whether this process left the data past the log end, so that it holds nothing to recover. */
   readonly isDiscardable: boolean;
 }
 
 /** The fields common to active and closed segments. */
 export type SegmentView = Pick<ClosedSegment, "base" | "path" | "bytes" | "end">;
 
-/** Retention changes the start of a log while appends change its end. */
+/** The end of a log that a change affects. Retention changes the start while appends change the end. */
 export type LogSide = "start" | "end";
 
 export class LogState {
@@ -55,7 +55,7 @@ export class LogState {
   readonly holdsKafkaTransactions: boolean;
   config: TopicConfig;
   logStart: Offset;
-  /** In offset order. */
+  /** The log's closed segments, in offset order. */
   closed: ClosedSegment[] = [];
   active: ActiveSegment;
   /** The active segment's file. */
@@ -72,26 +72,32 @@ export class LogState {
    * ends.
    */
   lostFrom: Offset | undefined;
-  /** Where a corrupt range begins that `producers` is known to have been restored without. */
+  /**
+   * The start of a corrupt range that was skipped when the producer state was restored, so that `producers` lacks
+   * its batches.
+   */
   staleProducersFrom: Offset | undefined;
   readonly hints: ReadHints = new ReadHints();
-  /** Batches below this offset may have been handed out as mappings. See truncate-file.ts. */
+  /**
+   * The offset below which batches may have been handed out as memory mappings, so that their bytes must not
+   * change. See truncate-file.ts.
+   */
   mappedEnd = 0;
-  /** A truncation has replaced the active segment's file, and `file` is still the old one. */
+  /** Whether a truncation has replaced the active segment's file, while `file` is still the old one. */
   isFileReplaced = false;
   /** Offsets of the producer snapshots on disk, ascending. */
   snapshots: number[] = [];
-  /** Bumped by truncation and segment deletion, so that concurrent reads retry. */
+  /** A counter that truncation and segment deletion bump, so that concurrent reads retry. */
   generation = 0;
   unsynced: Unsynced = nothingUnsynced();
   residue: Residue | undefined;
-  /** Set once a drop has closed the files. */
+  /** Whether deleting the log has closed its files. */
   isClosed = false;
   /** The ends of the log with a change in progress. */
   readonly changing: Set<LogSide> = new Set();
-  /** The side files were last flushed when the active segment had this length. */
+  /** The active segment's length when its indexes and a producer snapshot were last written. */
   checkpointBytes = 0;
-  /** The running flush of side files. */
+  /** The running write of the indexes and a producer snapshot, if any. */
   checkpointing: Promise<void> | undefined;
   /** The latest sync; settles after all earlier ones. */
   syncing: Promise<void> = Promise.resolve();
@@ -101,7 +107,7 @@ export class LogState {
   rebuilding: Map<Offset, Promise<{ readonly offsets: Uint8Array; readonly times: Uint8Array }>> | undefined;
   /** Snapshots that are being rebuilt, by their offset. Allocated on first use. */
   rebuildingSnapshots: Map<Offset, Promise<ProducerSnapshot>> | undefined;
-  /** The `version` that the side files of the last clean shutdown describe, if they were intact. */
+  /** The `version` that the indexes and snapshot from the last clean shutdown describe, if they were intact. */
   closedVersion: string | undefined;
   /**
    * The range whose epochs come only from the checkpoint, which has no checksum. See
@@ -146,7 +152,7 @@ export class LogState {
     return { offset: this.active.end, segmentBase: this.active.base, bytes: this.active.bytes };
   }
 
-  /** Changes whenever closing the log would write different side files. */
+  /** A fingerprint of the log, which changes whenever closing it would write different indexes or another snapshot. */
   get version(): string {
     const { generation, logStart, active, producers } = this;
     const { base, bytes, offsets, times } = active;
@@ -179,7 +185,10 @@ export class LogState {
     return [...this.closed, this.active];
   }
 
-  /** See `PartitionLog.lastStableOffset`. */
+  /**
+   * The first offset of the oldest transaction that has no marker below `highWatermark`. See
+   * `PartitionLog.lastStableOffset`.
+   */
   lastStableOffset(highWatermark: Offset): Offset {
     return Math.min(
       highWatermark,

@@ -7,12 +7,12 @@ export class SwapLock {
   readonly #reads = new Pins();
   #swap: Promise<unknown> | undefined;
 
-  /** Runs `read` now, or after the swap in progress. Reads must not nest. */
+  /** Runs a disk read now, or after the segment replacement in progress. Reads must not nest. */
   read<Value>(read: () => Promise<Value>): Promise<Value> {
     return this.#swap === undefined ? this.#reads.hold(read) : this.#swap.then(() => this.read(read));
   }
 
-  /** Runs `swap` once the reads in progress have ended. One swap at a time. */
+  /** Runs a segment replacement once the disk reads in progress have ended. Only one may run at a time. */
   async swap(swap: () => Promise<void>): Promise<void> {
     const done = this.#reads.released().then(swap);
     this.#swap = done

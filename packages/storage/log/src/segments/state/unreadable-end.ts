@@ -1,9 +1,12 @@
 // Tracks read errors that extend to the log end. They may be transient, so no range goes offline.
 // If they persist, the log counts as corrupt and is repaired from other replicas.
 
-/** How long reads must keep failing. Well below a client's 30 s request timeout. */
+/**
+ * How long reads at a log's end must keep failing before the log counts as corrupt. It is well below a client's 30
+ * s request timeout.
+ */
 export const unreadableMsMax = 10_000;
-/** Failures further apart than this are unrelated. */
+/** Read failures that are further apart than this count as unrelated. */
 const unrelatedAfterMs = 60_000;
 
 /** The offset range and time span of the failed reads. */
@@ -46,7 +49,10 @@ export class UnreadableEnd {
     return this.isPersistent;
   }
 
-  /** Call when the offsets in [from, end) were read successfully, or removed from the log. */
+  /**
+   * Forgets the read failures in [from, end). Call when those offsets were read successfully, or removed from the
+   * log.
+   */
   forget(from: number, end: number): void {
     if (this.#failures !== undefined && from <= this.#failures.last && this.#failures.first < end)
       this.#failures = undefined;

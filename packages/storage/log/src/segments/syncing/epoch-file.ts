@@ -6,11 +6,14 @@ import { epochCheckpointName } from "../../layout/names.ts";
 import { sameEpochs } from "../scanning/epoch-audit.ts";
 import type { LogState } from "../state/state.ts";
 
-/** Bounds the scan with which recovery rebuilds a torn checkpoint. */
+/**
+ * The largest log whose epoch checkpoint is extended in place. This bounds the scan with which recovery rebuilds a
+ * torn checkpoint.
+ */
 const rebuiltLogBytesMax = 1_048_576;
 
 /**
- * Writes and fsyncs the checkpoint. Calls must not overlap.
+ * Writes and fsyncs the leader epoch checkpoint. Calls must not overlap.
  * @returns whether the file was replaced, so that the caller must sync the directory.
  */
 export async function writeEpochs(state: LogState, epochs: readonly EpochStart[]): Promise<boolean> {
@@ -25,8 +28,9 @@ export async function writeEpochs(state: LogState, epochs: readonly EpochStart[]
 }
 
 /**
- * Whether a torn write would do no harm. If the write only raises the count and adds lines, any mix of old and new bytes
- * is malformed. Recovery then rebuilds the epochs from the batches, all of which a log that never rolled still has.
+ * Whether the epoch checkpoint may be overwritten in place, because a torn write would do no harm. If the write
+ * only raises the count and adds lines, any mix of old and new bytes is malformed. Recovery then rebuilds the
+ * epochs from the batches, all of which a log that never rolled still has.
  */
 function mayExtendInPlace({ context, active, storedEpochs }: LogState, epochs: readonly EpochStart[]): boolean {
   if (!context.deferral.hasManyLogs || storedEpochs === undefined) return false;

@@ -10,8 +10,8 @@ import type { ProducerTable } from "../../producers/producers.ts";
 import type { LogState } from "../state/state.ts";
 
 /**
- * Kept besides the newest snapshot and those at segment bases, so that one is below the recovery
- * point.
+ * How many producer snapshots are kept besides the newest and those at segment bases, so that one is below the
+ * recovery point.
  */
 const olderSnapshotsKept = 1;
 
@@ -35,7 +35,7 @@ export function checkpointWhenDue(state: LogState): Promise<void> | undefined {
   return done;
 }
 
-/** Writes the side files for the current log end. Appends may continue meanwhile. */
+/** Writes the indexes and a producer snapshot for the current log end. Appends may continue meanwhile. */
 export async function writeCheckpoint(state: LogState): Promise<void> {
   const { active, context } = state;
   const { disk } = context.ports;
@@ -73,7 +73,7 @@ export async function writeBaseSnapshot(state: LogState): Promise<void> {
   state.unsynced.directory = true;
 }
 
-/** Saves the snapshot at a closed segment's end. */
+/** Saves a rebuilt producer snapshot for a closed segment's end. */
 export async function saveRebuiltSnapshot(state: LogState, offset: Offset, bytes: Uint8Array): Promise<void> {
   await writeSnapshot(state, offset, bytes);
   state.unsynced.directory = true;
@@ -109,7 +109,10 @@ async function writeSnapshot(state: LogState, offset: Offset, bytes: Uint8Array)
   await dropSnapshots(state, (snapshot) => others.slice(0, -olderSnapshotsKept).includes(snapshot));
 }
 
-/** The caller must sync the directory if a reappearing snapshot would be wrong. */
+/**
+ * Deletes the producer snapshots that `isDropped` selects. The caller must sync the directory if a reappearing
+ * snapshot would be wrong.
+ */
 export async function dropSnapshots(state: LogState, isDropped: (offset: number) => boolean): Promise<void> {
   for (const dropped of state.snapshots.filter(isDropped)) {
     await unlinkIfExists(state.context.ports.disk, segmentPath(state.directory, dropped, "snapshot"));

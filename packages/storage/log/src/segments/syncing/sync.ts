@@ -8,7 +8,7 @@ import { type LogState, nothingUnsynced, type Unsynced } from "../state/state.ts
 import { writeEpochs } from "./epoch-file.ts";
 import { checkpointWhenDue } from "./side-files.ts";
 
-/** See `SegmentedLog.sync`. */
+/** Syncs everything in a log that is dirty at the call. Implements `SegmentedLog.sync`. */
 export async function syncLog(state: LogState, scope: SyncScope = "all"): Promise<LogPosition> {
   const pending = { position: state.position };
   state.syncResults.add(pending);
@@ -37,7 +37,10 @@ async function syncRecords(state: LogState): Promise<void> {
   }
 }
 
-/** Captures its work before the first await; later writes belong to the next sync. */
+/**
+ * Fsyncs a log's changed files. It captures its work before the first await, so later writes belong to the next
+ * sync.
+ */
 async function syncFiles(state: LogState, unsynced: Unsynced, before: Promise<void>): Promise<void> {
   const { disk } = state.context.ports;
   const epochs = unsynced.epochs ? [...state.epochs.entries] : undefined;
@@ -75,7 +78,7 @@ async function syncFiles(state: LogState, unsynced: Unsynced, before: Promise<vo
   }
 }
 
-/** One at a time, so that logs that roll together do not fill the thread pool. */
+/** Fsyncs indexes and snapshots one at a time, so that logs that roll together do not fill the thread pool. */
 async function syncSideFiles({ context }: LogState, paths: readonly string[]): Promise<void> {
   for (const path of paths) await syncIfExists(context.ports.disk, path);
 }

@@ -11,7 +11,7 @@ import { encodeExported } from "./tiering.ts";
 
 const noProducers: ProducerSnapshot = { producers: [], restart: undefined };
 
-/** See `LogTiering.producersAt`. */
+/** Encodes a producer snapshot at an offset of the local log. Implements `LogTiering.producersAt`. */
 export async function producersAt(state: LogState, offset: Offset): Promise<Uint8Array | undefined> {
   const { generation, context } = state;
   const { clock, compression } = context.ports;

@@ -16,10 +16,10 @@ import { writeBaseSnapshot } from "../syncing/side-files.ts";
 import { syncLog } from "../syncing/sync.ts";
 import { findTruncationPoint } from "../writing/truncate.ts";
 
-/** Local retention rolls no segment that is smaller than this for its size. */
+/** A segment below this size is not rolled to meet `local.retention.bytes`. */
 const rolledBytesMin = 1_048_576;
 
-/** See `LogTiering.exportSegment`. */
+/** Describes the closed segment that holds `from`, for an upload. Implements `LogTiering.exportSegment`. */
 export async function exportSegment(
   state: LogState,
   from: Offset,
@@ -53,7 +53,7 @@ export function encodeExported(
   return encodeProducerSnapshot(producers, undefined, context.ports.compression, evicted, carried, isPromoted);
 }
 
-/** See `LogTiering.epochsBetween`. */
+/** The leader epochs of the local records in [from, below). */
 export function epochsBetween({ epochs }: LogState, from: Offset, below: Offset): readonly EpochStart[] {
   if (from >= below) return [];
   const first = epochs.at(from);
@@ -61,7 +61,7 @@ export function epochsBetween({ epochs }: LogState, from: Offset, below: Offset)
   return first === undefined ? later : [{ epoch: first, startOffset: from }, ...later];
 }
 
-/** See `LogTiering.closedBytesFrom`. */
+/** The total size of the closed segments that end after `offset`. */
 export function closedBytesFrom({ closed }: LogState, offset: Offset): number {
   let bytes = 0;
   for (let at = closed.length - 1; at >= 0 && closed[at]!.end > offset; at--) bytes += closed[at]!.bytes;
@@ -78,12 +78,12 @@ export function isDueForUpload({ active, config }: LogState, nowMs: number): boo
   );
 }
 
-/** See `LogTiering.lacksProducerState`. */
+/** Whether the log was reset past offset 0, and has had neither an append nor restored producers since. */
 export function lacksProducerState({ active, closed, snapshots }: LogState): boolean {
   return active.base > 0 && active.bytes === 0 && closed.length === 0 && !snapshots.includes(active.base);
 }
 
-/** See `LogTiering.restoreProducers`. */
+/** Durably gives an empty log the producer state of a snapshot. See `LogTiering.restoreProducers`. */
 export async function seedProducers(state: LogState, bytes: Uint8Array | undefined): Promise<void> {
   const { compression, clock } = state.context.ports;
   if (bytes !== undefined) {

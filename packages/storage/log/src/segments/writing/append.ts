@@ -6,7 +6,7 @@ import { baseOffsetOf, batchHeaderBytes, batchSize, lastOffsetOf, leaderEpochOf,
 import { syncWriteBytesMax } from "@varve/runtime";
 import type { LogState } from "../state/state.ts";
 
-/** See `SegmentedLog.appendStamped`. */
+/** Writes validated batches to the active segment. Implements `SegmentedLog.appendStamped`. */
 export function appendStamped(state: LogState, batches: Uint8Array): void {
   const { active } = state;
   if (state.residue !== undefined)

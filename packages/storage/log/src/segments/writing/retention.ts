@@ -12,10 +12,10 @@ import { dropSnapshots } from "../syncing/side-files.ts";
 import { syncLog } from "../syncing/sync.ts";
 import { deleteSegment } from "./truncate.ts";
 
-/** Of an active segment that contains the log start. */
+/** The size from which an active segment whose first records are deleted is rolled, so that its space can be freed. */
 const partlyDeletedBytesMax = 1_048_576;
 
-/** See `SegmentedLog.retentionStart`. */
+/** The new log start under retention by age and size. Implements `SegmentedLog.retentionStart`. */
 export async function retentionStart(
   state: LogState,
   nowMs: number,
@@ -55,7 +55,10 @@ export async function expiredEnd(
   return state.generation === generation && start > state.logStart ? start : undefined;
 }
 
-/** See `SegmentedLog.blocksRetention`. */
+/**
+ * Whether the active segment should be rolled so that retention can free space. Implements
+ * `SegmentedLog.blocksRetention`.
+ */
 export function blocksRetention({ active, config, logStart }: LogState): boolean {
   const hasSizeLimit = config["cleanup.policy"].includes("delete") && config["retention.bytes"] >= 0;
   // The start of a busy log never reaches its end, so only a roll lets a later deletion free the space.
@@ -63,12 +66,15 @@ export function blocksRetention({ active, config, logStart }: LogState): boolean
   return active.bytes > 0 && (logStart >= active.end || (hasSizeLimit && active.bytes > config["retention.bytes"]));
 }
 
-/** See `SegmentedLog.hasExpired`. */
+/** Whether any closed segment lies wholly below the log start. */
 export function hasExpired({ closed, logStart }: LogState): boolean {
   return closed[0] !== undefined && closed[0].end <= logStart;
 }
 
-/** See `SegmentedLog.deleteBelowStart`. */
+/**
+ * Deletes the closed segments wholly below the log start, and returns how many. Implements
+ * `SegmentedLog.deleteBelowStart`.
+ */
 export async function deleteBelowStart(state: LogState): Promise<number> {
   // Fix the range now: a segment rolled during the sync has an unsynced snapshot at its end.
   const deleteBelow = state.closed.findLast(({ end }) => end <= state.logStart)?.end;
@@ -113,7 +119,7 @@ async function isTooOld(state: LogState, segment: ClosedSegment, nowMs: number, 
   return (timestampMs >= 0 && !isNewest) || nowMs - (await lastWriteMs(state, segment)) > retentionMs;
 }
 
-/** 0 for a segment whose file is gone. */
+/** The Unix time at which a segment's file was last written; 0 if the file is gone. */
 async function lastWriteMs(state: LogState, segment: ClosedSegment): Promise<number> {
   const { clock, disk } = state.context.ports;
   // A deferred append has yet to create the file, or to change its time.

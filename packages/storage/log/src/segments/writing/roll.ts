@@ -8,10 +8,13 @@ import { ActiveSegment } from "../state/segment.ts";
 import type { LogState } from "../state/state.ts";
 import { sealIndexes, writeBaseSnapshot } from "../syncing/side-files.ts";
 
-/** One time index entry for the next append, and one written on roll. */
+/**
+ * How many time index entries must stay free in the active segment: one for the next append, and one written on
+ * roll.
+ */
 const timeEntriesReserved = 2;
 
-/** See `SegmentedLog.mustRoll`. */
+/** Whether an append of this size needs a new segment first. Implements `SegmentedLog.mustRoll`. */
 export function mustRoll(state: LogState, batchBytes: number, nowMs: number): boolean {
   const { active, config } = state;
   if (active.bytes === 0) return false;
@@ -35,7 +38,7 @@ function isTooOld({ active, config }: LogState, nowMs: number): boolean {
   return leftMs < active.jitter * jitterMsMax;
 }
 
-/** See `SegmentedLog.roll`. */
+/** Closes the active segment and opens the next. Implements `SegmentedLog.roll`. */
 export async function roll(state: LogState): Promise<void> {
   if (state.active.bytes === 0) return;
   await state.checkpointing?.catch(() => {});

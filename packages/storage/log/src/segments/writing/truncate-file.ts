@@ -13,7 +13,7 @@ import type { LogState } from "../state/state.ts";
 
 const copyStepBytes = 1_048_576;
 
-/** Shortens the file to the active segment's length. Safe to call again after it throws. */
+/** Shortens the active segment's file to the segment's valid length. Safe to call again after it throws. */
 export async function truncateActiveFile(state: LogState): Promise<void> {
   const { active, context } = state;
   if (!state.isFileReplaced && state.mappedEnd > active.end && state.file.size > active.bytes) {
@@ -31,7 +31,10 @@ export async function truncateActiveFile(state: LogState): Promise<void> {
   state.mappedEnd = Math.min(state.mappedEnd, active.end);
 }
 
-/** @returns false if no copy can be made. A full or failing disk must not prevent the truncation. */
+/**
+ * Replaces the active segment's file with a copy of its surviving bytes.
+ * @returns false if no copy can be made. A full or failing disk must not prevent the truncation.
+ */
 async function replaceWithCopy(state: LogState): Promise<boolean> {
   const { path } = state.active;
   const { disk, logger } = state.context.ports;

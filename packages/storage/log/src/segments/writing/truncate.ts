@@ -28,12 +28,12 @@ interface TruncationPoint {
   readonly offset: Offset;
 }
 
-/** See `SegmentedLog.truncatedEnd`. */
+/** The log end that truncating to `end` would give. Implements `SegmentedLog.truncatedEnd`. */
 export async function truncatedEnd(state: LogState, end: Offset): Promise<Offset> {
   return toOffset(Math.max(state.logStart, (await findTruncationPoint(state, end))?.offset ?? 0));
 }
 
-/** See `SegmentedLog.truncate`. */
+/** Truncates the log and its derived state, and returns the new end. Implements `SegmentedLog.truncate`. */
 export async function truncateLog(state: LogState, end: Offset): Promise<Offset> {
   await quiesce(state);
   const point = await findTruncationPoint(state, end);
@@ -46,7 +46,7 @@ export async function truncateLog(state: LogState, end: Offset): Promise<Offset>
   return point.offset;
 }
 
-/** See `SegmentedLog.reset`. */
+/** Empties the log and restarts it at `start`. Implements `SegmentedLog.reset`. */
 export async function resetLog(state: LogState, start: Offset): Promise<void> {
   await quiesce(state);
   await state.cleaner.reset();
@@ -96,7 +96,8 @@ export async function deleteSegment(state: Pick<LogState, "context" | "directory
 }
 
 /**
- * A corrupt range counts as one batch, since its boundaries are unknown.
+ * Finds the end of the last batch that survives a truncation to `end`. A corrupt range counts as one batch, since
+ * its boundaries are unknown.
  * @returns undefined if nothing survives.
  */
 export async function findTruncationPoint(state: LogState, end: Offset): Promise<TruncationPoint | undefined> {
@@ -170,7 +171,10 @@ function addResidue(state: LogState, segments: readonly { readonly base: Offset;
   state.residue = { activeFileBytes: state.file.size, segments: [...segments, ...known], isDiscardable: true };
 }
 
-/** Deletes the newest segments first, so that the log stays contiguous at every step. */
+/**
+ * Removes the truncated data from the files. It deletes the newest segments first, so that the log stays
+ * contiguous at every step.
+ */
 async function truncateFiles(state: LogState, isDropped: (offset: number) => boolean): Promise<void> {
   const toDelete = state.residue?.segments.map(({ base }) => base) ?? [];
   for (const base of toDelete.sort((a, b) => b - a)) await deleteSegment(state, base);
@@ -201,7 +205,10 @@ function markDirty(state: LogState, checkpointBytesMax: number): void {
   state.checkpointBytes = Math.min(state.checkpointBytes, checkpointBytesMax);
 }
 
-/** @returns the file of the new active segment, and the files to close. */
+/**
+ * Prepares the files for a truncation into `segment`.
+ * @returns the file of the new active segment, and the files to close.
+ */
 async function takeHandles(
   state: LogState,
   segment: SegmentView,
