@@ -57,9 +57,8 @@ export class Markers {
 
   /** Ends the previous relay's transaction, and rejects its later ones. @returns a place after all its markers. */
   async fence(signal: AbortSignal): Promise<Stored> {
-    const record = { partition: 0, key: `${this.#tablesId}.fence`, value: "" };
     const options = { id: this.relayId, timeoutMs: transactionTimeoutMs, takeOver: true, signal };
-    return storedAt(await this.#varve.transaction((tx) => tx.send(this.topic, record), options));
+    return storedAt(await this.#varve.transaction((tx) => this.#sendFence(tx), options));
   }
 
   /** Commits the records that `send` writes together with their marker. */
@@ -69,6 +68,9 @@ export class Markers {
     signal: AbortSignal,
   ): Promise<Marker & Stored> {
     const body = async (tx: TypedTransaction) => {
+      // A transaction's first write to a partition waits for a write of the coordinator. The fence lets the
+      // marker's partition share that wait with the records.
+      void this.#sendFence(tx);
       const marker: Marker = { batch, rows: await send(tx) };
       const receipt = await tx.send(this.topic, { partition: 0, key: this.#tablesId, value: JSON.stringify(marker) });
       return { ...marker, ...storedAt(receipt) };
@@ -83,6 +85,10 @@ export class Markers {
     for await (const record of this.#varve.consume(this.topic, { ...options, onOutOfRange: "earliest" }))
       if (record.keyText() === this.#tablesId)
         yield { ...record.json<Marker>(), partition: 0, offset: record.offset, leaderEpoch: record.leaderEpoch };
+  }
+
+  #sendFence(tx: TypedTransaction): Promise<Receipt> {
+    return tx.send(this.topic, { partition: 0, key: `${this.#tablesId}.fence`, value: "" });
   }
 }
 

@@ -2,6 +2,7 @@
 // only if the state row still has the revision that this relay last saw. That fences an earlier relay, and
 // notices a database that has gone back in time.
 
+import { randomUUID } from "node:crypto";
 import type { Database } from "../database/database.ts";
 import { readVersionRow } from "../database/schema.ts";
 import type { Marker, RowReceipt, Stored } from "./markers.ts";
@@ -35,6 +36,12 @@ export interface PendingRow {
   readonly attributes: string;
 }
 
+export interface Page {
+  readonly rows: readonly PendingRow[];
+  /** Whether a limit has ended the page, so that more rows are probably waiting. */
+  readonly isFull: boolean;
+}
+
 /** A batch ends with the row that takes it past this size. */
 const batchBytes = 4_194_304;
 const superseded = "another relay has taken over, or the database has gone back in time; taking over again";
@@ -55,6 +62,10 @@ export class RelayStore {
   readonly tables: OutboxTables;
   readonly signal: AbortSignal;
   #revision: string;
+  /** The revision that the latest change writes. It equals `#revision` once that change has returned. */
+  #proposed: string;
+  /** The revisions that the latest read may see, since changes run beside it. */
+  #readable: string[] | undefined;
   #batch: number;
 
   constructor(database: Database, tables: OutboxTables, state: RelayState, signal: AbortSignal) {
@@ -62,6 +73,7 @@ export class RelayStore {
     this.tables = tables;
     this.signal = signal;
     this.#revision = state.revision;
+    this.#proposed = state.revision;
     this.#batch = state.batch;
   }
 
@@ -73,44 +85,57 @@ export class RelayStore {
   /**
    * The oldest pending rows, of some topics, except those whose key has a failed row. Positions
    * commit out of order, so there is no cursor.
+   * @param inFlight rows to leave out, which are being sent or moved.
    */
   async oldestRows(
     countMax: number,
     topics: { readonly only: string } | { readonly except: readonly string[] },
-  ): Promise<readonly PendingRow[]> {
+    inFlight: readonly PendingRow[],
+  ): Promise<Page> {
     const { pending, failed, state } = this.tables;
     const [test, names] = "only" in topics ? ["= ANY", [topics.only]] : ["<> ALL", topics.except];
-    const sql = `SELECT s.revision::text, r.position::text, r.id::text, r.topic, r.key, r.value, r.record_time::text AS time, r.attributes
-      FROM ${state} s LEFT JOIN (
-        SELECT *, sum(bytes) OVER (ORDER BY position) - bytes AS bytes_before FROM (
+    // Only the last row carries the revision, and whether it has reached the size limit.
+    const sql = `SELECT r.position::text, r.id::text, r.topic, r.key, r.value, r.record_time::text AS time, r.attributes,
+        CASE WHEN r.total >= ${batchBytes} THEN 'full' END AS size,
+        CASE WHEN r.next IS NULL OR r.total >= ${batchBytes} THEN s.revision::text END AS revision
+      FROM (SELECT revision FROM ${state} LIMIT 1) s LEFT JOIN (
+        SELECT *, sum(bytes) OVER running AS total, lead(position) OVER running AS next FROM (
           SELECT *, coalesce(octet_length(key), 0) + coalesce(octet_length(value), 0) + octet_length(attributes) AS bytes
           FROM ${pending}
-          WHERE topic ${test} ($2::text[]) AND (key IS NULL OR (topic, key) NOT IN (SELECT topic, key FROM ${failed} WHERE key IS NOT NULL))
+          WHERE topic ${test} ($2::text[]) AND id NOT IN (SELECT unnest($3::text::uuid[]))
+            AND (key IS NULL OR (topic, key) NOT IN (SELECT topic, key FROM ${failed} WHERE key IS NOT NULL))
           ORDER BY position LIMIT $1
-        ) oldest
-      ) r ON r.bytes_before < ${batchBytes} ORDER BY r.position`;
-    const rows = await this.database.query<PendingRow & { revision: string }>(sql, [countMax, names], this.signal);
-    if (rows[0]?.revision !== this.#revision) throw new Error(superseded);
-    return rows[0].id === null ? [] : rows;
+        ) oldest WINDOW running AS (ORDER BY position ROWS UNBOUNDED PRECEDING)
+      ) r ON r.total - r.bytes < ${batchBytes} ORDER BY r.position`;
+    const readable = [this.#revision, this.#proposed];
+    this.#readable = readable;
+    const values = [countMax, names, arrayOf(inFlight.map(({ id }) => id))];
+    type Row = PendingRow & { readonly size: "full" | null; readonly revision: string };
+    const rows = await this.database.query<Row>(sql, values, this.signal);
+    const last = rows.at(-1);
+    if (last === undefined || !readable.includes(last.revision)) throw new Error(superseded);
+    return { rows: last.id === null ? [] : rows, isFull: rows.length === countMax || last.size === "full" };
   }
 
   /**
-   * Moves a committed batch's rows from pending to sent.
+   * Moves a committed batch's rows from pending to sent. It does not wait for the database's disk: if a crash
+   * undoes the move, the revision shows that, and the next takeover repeats it from the marker.
    * @param countsOrphans whether a row that is not pending means that the database has lost it.
    */
   async settle({ batch, rows, offset, leaderEpoch }: Marker & Stored, countsOrphans: boolean): Promise<void> {
     const orphans = countsOrphans ? `, orphans = orphans + ${rows.length} - (SELECT count(*) FROM moved)` : "";
     await this.change(
-      this.#movingToSent("p.position = r.position AND p.id = r.id"),
-      `batch = $2, marker_offset = $4, marker_epoch = $5${orphans},`,
-      [batch, JSON.stringify(rows), offset, leaderEpoch ?? null],
+      `${this.#movingToSent("p.position = r.position AND p.id = r.id")},
+        unsynced AS (SELECT set_config('synchronous_commit', 'off', true))`,
+      `batch = (SELECT $2 FROM unsynced), marker_offset = $8, marker_epoch = $9${orphans},`,
+      [batch, ...columnsOf(rows), offset, leaderEpoch ?? null],
     );
     this.#batch = batch;
   }
 
   /** Moves pending rows whose records were found in the log to sent. Their receipts' positions are ignored. */
   settleFound(rows: readonly RowReceipt[]): Promise<void> {
-    return this.change(this.#movingToSent("p.id = r.id"), "", [this.#batch, JSON.stringify(rows)]);
+    return this.change(this.#movingToSent("p.id = r.id"), "", [this.#batch, ...columnsOf(rows)]);
   }
 
   setAside(position: string, error: string): Promise<void> {
@@ -131,27 +156,32 @@ export class RelayStore {
   }
 
   /**
-   * Runs one statement under the revision check.
+   * Runs one statement under the revision check. Calls must not overlap.
    * @param steps queries for its WITH clause. Each change must depend on `EXISTS (SELECT FROM current)`.
    * @param assignments to the state row, each followed by a comma.
    * @param values the parameters from $2 on.
    */
   async change(steps: string, assignments: string, values: readonly unknown[]): Promise<void> {
     const { state } = this.tables;
+    const revision = randomUUID();
+    this.#proposed = revision;
+    this.#readable?.push(revision);
     const sql = `WITH current AS (SELECT FROM ${state} WHERE revision = $1 FOR UPDATE)${steps && `, ${steps}`}
-      UPDATE ${state} SET ${assignments} revision = gen_random_uuid() WHERE EXISTS (SELECT FROM current) RETURNING revision::text`;
-    const [row] = await this.database.query<{ revision: string }>(sql, [this.#revision, ...values], this.signal);
-    if (row === undefined) throw new Error(superseded);
-    this.#revision = row.revision;
+      UPDATE ${state} SET ${assignments} revision = $${values.length + 2} WHERE EXISTS (SELECT FROM current) RETURNING 1`;
+    const changed = await this.database.query(sql, [this.#revision, ...values, revision], this.signal);
+    if (changed.length === 0) throw new Error(superseded);
+    this.#revision = revision;
   }
 
-  /** Takes the batch as $2, and the receipts as $3. */
+  /** Takes the batch as $2, and the columns of the receipts as $3 to $7. */
   #movingToSent(match: string): string {
     const { pending, sent } = this.tables;
+    // The subqueries hide the arrays' length from the planner, which would otherwise scan the whole backlog.
+    const arrays = ["bigint", "uuid", "integer", "bigint", "integer"].map(
+      (type, at) => `(SELECT $${at + 3}::text::${type}[])`,
+    );
     return `receipts AS (
-        SELECT (e->>0)::bigint AS position, (e->>1)::uuid AS id, (e->>2)::integer AS partition,
-          (e->>3)::bigint AS log_offset, (e->>4)::integer AS leader_epoch
-        FROM jsonb_array_elements($3::text::jsonb) e),
+        SELECT * FROM unnest(${arrays.join()}) AS given(position, id, partition, log_offset, leader_epoch)),
       moved AS (
         DELETE FROM ${pending} p USING receipts r WHERE ${match} AND EXISTS (SELECT FROM current)
         RETURNING p.*, r.partition, r.log_offset, r.leader_epoch),
@@ -159,4 +189,13 @@ export class RelayStore {
         INSERT INTO ${sent} (batch, ${rowColumns}, partition, log_offset, leader_epoch)
         SELECT $2::bigint, ${rowColumns}, partition, log_offset, leader_epoch FROM moved)`;
   }
+}
+
+/** An array literal of numbers or UUIDs, which need no quoting. */
+function arrayOf(items: readonly (string | number)[]): string {
+  return `{${items.join()}}`;
+}
+
+function columnsOf(rows: readonly RowReceipt[]): string[] {
+  return ([0, 1, 2, 3, 4] as const).map((column) => arrayOf(rows.map((row) => row[column] ?? "NULL")));
 }

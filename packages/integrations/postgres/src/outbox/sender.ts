@@ -1,15 +1,16 @@
 // The active relay's loop: reads the oldest rows, commits their records with a marker, and moves them to sent.
+// While one batch commits, the previous one is moved and the next one is read.
 // A row that the cluster rejects is set aside, and a topic that fails is skipped for a while.
 
-import { ClusterError, DeliveryError, type ErrorCode, type ProducerRecord, type TypedTransaction } from "@varve/client";
+import { ClusterError, DeliveryError, type ErrorCode, type TypedTransaction } from "@varve/client";
 import { messageOf } from "../base/options.ts";
 import { sleep } from "../base/signals.ts";
-import { type RowReceipt, rowIdHeader, storedAt } from "./markers.ts";
-import type { PendingRow, RelayStore } from "./relay-store.ts";
-import type { Attributes } from "./tables.ts";
+import type { Marker, Stored } from "./markers.ts";
+import type { Page, PendingRow, RelayStore } from "./relay-store.ts";
+import { type Outgoing, outgoingOf, sendPart } from "./row-records.ts";
 import type { Term } from "./takeover.ts";
 
-const batchRowsMax = 1_000;
+export const batchRowsMax = 2_500;
 /** An idle relay polls after a tenth of the time since its last row, within these bounds. */
 const pollMs = { min: 2, max: 100 };
 const problemsMax = 5;
@@ -25,12 +26,6 @@ const recordCodes: ReadonlySet<ErrorCode> = new Set([
   "INVALID_CONFIG",
   "UNSUPPORTED_VERSION",
 ]);
-
-interface Outgoing {
-  readonly row: PendingRow;
-  readonly record: ProducerRecord;
-  readonly isJob: boolean;
-}
 
 /** A failure of one topic's share of a batch. The transaction has certainly not committed. */
 class TopicFailure extends Error {
@@ -56,10 +51,20 @@ export class Sender {
   readonly #failing = new Map<string, { readonly skipUntilMs: number; readonly problem: string }>();
   /** The queues that are known to exist. */
   readonly #queues = new Set<string>();
+  /** The partition count of each topic that has not failed since it was looked up. */
+  readonly #partitionCounts = new Map<string, number>();
+  readonly #settleFailed = Promise.withResolvers<never>();
+  /** The number of the last committed batch. */
+  #batch: number;
+  /** The committed batch whose rows may still be pending. */
+  #settling: { rows: readonly PendingRow[]; readonly done: Promise<void> } = { rows: [], done: Promise.resolve() };
+  /** The rows after those of the batch that is being sent. They may be sent only once that batch has committed. */
+  #ahead: Promise<Page> | undefined;
 
   constructor(term: Term, store: RelayStore) {
     this.#term = term;
     this.#store = store;
+    this.#batch = store.batch;
   }
 
   /** What holds back the rows of some topics, or null. */
@@ -69,7 +74,11 @@ export class Sender {
   }
 
   /** Rejects when the term ends, or after a failure that needs another takeover. */
-  async run(): Promise<never> {
+  run(): Promise<never> {
+    return Promise.race([this.#loop(), this.#settleFailed.promise]);
+  }
+
+  async #loop(): Promise<never> {
     let lastRowMs = performance.now();
     for (;;) {
       const startMs = performance.now();
@@ -89,17 +98,24 @@ export class Sender {
   /** @returns whether there were rows. */
   async #sendRound(skipped: readonly string[]): Promise<boolean> {
     const suspects = [...this.#suspects].filter(([topic]) => !skipped.includes(topic));
-    const rows = await this.#store.oldestRows(batchRowsMax, { except: [...skipped, ...this.#suspects.keys()] });
-    if (rows.length > 0) await this.#sendBatch(rows.map(outgoingOf));
+    const except = [...skipped, ...this.#suspects.keys()];
+    const read = (sending: readonly PendingRow[]) =>
+      this.#store.oldestRows(batchRowsMax, { except }, [...this.#settling.rows, ...sending]);
+    const { rows, isFull } = await (this.#ahead ?? read([]));
+    // Without a backlog, an early read would only miss the rows that commit meanwhile.
+    this.#ahead = isFull && suspects.length === 0 ? read(rows) : undefined;
+    this.#ahead?.catch(() => {});
+    if (rows.length > 0) await this.#sendBatch(rows);
     for (const [topic, countMax] of suspects) {
-      const own = await this.#store.oldestRows(countMax, { only: topic });
-      if (own.length > 0) await this.#sendBatch(own.map(outgoingOf));
+      const own = await this.#store.oldestRows(countMax, { only: topic }, this.#settling.rows);
+      if (own.rows.length > 0) await this.#sendBatch(own.rows);
       else this.#suspects.delete(topic);
     }
     return rows.length + suspects.length > 0;
   }
 
-  async #sendBatch(batch: readonly Outgoing[]): Promise<void> {
+  async #sendBatch(rows: readonly PendingRow[]): Promise<void> {
+    const batch = outgoingOf(rows);
     const { markers, signal } = this.#term;
     const byTopic = Map.groupBy(batch, ({ row }) => row.topic);
     const startMs = performance.now();
@@ -116,7 +132,7 @@ export class Sender {
     };
     try {
       for (const [topic, part] of byTopic) await this.#prepare(topic, part).catch((error) => failed(topic, error));
-      await this.#store.settle(await markers.commit(this.#store.batch + 1, send, signal), false);
+      await this.#startSettling(rows, await markers.commit(this.#batch + 1, send, signal));
     } catch (error) {
       const isFenced = error instanceof ClusterError && error.code === "PRODUCER_FENCED";
       if (failure === undefined || isFenced || signal.aborted) throw error;
@@ -130,6 +146,16 @@ export class Sender {
     }
   }
 
+  async #startSettling(rows: readonly PendingRow[], marker: Marker & Stored): Promise<void> {
+    this.#batch = marker.batch;
+    await this.#settling.done;
+    const settling = { rows, done: this.#store.settle(marker, false) };
+    this.#settling = settling;
+    settling.done.then(() => {
+      settling.rows = [];
+    }, this.#settleFailed.reject);
+  }
+
   async #prepare(topic: string, part: readonly Outgoing[]): Promise<void> {
     const { varve, signal } = this.#term;
     if (!this.#queues.has(topic) && part.some(({ isJob }) => isJob)) {
@@ -138,14 +164,17 @@ export class Sender {
     }
     // A send would wait seconds for a missing topic or partition, and the other topics with it.
     const highest = Math.max(...part.map(({ record }) => record.partition ?? 0));
-    if (highest === 0 && !this.#failing.has(topic)) return;
+    if (highest < (this.#partitionCounts.get(topic) ?? 0)) return;
     const { partitions } = await varve.admin.describeTopic(topic, { signal });
+    this.#partitionCounts.set(topic, partitions.length);
     if (highest >= partitions.length)
       throw new ClusterError("INVALID_REQUEST", `topic ${topic} has no partition ${highest}`);
   }
 
   async #workAround(failure: TopicFailure, batch: readonly Outgoing[], elapsedMs: number): Promise<void> {
     const { topic } = failure;
+    this.#ahead = undefined;
+    this.#partitionCounts.delete(topic);
     if (!recordCodes.has(failure.code)) {
       const problem = `the rows for ${topic} are waiting: ${failure.message}`;
       // A topic that fails slowly would otherwise take most of the relay's time.
@@ -157,35 +186,11 @@ export class Sender {
       this.#suspects.set(topic, Math.ceil(batch.filter(({ row }) => row.topic === topic).length / 2));
     } else {
       const { position, id } = batch[0]!.row;
+      await this.#settling.done;
       await this.#store.setAside(position, messageOf(failure));
       this.#suspects.set(topic, 1);
       const problem = `row ${id} is set aside, and holds back its key until outbox.retry or outbox.discard`;
       this.#term.report(new Error(`${problem}: ${failure.message}`, { cause: failure.cause }));
     }
   }
-}
-
-function outgoingOf(row: PendingRow): Outgoing {
-  const { headers, partition, jobOptions, isJob = false } = JSON.parse(row.attributes) as Attributes;
-  // A row that forwards a consumed record has that record's row id among its headers.
-  const own = headers.filter(([name]) => name !== rowIdHeader);
-  const decoded = own.map(([name, value]) => [name, value === null ? null : Buffer.from(value, "base64")] as const);
-  const timestamp = row.time === null ? undefined : Number(row.time);
-  const { key, value } = row;
-  return {
-    row,
-    isJob,
-    record: { key, value, headers: [...decoded, [rowIdHeader, row.id]], timestamp, partition, jobOptions },
-  };
-}
-
-async function sendPart(tx: TypedTransaction, topic: string, part: readonly Outgoing[]): Promise<RowReceipt[]> {
-  const receipts = await tx.send(
-    topic,
-    part.map(({ record }) => record),
-  );
-  return receipts.map(storedAt).map(({ partition, offset, leaderEpoch = null }, at) => {
-    const { position, id } = part[at]!.row;
-    return [position, id, partition, offset, leaderEpoch];
-  });
 }

@@ -6,7 +6,7 @@ import { isLost } from "../base/log-entry.ts";
 import type { Database } from "../database/database.ts";
 import { requeueLostRows, settleStoredRows } from "./lost-records.ts";
 import type { Markers } from "./markers.ts";
-import { RelayStore, readState } from "./relay-store.ts";
+import { type RelayState, RelayStore, readState } from "./relay-store.ts";
 import type { OutboxTables } from "./tables.ts";
 
 export interface Term {
@@ -28,10 +28,12 @@ export async function takeOver(term: Term): Promise<RelayStore> {
   const { varve, database, tables, markers, signal } = term;
   const fence = await markers.fence(signal);
   // The predecessor may change the tables until it is fenced, so they are read afterwards.
-  const state = await readState(database, tables, signal);
+  const [state, topicId, { clusterId }] = await Promise.all([
+    readState(database, tables, signal),
+    markers.createTopic(signal),
+    varve.admin.describeCluster({ signal }),
+  ]);
   if (state.id !== term.tablesId) throw new Error("the tables have been created again; starting over");
-  const topicId = await markers.createTopic(signal);
-  const { clusterId } = await varve.admin.describeCluster({ signal });
   const isSameTopic = state.markerTopicId === topicId;
   if (isSameTopic && (fence.leaderEpoch ?? Number.POSITIVE_INFINITY) < (state.markerEpoch ?? 0))
     throw new Error(
@@ -41,10 +43,7 @@ export async function takeOver(term: Term): Promise<RelayStore> {
 
   const store = new RelayStore(database, tables, state, signal);
   const isNew = state.markerOffset === null;
-  const anchor = { topic: markers.topic, partition: 0, offset: state.markerOffset ?? 0 };
-  // `resume` clears the epoch, since the anchor may be another cluster's.
-  const isAnchored =
-    isNew || (isSameTopic && state.markerEpoch !== null && !(await isLost(varve, anchor, state.markerEpoch, signal)));
+  const isAnchored = isNew || (await hasAnchor(term, state, topicId));
   let hasGap = false;
   if (isAnchored) {
     for await (const marker of markers.between(state.markerOffset ?? undefined, fence, signal)) {
@@ -63,6 +62,17 @@ export async function takeOver(term: Term): Promise<RelayStore> {
   }
   await store.anchor(clusterId, topicId, fence);
   return store;
+}
+
+/** Whether the marker topic, which has the id `topicId`, still holds the last marker that the tables reflect. */
+export async function hasAnchor(
+  { varve, markers, signal }: Term,
+  { markerTopicId, markerOffset, markerEpoch }: RelayState,
+  topicId: string | undefined,
+): Promise<boolean> {
+  // `resume` clears the epoch, since the anchor may be another cluster's.
+  if (markerTopicId !== topicId || markerOffset === null || markerEpoch === null) return false;
+  return !(await isLost(varve, { topic: markers.topic, partition: 0, offset: markerOffset }, markerEpoch, signal));
 }
 
 /** Why the relay must not send, with the remedy. Undefined if the result is exact. */
