@@ -1,19 +1,54 @@
 // Drops the sent rows that are no longer needed.
 
+import { findTopic } from "../base/log-entry.ts";
 import { sleep } from "../base/signals.ts";
-import type { Term } from "./takeover.ts";
+import { readState } from "./relay-store.ts";
+import { hasAnchor, type Term } from "./takeover.ts";
 
 const intervalMs = 5_000;
+/** Deleted topics are looked for once an hour. */
+const turnsPerTopicCheck = 720;
 const rowsPerStatement = 20_000;
 
 /** Rejects when the term ends or a call fails. */
 export async function dropSentRowsForever(term: Term, keepSentMs: number): Promise<never> {
-  for (;;) {
+  for (let turn = 0; ; turn++) {
     // While the cluster is down, the kept rows may be all that is left of its last records.
     await term.varve.admin.describeCluster({ signal: term.signal });
     while ((await dropSentRows(term, keepSentMs)) === rowsPerStatement);
+    if (turn % turnsPerTopicCheck === 0) await forgetDeletedPartitions(term);
     await sleep(intervalMs, term.signal);
   }
+}
+
+/** Deletes the bare receipts of partitions that no longer exist. */
+export async function forgetDeletedPartitions(term: Term): Promise<void> {
+  const { varve, database, tables, markers, signal } = term;
+  // A broker may not know of a young topic yet.
+  const isOld = "attributes IS NULL AND sent_at < now() - interval '1 hour'";
+  const sql = `SELECT json_build_object('topic', topic, 'highest', max(partition))::text AS json
+    FROM ${tables.sent} WHERE ${isOld} GROUP BY topic`;
+  const counts = new Map<string, number>();
+  for (const { topic, highest } of await database.queryJson<{ topic: string; highest: number }>(sql, [], signal)) {
+    // A topic that the relay may no longer describe keeps its receipts.
+    const count = await findTopic(varve, topic, signal).then(
+      (found) => found?.partitionCount ?? 0,
+      () => Number.POSITIVE_INFINITY,
+    );
+    if (count <= highest) counts.set(topic, count);
+  }
+  if (counts.size === 0) return;
+  // A restore or a promotion can lose a whole topic, and the next takeover needs the receipts to notice that.
+  // This check comes last, so that it also covers a cluster that was replaced during the look-ups.
+  const state = await readState(database, tables, signal);
+  if (!(await hasAnchor(term, state, (await findTopic(varve, markers.topic, signal))?.topicId))) return;
+  if ((await varve.admin.describeCluster({ signal })).clusterId !== state.clusterId) return;
+  await database.query(
+    `DELETE FROM ${tables.sent} USING unnest($1::text[], $2::integer[]) AS gone(name, count)
+     WHERE ${isOld} AND topic = gone.name AND partition >= gone.count`,
+    [[...counts.keys()], [...counts.values()]],
+    signal,
+  );
 }
 
 /**

@@ -5,6 +5,10 @@ import { join } from "node:path";
 import { resumeSink, rewindSink } from "@varve/postgres";
 import { describe, expect, test } from "vitest";
 import { type Site, startSite } from "../../../../../test/support/backup/site.ts";
+import { Database } from "../../src/database/database.ts";
+import { Markers } from "../../src/outbox/markers.ts";
+import { forgetDeletedPartitions } from "../../src/outbox/sent-rows.ts";
+import { outboxTables } from "../../src/outbox/tables.ts";
 import { openShop, patiently, range, type Shop, stop, timeout } from "../shop.ts";
 import { startSharedServer } from "./server.ts";
 
@@ -77,6 +81,19 @@ describe.skipIf(server === undefined)("after a disaster", { timeout }, () => {
     await resumeSink(standby.varve, pool, shop.sinkName);
     shop.sink({}, shop.copy, standby.varve);
     await shop.untilCopied(range(0, 11));
+  });
+
+  test("a topic that is missing after a promotion keeps its receipts, and so stops the relay", async () => {
+    const { shop, standby } = await failOver({ keepSentMs: 0 });
+    const sent = `"${shop.schema}".varve_${shop.name}_sent`;
+    await shop.query(`UPDATE ${sent} SET sent_at = now() - interval '2 hours'`);
+    await standby.varve.admin.deleteTopic(shop.orders);
+    const tables = outboxTables(shop.name, shop.schema);
+    const markers = new Markers(standby.varve, shop.name, "");
+    const term = { varve: standby.varve, database: new Database("the test", pool), tables, markers };
+    await forgetDeletedPartitions({ ...term, tablesId: "", signal: new AbortController().signal, report() {} });
+    shop.relay(standby.varve);
+    await untilStopped(shop, /older than keepSentMs/);
   });
 
   test("a restored cluster that has a batch's records but not its marker gets no copy of them", async () => {
