@@ -365,7 +365,7 @@ export const parts: readonly Part[] = [
     tier: "system",
     load: "processes",
     budgetSeconds: 420,
-    files: /^packages\/integrations\/postgres\/test\/system\/(kills|disasters)\.test/,
+    files: /^packages\/integrations\/postgres\/test\/system\/(kills|disasters|outages)\.test/,
     paths: ["packages/integrations/postgres/"],
   },
   {

@@ -33,6 +33,11 @@ export function isMissingTable(error: unknown): boolean {
   return serverErrorOf(error)?.code === "42P01";
 }
 
+/** Whether a NOT NULL column was given no value. */
+export function isNullViolation(error: unknown): boolean {
+  return serverErrorOf(error)?.code === "23502";
+}
+
 /** Also finds an error that a library has wrapped. */
 function serverErrorOf(error: unknown): ServerError | undefined {
   let next = error as ServerError | undefined;

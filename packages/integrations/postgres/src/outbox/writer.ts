@@ -1,5 +1,6 @@
 // Validates records and jobs, and inserts them into the outbox in the application's transaction.
 
+import { AsyncLocalStorage } from "node:async_hooks";
 import {
   type AddOptions,
   ClusterError,
@@ -55,8 +56,19 @@ interface NewRow {
 /** The last insert on each transaction, so that concurrent calls with async schemas keep their order. */
 const lastInserts = new WeakMap<object, Promise<unknown>>();
 
+const isUnlimited = new AsyncLocalStorage<true>();
+
+/**
+ * Lifts `recordBytesMax` for the writers that `write` makes. A sink's dead letter has no caller who could send a
+ * smaller one, so rejecting it would end the sink. If its topic rejects it too, the relay sets it aside.
+ */
+export function withoutSizeLimit<T>(write: () => T): T {
+  return isUnlimited.run(true, write);
+}
+
 /** @throws {ClusterError} INVALID_CONFIG unless `db` is a transaction. */
-export function writerOf(settings: WriterSettings, db: object): OutboxWriter {
+export function writerOf(given: WriterSettings, db: object): OutboxWriter {
+  const settings = isUnlimited.getStore() ? { ...given, recordBytesMax: Number.POSITIVE_INFINITY } : given;
   const { label } = settings;
   const execute = executorOf(label, db);
   const insert = (rows: Promise<readonly NewRow[]>) => insertInOrder(db, execute, insertSql(settings.tables), rows);

@@ -7,6 +7,8 @@ import { sleep } from "../base/signals.ts";
 import { type Database, RequestTimeout } from "../database/database.ts";
 import type { Connection } from "../database/pool.ts";
 import { type Blame, blameOf } from "../database/sql-errors.ts";
+import { withoutSizeLimit } from "../outbox/writer.ts";
+import { FailureStreak } from "./failure-streak.ts";
 import type { SinkHandler, SinkSettings } from "./options.ts";
 import { nameOf, type Position, type Positions } from "./positions.ts";
 
@@ -16,6 +18,8 @@ export interface Cursor {
   stored: Position | undefined;
   /** Whether a transaction is in progress, so that the database may be ahead of `stored`. */
   isWriting: boolean;
+  /** Set while the last record that the handler was given has failed. */
+  streak?: FailureStreak | undefined;
 }
 
 export interface WriterContext {
@@ -33,7 +37,11 @@ export interface WriterContext {
 /** The waits before a record's second and third attempt. */
 const backoffsMs = [200, 400];
 const conflictsMax = 10;
+/** How long the trial of later records may delay the other partitions. */
+const trialMsMax = 1_000;
 
+/** A record has failed, and so may every record. Its partition must be read again from the stored position. */
+export class Held extends Error {}
 /** An error of the application's function, or of the commit, at which deferred constraints are checked. */
 class Rejected extends Error {}
 /** The transaction has exceeded `timeoutMs`, or a statement the server's `statement_timeout`. */
@@ -52,7 +60,9 @@ export class BatchWriter {
     this.#records = batch.records;
   }
 
-  /** @throws {HandlerError} for a record that cannot be applied. After any other error the sink starts again. */
+  /**
+   * @throws {HandlerError} for a record that cannot be applied; {Held}. After any other error the sink starts again.
+   */
   async write(): Promise<void> {
     const { settings } = this.#context;
     const records = this.#records;
@@ -92,6 +102,7 @@ export class BatchWriter {
       const startMs = performance.now();
       try {
         await this.#commit(end, (db) => handler([...records] as never, db));
+        this.#cursor.streak = undefined;
         if (2 * records.length > batchSize.current && performance.now() - startMs < settings.timeoutMs / 4)
           batchSize.current = Math.min(settings.batchSize, 2 * batchSize.current);
         return true;
@@ -103,8 +114,42 @@ export class BatchWriter {
         }
         if (!(error instanceof Rejected)) throw error;
         if (records.length > 1) return false;
-        if (attempt === backoffsMs.length) return this.#giveUp(end - 1, error.cause).then(() => true);
+        const isHeld = this.#cursor.streak?.judgedOffset === this.#records[end - 1]!.offset;
+        if (isHeld || attempt === backoffsMs.length) {
+          if (settings.deadLetter !== undefined) await this.#checkBlame(end - 1, error.cause);
+          return this.#giveUp(end - 1, error.cause).then(() => true);
+        }
         await sleep(backoffsMs[attempt]!, signal);
+      }
+    }
+  }
+
+  /** @throws {Held} unless the handler's failure is the fault of this record. */
+  async #checkBlame(at: number, cause: unknown): Promise<void> {
+    const { database, handler, settings } = this.#context;
+    const { offset } = this.#records[at]!;
+    this.#cursor.streak ??= new FailureStreak();
+    const { streak } = this.#cursor;
+    streak.failed(offset);
+    if (streak.needsTrial(offset, this.#records.at(-1)!.offset)) {
+      const untilMs = performance.now() + Math.min(trialMsMax, settings.timeoutMs / 4);
+      await database.transaction((db) =>
+        streak.tryLater(db, this.#validFrom(at + 1), (record) => handler([record] as never, db), untilMs),
+      );
+    }
+    if (streak.isToBlame(offset, cause)) return;
+    const problem = `${nameOf(this.#batch)} waits at offset ${offset}, since its failure may hit every record`;
+    const remedy = "Correct the table or the handler. The record goes to deadLetter once a later one passes";
+    throw new Held(`${problem}: ${messageOf(cause)}. ${remedy}`, { cause });
+  }
+
+  async *#validFrom(at: number): AsyncIterable<{ readonly offset: number }> {
+    const topic = this.#context.settings.topics.get(this.#batch.topic);
+    for (const record of this.#records.slice(at)) {
+      try {
+        yield topic === undefined ? record : await topic.decode(record);
+      } catch (error) {
+        if (!(error instanceof InvalidRecordError)) throw error;
       }
     }
   }
@@ -114,7 +159,8 @@ export class BatchWriter {
     const record = this.#records[at]!;
     if (deadLetter === undefined)
       throw new HandlerError(record, "the record failed, and the sink has no deadLetter", cause);
-    await this.#commit(at + 1, (db) => deadLetter(record, cause, db)).catch((error: unknown) => {
+    const write = (db: Connection) => withoutSizeLimit(() => deadLetter(record, cause, db));
+    await this.#commit(at + 1, write).catch((error: unknown) => {
       throw error instanceof Rejected ? new HandlerError(record, "the sink's deadLetter failed", error.cause) : error;
     });
     this.#context.report(

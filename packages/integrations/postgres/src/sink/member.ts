@@ -2,8 +2,8 @@
 // the database disagrees with it. The next stay then reads the positions again.
 
 import { ClusterError, type ConsumedBatch, type GroupConsumer, type TopicPartition, type Varve } from "@varve/client";
-import { Scope, sleep } from "../base/signals.ts";
-import { BatchWriter, type Cursor, type WriterContext } from "./batch-writer.ts";
+import { abandonable, Scope, sleep } from "../base/signals.ts";
+import { BatchWriter, type Cursor, Held, type WriterContext } from "./batch-writer.ts";
 import { checkMembers, register } from "./membership.ts";
 import { findMismatch, SinkError } from "./position-checks.ts";
 import { nameOf, type Position, PositionMoved } from "./positions.ts";
@@ -13,6 +13,10 @@ import { checkVersion } from "./tables.ts";
 const watchMs = 2_000;
 const turnsPerMemberCheck = 5;
 const sessionTimeoutMs = 10_000;
+/** How often a held partition is tried again. */
+const holdMs = 1_000;
+/** The group's offsets only show the lag, so a stay does not wait out an outage of the cluster to commit them. */
+const leaveMs = 3_000;
 
 export interface MemberContext extends WriterContext {
   readonly varve: Varve;
@@ -74,11 +78,16 @@ class Member {
       await checkMembers(varve, database, settings, signal);
       this.#context.markReady();
       this.#watch().catch((error: unknown) => scope.abort(error));
-      for await (const batch of batches) await this.#write(batch);
-      signal.throwIfAborted();
+      for (;;) {
+        // Once the consumer is closing, `next` waits for its last commit.
+        const { value: batch } = await abandonable(batches.next(), signal);
+        if (batch === undefined) return;
+        await this.#write(batch);
+      }
     } finally {
       consumer.close();
-      await consumer.closed.catch(() => {});
+      using leaving = new Scope();
+      await Promise.race([batches.return!(), sleep(leaveMs, leaving.signal)]).catch(() => {});
     }
   }
 
@@ -105,7 +114,24 @@ class Member {
     // The consumer notices a truncation only after its first fetch, and every truncation begins a new epoch.
     if (stored !== undefined && (stored.topicId !== batch.topicId || stored.leaderEpoch !== batch.leaderEpoch))
       await this.#check(stored);
-    await new BatchWriter(this.#context, cursor, batch).write();
+    try {
+      await new BatchWriter(this.#context, cursor, batch).write();
+    } catch (error) {
+      if (!(error instanceof Held)) throw error;
+      this.#context.report(error);
+      await this.#hold({ topic: batch.topic, partition: batch.partition }, cursor);
+    }
+  }
+
+  /** Reads a partition again after a while, with the records that have arrived since. The others go on. */
+  async #hold(partition: TopicPartition, cursor: Cursor): Promise<void> {
+    const consumer = this.#consumer;
+    consumer.pause(partition);
+    await consumer.seek(partition, cursor.stored?.next ?? "earliest");
+    sleep(holdMs, this.#context.signal).then(
+      () => consumer.resume(partition),
+      () => {},
+    );
   }
 
   /** Rejects when a stored position is not what this member has left there, or the group has a stranger. */

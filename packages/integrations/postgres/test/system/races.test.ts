@@ -1,4 +1,4 @@
-// Concurrent transactions and outages, on a real PostgreSQL server and a cluster in memory.
+// Concurrent transactions, on a real PostgreSQL server and a cluster in memory.
 
 import { createClient, OutageError } from "@varve/client";
 import { defineOutbox, once, rewindSink, sinkSql } from "@varve/postgres";
@@ -7,6 +7,7 @@ import pg from "pg";
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { freeAddresses } from "../../../../../test/support/processes/versioned-node.ts";
 import { Database } from "../../src/database/database.ts";
+import { batchRowsMax } from "../../src/outbox/sender.ts";
 import { openShop, patiently, range, stop, timeout } from "../shop.ts";
 import { startSharedServer } from "./server.ts";
 
@@ -38,6 +39,16 @@ describe.skipIf(server === undefined)("on a real server", { timeout }, () => {
     expect(
       await shop.query("SELECT FROM pg_trigger UNION ALL SELECT FROM pg_locks WHERE locktype = 'advisory'"),
     ).toEqual([]);
+  });
+
+  test("keeps a key's order when a batch fails while the next one has been read", async () => {
+    const shop = await openShop(varve, pool);
+    const late = `${shop.name}.late`;
+    await shop.transaction((db) => shop.outbox.in(db).send(late, { value: "", partition: 1 }));
+    await shop.order(range(0, 2 * batchRowsMax + 1));
+    shop.relay();
+    await expect.poll(() => shop.outbox.status(pool), patiently).toMatchObject({ backlog: 1 });
+    await expect.poll(() => shop.stored(), patiently).toEqual(range(0, 2 * batchRowsMax + 1));
   });
 
   test("a relay that another client has fenced takes over again", async () => {
@@ -75,69 +86,6 @@ describe.skipIf(server === undefined)("on a real server", { timeout }, () => {
       problem: expect.stringMatching(/no relay is active/),
     });
     await stop(relay);
-  });
-
-  test("an outage of the database sends no record to deadLetter", async () => {
-    const shop = await openShop(varve, pool);
-    let isDown = false;
-    shop.sink({ deadLetter: () => expect.unreachable() }, async (records, db) => {
-      if (!isDown) await server.kill();
-      isDown = true;
-      await shop.copy(records, db);
-    });
-    await shop.produce(range(0, 300));
-    await shop.untilError(/waiting for the database.*ECONNREFUSED/);
-    await expect(once(pool, { idempotencyKey: "job" }, () => {}, { scope: "pay" })).rejects.toThrow(OutageError);
-    await server.restart();
-    await shop.untilCopied(range(0, 300));
-    expect(shop.errors.join()).not.toMatch(/deadLetter/);
-  });
-
-  test("a member that hangs in its transaction is replaced, and its writes never commit", async () => {
-    const shop = await openShop(varve, pool);
-    const [hanging, woken] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-    let late: Promise<void> | undefined;
-    shop.sink({ timeoutMs: 1_000 }, (records, db) => {
-      if (late !== undefined) return shop.copy(records, db);
-      hanging.resolve();
-      late = shop
-        .copy(records, db)
-        .then(() => woken.promise)
-        .then(() => shop.copy(records, db));
-      return late;
-    });
-    await shop.produce([0]);
-    await hanging.promise;
-    await shop.untilCopied([0]);
-    woken.resolve();
-    await expect(late).rejects.toThrow();
-    expect(await shop.copied()).toEqual([0]);
-  });
-
-  test("a batch that is too slow is halved, and a locked table blames no record", async () => {
-    const shop = await openShop(varve, pool);
-    const impatient = new pg.Pool({ connectionString: server.url, statement_timeout: 300 });
-    const migration = await pool.connect();
-    await migration.query(`BEGIN; LOCK TABLE ${shop.copies}`);
-    await shop.produce(range(0, 8));
-    const handler = (records, db) => (records.length > 4 ? new Promise<void>(() => {}) : shop.copy(records, db));
-    const run = shop.sink({ timeoutMs: 2_000, deadLetter: () => expect.unreachable() }, handler, varve, impatient);
-    await shop.untilError(/has not finished in 2000 ms; trying smaller batches/);
-    await shop.untilError(/from offset 0: canceling statement due to statement timeout$/m);
-    await migration.query("COMMIT").finally(() => migration.release());
-    await shop.untilCopied(range(0, 8));
-    await stop(run).finally(() => impatient.end());
-  });
-
-  test("a relay and a sink report an exhausted pool, and close without a connection", async () => {
-    const shop = await openShop(varve, pool);
-    const small = new pg.Pool({ connectionString: server.url, max: 1 });
-    const held = await small.connect();
-    const runs = [shop.relay(varve, small), shop.sink({}, shop.copy, varve, small)];
-    for (const who of ["outbox", "sink"]) await shop.untilError(new RegExp(`${who} .*all of the pool's are in use`));
-    await Promise.all(runs.map(stop));
-    held.release();
-    await small.end();
   });
 
   test("a copy of the database stops its own relay and sink, and not the original's rows", async () => {

@@ -1,0 +1,208 @@
+// A sink's positions, and the failures of its handler.
+
+import { HandlerError } from "@varve/client";
+import { resumeSink, rewindSink, SinkError, sink } from "@varve/postgres";
+import { describe, expect, test } from "vitest";
+import { openShop, patiently, range, stop, timeout } from "../shop.ts";
+import { cluster, pool, read, varve } from "./services.ts";
+
+describe("a sink", { timeout }, () => {
+  test("starts at the earliest record, continues after a restart, and shows its progress in its group", async () => {
+    const shop = await openShop(varve, pool);
+    await shop.produce(range(0, 25));
+    const sizes: number[] = [];
+    const first = shop.sink({ batchSize: 10 }, (records, db) => {
+      sizes.push(records.length);
+      return shop.copy(records, db);
+    });
+    await cluster.drained(shop.sinkName.id);
+    expect(await shop.copied()).toEqual(range(0, 25));
+    expect(sizes).toEqual([10, 10, 5]);
+    await stop(first);
+
+    await varve.admin.groups.seek(shop.sinkName.id, "earliest");
+    await shop.produce([25]);
+    shop.sink();
+    await shop.untilCopied(range(0, 26));
+    expect(shop.errors).toEqual([]);
+  });
+
+  test("gives only the bad records to deadLetter, in their offsets' transactions", async () => {
+    const shop = await openShop(varve, pool);
+    await shop.query(`ALTER TABLE ${shop.copies} ADD CHECK (n <> 5)`);
+    await shop.produce(range(0, 8));
+    await varve.send(shop.orders.name, { value: "no JSON" });
+    await shop.produce([9]);
+    shop.sink({ deadLetter: ({ offset }, _, db) => shop.copy([{ value: { n: -offset } }], db) });
+    await shop.untilCopied([0, 1, 2, 3, 4, -5, 6, 7, -8, 9]);
+    expect(shop.errors).toEqual([
+      expect.stringMatching(/offset 5 went to deadLetter/),
+      expect.stringMatching(/offset 8/),
+    ]);
+  });
+
+  test.for([
+    { change: "ADD region text NOT NULL", undo: "DROP region", count: 1 },
+    { change: "ADD region text NOT NULL", undo: "DROP region", count: 20 },
+    { change: "ADD CONSTRAINT never CHECK (n < 0)", undo: "DROP CONSTRAINT never", count: 3 },
+  ])("holds $count records while every one fails, after $change", async ({ change, undo, count }) => {
+    const shop = await openShop(varve, pool);
+    await shop.query(`ALTER TABLE ${shop.copies} ${change}`);
+    await shop.produce(range(0, count));
+    shop.sink({ deadLetter: () => expect.unreachable() });
+    await shop.untilError(/waits at offset 0, since its failure may hit every record: .* violates/);
+    await shop.query(`ALTER TABLE ${shop.copies} ${undo}`);
+    await shop.untilCopied(range(0, count));
+  });
+
+  test("holds only the partition of the third failure in a row, until a later record passes", async () => {
+    const shop = await openShop(varve, pool, { partitions: 2 });
+    const produce = (n: number, partition = 0) => varve.send(shop.orders, { partition, value: { n } });
+    const deadLetter = ({ offset }, _, db) => shop.copy([{ value: { n: 100 + offset } }], db);
+    shop.sink({ deadLetter }, async (records, db) => {
+      await shop.copy(records, db);
+      if (records.some(({ value }) => value.n < 0)) throw new TypeError("a bug");
+    });
+    for (const letters of [[100], [100, 101]]) {
+      await produce(-1);
+      await shop.untilCopied(letters);
+    }
+    await produce(-1);
+    await shop.untilError(/-0 waits at offset 2/);
+    await produce(1, 1);
+    await shop.untilCopied([100, 101, 1]);
+    await produce(2);
+    await shop.untilCopied([100, 101, 1, 102, 2]);
+  });
+
+  test("passes a dead letter above recordBytesMax to the outbox, which sets it aside if its topic is too small", async () => {
+    const shop = await openShop(varve, pool);
+    const letters = `${shop.name}.letters`;
+    await varve.admin.createTopic({ name: letters });
+    await varve.send(shop.orders.name, { value: "x".repeat(1_040_000) });
+    await shop.produce([1]);
+    const headers = { error: "y".repeat(20_000) };
+    shop.sink({ deadLetter: ({ value }, _, db) => shop.outbox.in(db).send(letters, { value, headers }) });
+    await shop.untilCopied([1]);
+    shop.relay();
+    await shop.untilError(/is set aside/);
+    await varve.admin.alterConfigs(letters, { set: { "max.message.bytes": 2_000_000 } });
+    await shop.outbox.retry(pool, "all");
+    await expect
+      .poll(async () => (await read(letters)).map(({ value }) => value!.length), patiently)
+      .toEqual([1_040_000]);
+    await expect(shop.order([2], "k".repeat(1_048_001))).rejects.toThrow("recordBytesMax");
+  });
+
+  test("ends at a bad record without deadLetter, also if the handler has caught its statement's error", async () => {
+    const shop = await openShop(varve, pool);
+    await shop.query(`ALTER TABLE ${shop.copies} ADD CHECK (n <> 2)`);
+    await shop.produce(range(0, 4));
+    const error = await shop
+      .sink({}, (records, db) => shop.copy(records, db).catch(() => {}))
+      .catch((thrown) => thrown);
+    expect(error).toBeInstanceOf(HandlerError);
+    expect(error).toMatchObject({ offset: 2, message: expect.stringMatching(/its error was caught/) });
+    expect(await shop.copied()).toEqual([0, 1]);
+  });
+
+  test("blames the record for a syntax error in its value", async () => {
+    const shop = await openShop(varve, pool);
+    await shop.produce([0, 1, 2]);
+    shop.sink({ deadLetter() {} }, async (records, db) => {
+      for (const { value } of records) await db.query("SELECT to_tsquery($1)", [value.n === 1 ? "a b &" : "a"]);
+      await shop.copy(records, db);
+    });
+    await shop.untilCopied([0, 2]);
+  });
+
+  test("waits for a missing table without blaming a record", async () => {
+    const shop = await openShop(varve, pool);
+    await shop.query(`ALTER TABLE ${shop.copies} RENAME TO migrating`);
+    await shop.produce([0, 1]);
+    shop.sink({ deadLetter: () => expect.unreachable() });
+    await shop.untilError(/does not exist/);
+    await shop.query(`ALTER TABLE "${shop.schema}".migrating RENAME TO copies`);
+    await shop.untilCopied([0, 1]);
+  });
+
+  test("rebuilds its table after a rewind, while it is running and idle", async () => {
+    const shop = await openShop(varve, pool);
+    await shop.produce([0, 1, 2]);
+    shop.sink();
+    await shop.untilCopied([0, 1, 2]);
+    await rewindSink(varve, pool, shop.sinkName, (db) => db.query(`UPDATE ${shop.copies} SET n = -1`));
+    await shop.untilCopied([-1, -1, -1, 0, 1, 2]);
+  });
+
+  test("stops at a recreated topic, and resumes at its start", async () => {
+    const shop = await openShop(varve, pool);
+    await shop.produce([0, 1, 2]);
+    const first = shop.sink();
+    await shop.untilCopied([0, 1, 2]);
+    await varve.admin.deleteTopic(shop.orders);
+    await varve.admin.createTopic(shop.orders);
+    await shop.produce(range(3, 9));
+    const error = await first.catch((thrown) => thrown);
+    expect(error).toBeInstanceOf(SinkError);
+    expect(error).toMatchObject({ reason: "recreated", message: expect.stringMatching(/rewindSink.*resumeSink/) });
+
+    expect(await resumeSink(varve, pool, shop.sinkName)).toEqual([
+      { topic: shop.orders.name, partition: 0, from: 3, to: 0 },
+    ]);
+    shop.sink();
+    await shop.untilCopied(range(0, 9));
+  });
+
+  test("stops if retention has passed it, and rewinds only with allowPartial", async () => {
+    const shop = await openShop(varve, pool);
+    await shop.produce([0]);
+    const first = shop.sink();
+    await shop.untilCopied([0]);
+    await stop(first);
+    await shop.produce([1, 2]);
+    await varve.admin.deleteRecords(shop.orders, [{ partition: 0 }]);
+    await shop.produce([3]);
+    await expect(shop.sink()).rejects.toMatchObject({ reason: "expired" });
+    await resumeSink(varve, pool, shop.sinkName);
+    shop.sink();
+    await shop.untilCopied([0, 3]);
+
+    const truncate = (db) => db.query(`TRUNCATE ${shop.copies}`);
+    await expect(rewindSink(varve, pool, shop.sinkName, truncate)).rejects.toThrow("starts at offset 3");
+    await rewindSink(varve, pool, { ...shop.sinkName, allowPartial: true }, truncate);
+    await shop.untilCopied([3]);
+  });
+
+  test("goes on after retention has deleted only what it has applied, with the transaction markers", async () => {
+    const shop = await openShop(varve, pool);
+    const first = shop.sink();
+    await varve.transaction((tx) => tx.send(shop.orders, { value: { n: 0 } }));
+    await expect.poll(() => varve.admin.groups.offsets(shop.sinkName.id), patiently).toMatchObject([{ offset: 2 }]);
+    await stop(first);
+    await varve.admin.deleteRecords(shop.orders, [{ partition: 0 }]);
+    await shop.produce([1]);
+    shop.sink();
+    await shop.untilCopied([0, 1]);
+  });
+
+  test("does not share its group with a sink of another database", async () => {
+    const [shop, other] = [await openShop(varve, pool, { partitions: 2 }), await openShop(varve, pool)];
+    await shop.sink().ready();
+    shop.sink({ schema: other.schema }, other.copy);
+    await shop.untilError(/has a member that is no sink of this database/);
+  });
+
+  test.for([
+    [{ id: "" }, "id must be"],
+    [{ topics: [] }, "topics must be"],
+    [{ topics: /orders/ }, "topics must be"],
+    [{ batchSize: 0 }, "batchSize must be"],
+    [{ deadLetter: "orders.dlq" }, "deadLetter must be a function"],
+    [{ from: "latest" }, '"from" is not supported'],
+  ])("rejects %o", ([options, message]) => {
+    expect(() => sink(varve, pool, { id: "a", topics: "b", ...(options as object) }, () => {})).toThrow(
+      message as string,
+    );
+  });
+});
