@@ -4,12 +4,13 @@ import { ContextIdFactory, type ModuleRef, type ModulesContainer } from "@nestjs
 import type { RecordHandler, Varve } from "@varve/client";
 import { type MarkedMethod, markedMethodsOf } from "./decorators.ts";
 import { invalid } from "./options.ts";
+import type { Run, Shutdown } from "./shutdown.ts";
 
 /** One queue's worker, or one group's member, before it has started. */
 export interface WorkerPlan {
   /** The queue's name, or the group's. */
   readonly name: string;
-  start(varve: Varve, overrides: object | undefined): Promise<void> & { close(): void };
+  start(varve: Varve, overrides: object | undefined): Run;
 }
 
 type Handler = MarkedMethod & {
@@ -23,14 +24,15 @@ type Wrapper = ReturnType<NestModule["getProviderByKey"]>;
 type Methods = Record<string | symbol, (...args: unknown[]) => unknown>;
 
 /** @throws {ClusterError} INVALID_CONFIG if two handlers conflict. */
-export function planWorkers(modules: ModulesContainer, moduleRef: ModuleRef): WorkerPlan[] {
+export function planWorkers(modules: ModulesContainer, moduleRef: ModuleRef, shutdown: Shutdown): WorkerPlan[] {
   const wrappers = [...modules.values()].flatMap((module) => [
     ...module.providers.values(),
     ...module.controllers.values(),
   ]);
   const handlers = wrappers
     .filter(({ isAlias }) => !isAlias)
-    .flatMap((wrapper) => handlersOf(wrapper as Wrapper, moduleRef));
+    .flatMap((wrapper) => handlersOf(wrapper as Wrapper, moduleRef))
+    .map((handler): Handler => ({ ...handler, call: (...args) => shutdown.track(() => handler.call(...args)) }));
   const byName = Map.groupBy(handlers, (handler) =>
     handler.kind === "job" ? handler.queue.name : handler.options.group,
   );

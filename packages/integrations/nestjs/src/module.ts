@@ -6,6 +6,7 @@ import { type ClientLogger, createClient, Varve } from "@varve/client";
 import { VarveHealth } from "./health.ts";
 import { checkOptions, optionsToken, type VarveModuleOptions } from "./options.ts";
 import { VarveQueuesModule } from "./queues.ts";
+import { Shutdown } from "./shutdown.ts";
 import { placeModule, VarveWorkersModule } from "./workers.ts";
 
 export interface VarveModuleAsyncOptions
@@ -30,9 +31,10 @@ export class VarveModule {
         { provide: optionsToken, inject, useFactory },
         { provide: Varve, inject: [optionsToken], useFactory: clientOf },
         { provide: VarveHealth, inject: [Varve], useFactory: (varve: Varve) => new VarveHealth(varve) },
-        { provide: Symbol("the closing of Varve"), inject: [Varve, ModulesContainer], useFactory: closerOf },
+        { provide: Shutdown, inject: [Varve], useFactory: (varve: Varve) => new Shutdown(varve) },
+        { provide: Symbol("the closing of Varve"), inject: [Shutdown, ModulesContainer], useFactory: closerOf },
       ],
-      exports: [optionsToken, Varve, VarveHealth, VarveQueuesModule],
+      exports: [optionsToken, Varve, VarveHealth, Shutdown, VarveQueuesModule],
     };
   }
 }
@@ -50,7 +52,7 @@ function clientOf(options: VarveModuleOptions): Varve {
   return createClient(options.bootstrap, { logger, ...options.client });
 }
 
-function closerOf(varve: Varve, modules: ModulesContainer): { onApplicationShutdown(): Promise<void> } {
+function closerOf(shutdown: Shutdown, modules: ModulesContainer): { onApplicationShutdown(): Promise<void> } {
   placeModule(modules, VarveModule, Number.POSITIVE_INFINITY);
-  return { onApplicationShutdown: () => varve.close() };
+  return { onApplicationShutdown: () => shutdown.closeClient() };
 }

@@ -5,6 +5,7 @@ import { ModuleRef, ModulesContainer } from "@nestjs/core";
 import { Varve } from "@varve/client";
 import { planWorkers } from "./handlers.ts";
 import { invalid, optionsToken, type VarveModuleOptions } from "./options.ts";
+import { type Run, Shutdown } from "./shutdown.ts";
 
 export class VarveWorkersModule {}
 
@@ -16,20 +17,21 @@ export function placeModule(modules: ModulesContainer, metatype: unknown, distan
   for (const module of modules.values()) if (module.metatype === metatype) module.distance = distance;
 }
 
-function createWorkers(varve: Varve, options: VarveModuleOptions, modules: ModulesContainer, moduleRef: ModuleRef) {
+function createWorkers(
+  varve: Varve,
+  options: VarveModuleOptions,
+  modules: ModulesContainer,
+  moduleRef: ModuleRef,
+  shutdown: Shutdown,
+) {
   placeModule(modules, VarveWorkersModule, -1);
   const { workers = true, workerOptions = {} } = options;
-  const runs: (Promise<void> & { close(): void })[] = [];
-  const stop = async () => {
-    const stopping = runs.splice(0);
-    for (const run of stopping) run.close();
-    const failed = (await Promise.allSettled(stopping)).find((outcome) => outcome.status === "rejected");
-    if (failed !== undefined) throw failed.reason;
-  };
+  const runs: Run[] = [];
+  const stop = () => shutdown.stopWorkers(runs.splice(0));
   return {
     /** Does not wait for the cluster. A worker that fails for good is an unhandled rejection, as without Nest. */
     async onApplicationBootstrap(): Promise<void> {
-      const plans = planWorkers(modules, moduleRef);
+      const plans = planWorkers(modules, moduleRef, shutdown);
       const names = plans.map(({ name }) => name);
       const listed = typeof workers === "boolean" ? [] : workers;
       const unknown = [...listed, ...Object.keys(workerOptions)].find((name) => !names.includes(name));
@@ -48,7 +50,7 @@ function createWorkers(varve: Varve, options: VarveModuleOptions, modules: Modul
   };
 }
 
-const inject = [Varve, optionsToken, ModulesContainer, ModuleRef];
+const inject = [Varve, optionsToken, ModulesContainer, ModuleRef, Shutdown];
 Module({ providers: [{ provide: Symbol("the Varve workers"), inject, useFactory: createWorkers }] })(
   VarveWorkersModule,
 );

@@ -174,6 +174,42 @@ test("an application starts and stops while no broker responds, and its health s
   await app.close();
 });
 
+test("while the cluster is down, a shutdown waits for the handlers, but not for their commit and ack", async () => {
+  await using failing = await startCluster({ brokers: 1, ports: true });
+  const client = await failing.connect();
+  const queue = defineQueue("stranded", { jobs });
+  await client.admin.createTopic({ name: "orders" });
+  await client.send("orders", { value: "ada" });
+  await client.queue(queue).add("confirm", { to: "ada" });
+  const [events, gate] = [[], Promise.withResolvers()];
+  class Busy {
+    async handle() {
+      events.push("started");
+      await gate.promise;
+      events.push("done");
+    }
+    confirm() {
+      return this.handle();
+    }
+    onModuleDestroy() {
+      events.push("destroyed");
+    }
+  }
+  // Without the module's check, the worker would wait an hour for its ack, and the group's last commit would fail.
+  const methods = {
+    handle: OnRecord("orders", { group: "stranded.orders", from: "earliest" }),
+    confirm: OnJob(queue, "confirm", { closeTimeoutMs: 3_600_000 }),
+  };
+  const app = await start([provider(Busy, methods)], { bootstrap: failing.bootstrap });
+  await expect.poll(() => events, patiently).toEqual(["started", "started"]);
+  failing.kill(1);
+  const closed = app.close();
+  setImmediate(gate.resolve);
+  await closed;
+  expect(events).toEqual(["started", "started", "done", "done", "destroyed"]);
+  expect(app.get(Varve).isClosed).toBe(true);
+}, 60_000);
+
 const conflicts = defineQueue("conflicts", { jobs });
 test.for([
   { a: OnJob(conflicts, "confirm"), b: OnJob(conflicts, "confirm"), error: "Two.a and Two.b would compete" },
