@@ -39,6 +39,11 @@ export function varveOutboxes(varve: Varve, pool: Pool): OpenDatabaseQueue {
     const queue = varve.queue(definition);
     const outbox = defineOutbox({ name });
     await Promise.all([pool.query(outbox.sql), queue.ready()]);
+    // The first relay creates the outbox's topic. Like the schemas of the peers, that is not timed.
+    const first = outbox.relay(varve, pool);
+    await first.ready();
+    first.close();
+    await first;
     const runs: (Promise<void> & { close(): void })[] = [];
     return {
       add: (jobs) =>

@@ -7,9 +7,10 @@ import { connect, type Varve } from "@varve/client";
 import { defineOutbox, sink, sinkSql } from "@varve/postgres";
 import pg from "pg";
 import { PostgresServer } from "../../test/support/processes/postgres.ts";
-import { spawnBroker } from "../broker-process.ts";
+import { settled, spawnBroker } from "../broker-process.ts";
 import {
   bullMqQueues,
+  type DatabaseQueue,
   inTransaction,
   type OpenDatabaseQueue,
   pgBossQueues,
@@ -45,6 +46,7 @@ function postgresRow(
       const broker = resources.adopt(await spawnBroker({ directory }), async (one) => void (await one.end("SIGTERM")));
       const varve = resources.use(await connect(broker.address));
       const pool = resources.adopt(new pg.Pool({ connectionString: url }), (one) => one.end());
+      await settled(broker.pid);
       let names = 0;
       const sized = (count: number) => (isQuick ? perBatch : count);
       const stage: Stage = { varve, pool, url, sized, freshName: () => `t${names++}` };
@@ -54,71 +56,72 @@ function postgresRow(
   };
 }
 
-/** Runs one load on the three queues. */
-async function againstPeers(
-  { varve, pool, url, freshName }: Stage,
-  at: number,
-  load: (open: OpenDatabaseQueue, name: string) => Promise<number>,
-): Promise<Samples> {
-  const [value, boss, bull] = await interleaved(at, [
-    () => load(varveOutboxes(varve, pool), freshName()),
-    () => load(pgBossQueues(url, pool), freshName()),
-    () => load(bullMqQueues(url), freshName()),
-  ] as const);
-  return { "pg-boss": { value, floor: boss }, BullMQ: { value, floor: bull } };
+/** A row that runs one load on the three queues. */
+function queueRow(
+  row: Pick<Row, "name" | "about">,
+  measure: Measure,
+  load: (queue: DatabaseQueue, sized: Stage["sized"]) => Promise<number>,
+): Row {
+  const measures = { "pg-boss": measure, BullMQ: measure };
+  return postgresRow({ ...row, pairs: 3, measures }, async ({ varve, pool, url, sized, freshName }, at) => {
+    const on = (open: OpenDatabaseQueue) => async () => {
+      await using queue = await open(freshName());
+      return await load(queue, sized);
+    };
+    const sides = [on(varveOutboxes(varve, pool)), on(pgBossQueues(url, pool)), on(bullMqQueues(url))] as const;
+    const [value, boss, bull] = await interleaved(at, sides);
+    return { "pg-boss": { value, floor: boss }, BullMQ: { value, floor: bull } };
+  });
 }
 
-const againstBoth = (measure: Measure) => ({ "pg-boss": measure, BullMQ: measure });
+/** @returns jobs per second. */
+async function drainRate(queue: DatabaseQueue, sized: Stage["sized"]): Promise<number> {
+  const count = sized(20_000);
+  for (const _ of range(count / perBatch)) await queue.add(range(perBatch).map(() => ({ addedMs: 0, text })));
+  const handled = Promise.withResolvers<void>();
+  let left = count;
+  const startMs = performance.now();
+  await queue.start(() => --left === 0 && handled.resolve());
+  await handled.promise;
+  while (!(await queue.isFinished(count))) await sleep(5);
+  return count / ((performance.now() - startMs) / 1_000);
+}
 
-const drain = postgresRow(
+async function p99WaitMs(queue: DatabaseQueue, sized: Stage["sized"]): Promise<number> {
+  // The first two seconds open connections and compile code, and are not timed.
+  const untimed = 400;
+  const count = sized(untimed + 1_000);
+  const [committedMs, handledMs] = [new Map<number, number>(), new Map<number, number>()];
+  await queue.start(({ addedMs }) => handledMs.set(addedMs, performance.now()));
+  const startMs = performance.now();
+  const dueTimes = range(count).map((job) => Math.ceil(startMs) + 5 * job);
+  const adds: Promise<unknown>[] = [];
+  for (const addedMs of dueTimes) {
+    await sleep(Math.max(0, addedMs - performance.now()));
+    adds.push(queue.add([{ addedMs, text }]).then(() => committedMs.set(addedMs, performance.now())));
+  }
+  await Promise.all(adds);
+  while (handledMs.size < count) await sleep(20);
+  const waits = dueTimes.slice(untimed).map((job) => handledMs.get(job)! - committedMs.get(job)!);
+  return waits.sort((one, other) => one - other)[Math.floor(0.99 * waits.length)]!;
+}
+
+const drain = queueRow(
   {
     name: "postgres-drain",
     about: "one worker finishes 20,000 jobs of 200 bytes that were added in transactions; against pg-boss and BullMQ",
-    pairs: 3,
-    measures: againstBoth({ unit: "jobs/s", goal: { kind: "ratio at least", ratio: 2 } }),
   },
-  (stage, at) =>
-    againstPeers(stage, at, async (open, name) => {
-      const count = stage.sized(20_000);
-      await using queue = await open(name);
-      for (const _ of range(count / perBatch)) await queue.add(range(perBatch).map(() => ({ addedMs: 0, text })));
-      const handled = Promise.withResolvers<void>();
-      let left = count;
-      const startMs = performance.now();
-      await queue.start(() => --left === 0 && handled.resolve());
-      await handled.promise;
-      while (!(await queue.isFinished(count))) await sleep(5);
-      return count / ((performance.now() - startMs) / 1_000);
-    }),
+  { unit: "jobs/s", goal: { kind: "ratio at least", ratio: 2 } },
+  drainRate,
 );
 
-const latency = postgresRow(
+const latency = queueRow(
   {
     name: "postgres-latency",
     about: "from a job's commit to its handler, at 200 jobs/s; against pg-boss and BullMQ, both with NOTIFY",
-    pairs: 3,
-    measures: againstBoth({ unit: "ms, p99", goal: { kind: "ratio at most", ratio: 1 } }),
   },
-  (stage, at) =>
-    againstPeers(stage, at, async (open, name) => {
-      // The first two seconds open connections and compile code, and are not timed.
-      const untimed = 400;
-      const count = stage.sized(untimed + 1_000);
-      const [committedMs, handledMs] = [new Map<number, number>(), new Map<number, number>()];
-      await using queue = await open(name);
-      await queue.start(({ addedMs }) => handledMs.set(addedMs, performance.now()));
-      const startMs = performance.now();
-      const dueTimes = range(count).map((job) => Math.ceil(startMs) + 5 * job);
-      const adds: Promise<unknown>[] = [];
-      for (const addedMs of dueTimes) {
-        await sleep(Math.max(0, addedMs - performance.now()));
-        adds.push(queue.add([{ addedMs, text }]).then(() => committedMs.set(addedMs, performance.now())));
-      }
-      await Promise.all(adds);
-      while (handledMs.size < count) await sleep(20);
-      const waits = dueTimes.slice(untimed).map((job) => handledMs.get(job)! - committedMs.get(job)!);
-      return waits.sort((one, other) => one - other)[Math.floor(0.99 * waits.length)]!;
-    }),
+  { unit: "ms, p99", goal: { kind: "ratio at most", ratio: 1 } },
+  p99WaitMs,
 );
 
 const sinking = postgresRow(
