@@ -13,7 +13,7 @@ export interface ApplicationHost {
   readonly nowMs: () => number;
   report(what: string): void;
   persist<T>(what: string, work: () => Promise<T>, clock: Clock): Promise<T>;
-  connect(node: SimNode, random: Random, signal: AbortSignal): Promise<Client>;
+  connect(node: SimNode, random: Random, signal: AbortSignal, isLazy?: boolean): Promise<Client>;
 }
 
 interface Process {
@@ -118,7 +118,7 @@ export class Application implements ClientNode {
     const random = new Random(product.world.seed, `${name}/${++this.#processCount}`);
     const ports = this.node.boot();
     const persist = <T>(what: string, work: () => Promise<T>) => product.persist(`${name} ${what}`, work, ports.clock);
-    const client = await persist("connects", () => product.connect(this.node, random, signal));
+    const client = await persist("connects", () => product.connect(this.node, random, signal, run.connectsLazily));
     if (!this.isSetUp) await persist("creates its resources", () => run.setUp(client));
     this.isSetUp = true;
     await Promise.all([this.#write(process, run, client), signal.aborted ? undefined : run.serve?.(client)]);

@@ -1,6 +1,6 @@
 // The handle through which clients and events reach the cluster in service, and which an event can point at a successor.
 
-import { type Admin, connect, type Varve } from "@varve/client";
+import { type Admin, connect, createClient, type Varve } from "@varve/client";
 import { type ServerConfig, supportedFeatureLevels } from "@varve/model";
 import { type Clock, Semaphore, sleep } from "@varve/runtime";
 import { type Random, type SimNode, type SimPorts, simulationStartMs, type World } from "@varve/sim";
@@ -161,23 +161,25 @@ export class Product implements ApplicationHost {
     });
   }
 
-  connectAs(
+  async connectAs(
     auth: Login | undefined,
     site: Site,
     given: SimPorts = this.operator.ports,
     metadataMaxAgeMs?: number,
+    isLazy = false,
   ): Promise<Varve> {
     const ports = { ...given, hashing: simulatedHashing };
     const onWarning = (message: string) => given.logger.warn(message);
     const login = auth && { username: auth.username, password: auth.password };
-    return connect(site.bootstrap, { ports, auth: login, requestTimeoutMs, metadataMaxAgeMs, onWarning });
+    const options = { ports, auth: login, requestTimeoutMs, metadataMaxAgeMs, onWarning };
+    return isLazy ? createClient(site.bootstrap, options) : connect(site.bootstrap, options);
   }
 
   /** Connects as the applications do. */
-  async connect({ ports, objectStore }: SimNode, random: Random, signal: AbortSignal): Promise<Client> {
+  async connect({ ports, objectStore }: SimNode, random: Random, signal: AbortSignal, isLazy = false): Promise<Client> {
     const { site, login } = this;
     // With the default age, a producer would not use an added partition before the seed ends.
-    const varve = await this.connectAs(login, site, ports, random.pick([2_000, undefined]));
+    const varve = await this.connectAs(login, site, ports, random.pick([2_000, undefined]), isLazy);
     const address: Client["address"] = (protocol) => listenerOf(random.pick(site.servers), protocol);
     const operator = { ports: { ...ports, objectStore }, connect: () => this.connectAs(this.superUser, site, ports) };
     return { varve, ports, random, signal, login, operator, address };

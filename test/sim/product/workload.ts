@@ -38,6 +38,8 @@ export interface RunContext {
 
 /** One history of a workload. It outlasts its clients, and the cluster on which it began. */
 export interface WorkloadRun {
+  /** Whether a simulated process uses `createClient`, and so may start to serve while the cluster is down. */
+  readonly connectsLazily?: boolean;
   /** Creates the resources. It is repeated until it succeeds. */
   setUp(client: Client): Promise<unknown>;
   /** One step of the load. A failure is no violation, since a fault explains it. */

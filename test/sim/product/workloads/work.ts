@@ -1,11 +1,12 @@
 // A topic as a queue: `varve.work` with a worker that accepts each job, and releases some first.
-// Half of the seeds use `varve.workBatches`.
+// Half of the seeds use `varve.workBatches`, half have outages in the handler, and half use `createClient`.
 
 import type { Job } from "@varve/client";
 import { featureLevels } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { Ledger } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
+import { flakyService } from "./outages.ts";
 import { closeAtShutdown, createTopics, queuePolicy, readValues, removeAll } from "./resources.ts";
 
 export const work: Workload = {
@@ -16,7 +17,9 @@ export const work: Workload = {
     const { name } = context;
     const ledger = new Ledger(context);
     const usesBatches = context.random.chance(0.5);
+    const hasOutages = context.random.chance(0.5);
     return {
+      connectsLazily: context.random.chance(0.5),
       async setUp(client) {
         await createTopics(client, [name]);
         await client.varve.admin.queues.create(name, { topics: [name] });
@@ -26,8 +29,10 @@ export const work: Workload = {
       serve(client) {
         const { varve, random, ports } = client;
         const options = { group: name, concurrency: 3, ...queuePolicy, onError() {} };
+        const callService = hasOutages ? flakyService(client) : undefined;
         const handle = async (job: Job) => {
           await sleep(ports.clock, random.below(300));
+          callService?.();
           if (random.chance(0.1)) throw new Error("a planned failure");
           ledger.delivered(job.text());
           await job.accept();
