@@ -187,7 +187,7 @@ export const parts: readonly Part[] = [
     load: "processes",
     budgetSeconds: 540,
     files:
-      /^packages\/(gateways\/(?!console)|integrations\/).*[/-]kills\.test|^test\/system\/kills\/(group|replay|state|tiered|transaction)-/,
+      /^packages\/(gateways\/(?!console)|integrations\/(?!postgres)).*[/-]kills\.test|^test\/system\/kills\/(group|replay|state|tiered|transaction)-/,
     paths: [
       "packages/broker/src/transactions/",
       "packages/client/src/state/",
