@@ -2,8 +2,10 @@
 # Configure it with VARVE_… variables or a file (docs/operations.md). Data is stored in /data by default.
 # VARVE_BROKERS=auto runs as many brokers as the container's limits allow (docs/multi-core.md).
 
-# Any image with Node 26. It also needs npm if the build installs the dependencies.
-ARG NODE_IMAGE=node:26-slim
+# The version of Node that the tests run on, since a node uses parts of it that can change in any release
+# (docs/internals/node-internals.md). Any image with Node 26 can replace it.
+# It also needs npm if the build installs the dependencies.
+ARG NODE_IMAGE=node:26.10.0-slim
 
 FROM ${NODE_IMAGE} AS build
 WORKDIR /opt/varve

@@ -418,13 +418,19 @@ export const parts: readonly Part[] = [
     name: "platforms",
     tier: "system",
     load: "processes",
-    budgetSeconds: 1800,
+    budgetSeconds: 2100,
     programs: [
       { name: "platform passes", args: ["test/system/platforms/main.ts"], countedBy: "last line" },
       { name: "demo under Wine", args: ["test/system/platforms/wine-demo.ts"] },
       { name: "fast tier as on a Mac", args: ["test/runner/as-mac.ts"], countedBy: "last line" },
+      { name: "fast tier without Node internals", args: ["test/runner/without-internals.ts"], countedBy: "last line" },
     ],
-    paths: ["test/runner/as-mac.ts", "test/system/platforms/"],
+    paths: [
+      "packages/base/runtime/src/node/unsupported/",
+      "test/runner/as-mac.ts",
+      "test/runner/without-internals.ts",
+      "test/system/platforms/",
+    ],
     tools: ["platforms"],
   },
   {

@@ -10,7 +10,6 @@ import { partOf, sources, type Tree } from "./tree.ts";
  */
 export const knownCycles: Readonly<Record<string, number>> = {
   "packages/base/model/src": 2,
-  "packages/base/runtime/src/node": 2,
   "packages/base/schemas/src": 3,
   "packages/cluster/coordinators/src/groups": 9,
   "packages/cluster/coordinators/src/queues": 3,

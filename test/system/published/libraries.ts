@@ -70,7 +70,9 @@ export async function checkNodeApis(project: Project): Promise<void> {
   const errors = output.split("\n").filter((line) => line.includes("error TS"));
   // These have a fallback. Their errors also show that the old types were used.
   const hasFallback = (line: string) =>
-    /node\/(?:compression\.ts.*zstd|disk\.ts.*frsize|lock\.ts.*node:sqlite|system-calls\.ts.*node:ffi)/i.test(line);
+    /node\/(?:compression\.ts.*zstd|disk\.ts.*frsize|lock\.ts.*node:sqlite|unsupported\/system-calls\.ts.*node:ffi)/i.test(
+      line,
+    );
   assert.ok(errors.some(hasFallback), output);
   assert.deepEqual(
     errors.filter((line) => !hasFallback(line)),

@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { BufferCollector, deadBufferBytesMax } from "../src/node/buffer-collector.ts";
+import { BufferCollector, deadBufferBytesMax } from "../src/node/unsupported/buffer-collector.ts";
+import { isDisabled } from "../src/node/unsupported/switch.ts";
 
 function fixture() {
   const heap = { now: 5_000_000, collections: 0, bytes: () => heap.now, collectYoung: () => void heap.collections++ };
@@ -39,10 +40,10 @@ test("polls often only while buffers are allocated fast", () => {
   expect([delayAfter(0), delayAfter(4_000_000), delayAfter(1_000)]).toEqual([250, 2, 250]);
 });
 
-test("frees dead buffers in a real process, and lets it exit", () => {
+test.skipIf(isDisabled("buffer-collector"))("frees dead buffers in a real process, and lets it exit", () => {
   const source = `
     import { setTimeout as sleep } from "node:timers/promises";
-    import { startBufferCollector } from "${new URL("../src/node/buffer-collector.ts", import.meta.url).href}";
+    import { startBufferCollector } from "${new URL("../src/node/unsupported/buffer-collector.ts", import.meta.url).href}";
     const held = () => process.memoryUsage().arrayBuffers;
     gc();
     startBufferCollector();

@@ -18,7 +18,12 @@ import { buffer } from "node:stream/consumers";
 import { isMapped, loadMapped, release, retain, type TcpSocket } from "@varve/runtime";
 import { DataPath, nodeDisk, nodeTcp, SocketWriter } from "@varve/runtime/node";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { loadSystemCalls, missingSystemCalls, SystemCallError, type SystemCalls } from "../src/node/system-calls.ts";
+import {
+  loadSystemCalls,
+  missingSystemCalls,
+  SystemCallError,
+  type SystemCalls,
+} from "../src/node/unsupported/system-calls.ts";
 import { socketPair } from "./socket-pair.ts";
 
 /** More than the socket buffers of both ends hold. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { mayGrowYoung } from "../src/node/heap-growth.ts";
+import { mayGrowYoung } from "../src/node/unsupported/heap-growth.ts";
 
 test.each([
   { capacityMb: 1, mbPerSecond: 0, mayGrow: true },

@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { DataPath } from "../src/node/data-path.ts";
-import { startMallocTrim } from "../src/node/malloc-trim.ts";
-import { loadSystemCalls, missingSystemCalls } from "../src/node/system-calls.ts";
+import { startMallocTrim } from "../src/node/unsupported/malloc-trim.ts";
+import { loadSystemCalls, missingSystemCalls } from "../src/node/unsupported/system-calls.ts";
 
 /** Starts at 100 MB. @returns the number of trims so far, after a poll at each size. */
 function trimsAt(sizes: readonly (number | undefined)[]): number[] {

@@ -14,11 +14,11 @@ import { open, rename, rmdir, statfs, unlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { startBufferCollector } from "../src/node/buffer-collector.ts";
 import { diskError } from "../src/node/disk-error.ts";
-import { tuneHeapGrowth } from "../src/node/heap-growth.ts";
 import { nodeDisk, nodeMetrics, nodeStores, syncDirectorySync, usableFileName } from "../src/node/index.ts";
 import { storeError } from "../src/node/store-error.ts";
+import { startBufferCollector } from "../src/node/unsupported/buffer-collector.ts";
+import { tuneHeapGrowth } from "../src/node/unsupported/heap-growth.ts";
 
 vi.mock("node:fs", { spy: true });
 vi.mock("node:fs/promises", { spy: true });

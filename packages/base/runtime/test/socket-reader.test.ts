@@ -9,6 +9,7 @@ import { promisify } from "node:util";
 import { lease, plaintextConnection, release, type TcpEvents, type TcpSocket } from "@varve/runtime";
 import { adoptSocket, SocketReader } from "@varve/runtime/node";
 import { describe, expect, test, vi } from "vitest";
+import { isDisabled } from "../src/node/unsupported/switch.ts";
 import { socketPair } from "./socket-pair.ts";
 
 const waitFor = (check: () => void) => vi.waitFor(check, { interval: 2, timeout: 20_000 });
@@ -106,7 +107,7 @@ describe.each([
     expect(socket.destroyed).toBe(true);
   });
 
-  if (!isDirect) return;
+  if (!isDirect || isDisabled("direct-reads")) return;
 
   test("reads into the receiver's buffer, and holds its lease until the socket closes", async () => {
     const { socket, peer } = await socketPair(isTls, isDirect);
@@ -168,7 +169,7 @@ describe("in a process that survives uncaught exceptions", () => {
   });
 });
 
-test.each([false, true])(
+test.skipIf(isDisabled("direct-reads")).each([false, true])(
   "a withdrawn buffer is released without a read, and is not written to; TLS: %s",
   async (isTls) => {
     const { socket, peer } = await socketPair(isTls, true);

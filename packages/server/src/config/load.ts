@@ -39,9 +39,9 @@ export type LoadedConfig =
 /** Sets `data.dir` unless anything else does. The container image uses it, so that a config file can override it. */
 export const defaultDataDirVariable = "VARVE_DEFAULT_DATA_DIR";
 
-/** Variables meant for the client, the launcher, the tests or deploy/compose.yaml. */
+/** Variables meant for the client, the launcher, the runtime, the tests or deploy/compose.yaml. */
 const otherVariables =
-  /^VARVE_(?:BOOTSTRAP|CONFIG|DEFAULT_DATA_DIR|FORMAT|TIMEOUT|TEST_.*|UP_.*|IMAGE|(?:[A-Z]+_)?PORT_[1-3])$/;
+  /^VARVE_(?:BOOTSTRAP|CONFIG|DEFAULT_DATA_DIR|DISABLE_NODE_INTERNALS|FORMAT|TIMEOUT|TEST_.*|UP_.*|IMAGE|(?:[A-Z]+_)?PORT_[1-3])$/;
 /** The client's credentials. */
 const loginVariables =
   /^VARVE_(?:PROFILE|PROFILES_FILE|TLS(?:_CA|_CERT|_KEY|_SERVER_NAME)?|USER|MECHANISM|(?:PASSWORD|TOKEN)(?:_FILE)?)$/;

@@ -14,7 +14,7 @@ import type { NodeEvent } from "../src/supervisor/supervised-node.ts";
 import { takeDown } from "../src/take-down.ts";
 import { standIn } from "./stand-in.ts";
 
-vi.mock("../../../base/runtime/src/node/windows-lock.ts", () => {
+vi.mock("../../../base/runtime/src/node/unsupported/windows-lock.ts", () => {
   const held = new Set<string>();
   return {
     async lockByExclusiveOpen(path: string) {

@@ -3,10 +3,13 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
+import { isInternalDisabled } from "@varve/runtime/node";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { afterPendingWrites } from "../src/node/nghttp2/pending-writes.ts";
 
-test.each(["reads", "disconnects"])("a blocked write is pending until the peer %s", async (action) => {
+const actions = isInternalDisabled("write-queue") ? ["disconnects"] : ["reads", "disconnects"];
+
+test.each(actions)("a blocked write is pending until the peer %s", async (action) => {
   const server = createServer({ pauseOnConnect: true }).listen(0, "127.0.0.1");
   await once(server, "listening");
   const socket = connect((server.address() as AddressInfo).port, "127.0.0.1").on("error", () => {});

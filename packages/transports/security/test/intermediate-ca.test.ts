@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { BasicConstraintsExtension, X509CertificateGenerator } from "@peculiar/x509";
 import type { TlsMaterial } from "@varve/runtime";
-import { startTls, tlsAcceptor } from "@varve/runtime/node";
+import { isInternalDisabled, startTls, tlsAcceptor } from "@varve/runtime/node";
 import { type CertificatePair, type CertificateRequest, issueCertificate } from "@varve/security/node";
 import { expect, onTestFinished, test } from "vitest";
 
@@ -86,4 +86,11 @@ test.each<[Ca, Ca, string]>([
   expect(
     await handshake({ ...(await node(issuer)), ca: cas.root.cert }, { ...(await user("a")), ca: cas[trusted].cert }),
   ).toBe(expected);
+});
+
+test("a server can trust one client's own certificate, unless Node's internals are off", async () => {
+  const pair = await issueCertificate(cas.a, { kind: "client", user: "admin" }, validity);
+  expect(await handshake({ ...(await node("a")), ca: pair.cert }, { ...pair, ca: cas.root.cert })).toBe(
+    isInternalDisabled("partial-trust") ? "the client's certificate is not signed by a trusted CA" : "admin",
+  );
 });

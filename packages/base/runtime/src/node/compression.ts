@@ -21,11 +21,14 @@ import { bundlePaths, nativeCodeHint } from "./engine.ts";
 import { gzipBytesBound } from "./gzip-size.ts";
 import { decodeBlock, lz4BytesBound, lz4Pieces } from "./lz4-frame.ts";
 import { compressXerial, snappyBytesBound, snappyPieces } from "./snappy-blocks.ts";
-import { zlibPieces } from "./zlib-pieces.ts";
+import { hasZlibPieces, zlibPieces } from "./unsupported/zlib-pieces.ts";
 import { zstdBytesBound, zstdWindowLogMax } from "./zstd-size.ts";
 
 /** A snappy block cannot be decompressed in parts. */
 const snappyBlockBytesMax = 67_108_864;
+/** The limit on gzip and zstd data where Node cannot decompress it in pieces. Produce accepts a quarter of it. */
+const wholeBytesMax = 268_435_456;
+const wholePieceBytes = 1_048_576;
 const bytesBounds = { gzip: gzipBytesBound, snappy: snappyBytesBound, lz4: lz4BytesBound, zstd: zstdBytesBound };
 
 export const nodeCompression: Required<Compression> = {
@@ -78,13 +81,12 @@ export const nodeCompression: Required<Compression> = {
     const bound = bytesBounds[codec](bytes);
     const pieces =
       codec === "gzip" || codec === "zstd"
-        ? zlibPieces(codec, () => (codec === "gzip" ? createGunzip() : createZstdDecompress(zstdOptions())), bytes)
+        ? streamPieces(codec, bytes, bound)
         : blockPieces(codec, bytes, snappyBlockBytesMax);
     let length = 0;
     for (const piece of pieces) {
       length += piece.length;
-      if (length > bound)
-        throw new DecompressionError("damaged", `${codec}: it holds more than the ${bound} bytes that it declares`);
+      if (length > bound) throw exceedsBound(codec, bound);
       yield asUint8Array(piece);
     }
   },
@@ -94,6 +96,25 @@ export const nodeCompression: Required<Compression> = {
 
 function zstdOptions(): ZstdOptions {
   return { params: { [constants.ZSTD_d_windowLogMax]: zstdWindowLogMax } };
+}
+
+function exceedsBound(codec: string, bound: number): DecompressionError {
+  return new DecompressionError("damaged", `${codec}: it holds more than the ${bound} bytes that it declares`);
+}
+
+/** @param bound the most output that the data declares. */
+function* streamPieces(codec: "gzip" | "zstd", bytes: Uint8Array, bound: number): Iterable<Uint8Array> {
+  const createStream = () => (codec === "gzip" ? createGunzip() : createZstdDecompress(zstdOptions()));
+  if (hasZlibPieces()) return yield* zlibPieces(codec, createStream, bytes);
+  let whole: Uint8Array;
+  try {
+    whole = nodeCompression.decompress(codec, bytes, Math.min(bound, wholeBytesMax));
+  } catch (error) {
+    const isTooLarge = error instanceof DecompressionError && error.kind === "too-large";
+    throw isTooLarge && bound <= wholeBytesMax ? exceedsBound(codec, bound) : error;
+  }
+  // Copies, so that a record that a reader keeps does not pin the whole output.
+  for (let at = 0; at < whole.length; at += wholePieceBytes) yield whole.slice(at, at + wholePieceBytes);
 }
 
 /** The library is loaded outside the callback, whose errors count as corruption. */

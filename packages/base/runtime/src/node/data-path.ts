@@ -1,7 +1,7 @@
 // Chooses between the native data path, which maps files and uses sendfile, and the portable one.
 
 import type { Logger } from "../logger.ts";
-import { loadSystemCalls, missingSystemCalls, type SystemCalls } from "./system-calls.ts";
+import { loadSystemCalls, missingSystemCalls, type SystemCalls } from "./unsupported/system-calls.ts";
 
 export class DataPath {
   readonly #logger: Pick<Logger, "warn">;

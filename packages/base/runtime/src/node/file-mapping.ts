@@ -11,7 +11,7 @@ import { lease, release } from "../leases.ts";
 import { markMapped } from "../mappings.ts";
 import { slabs } from "../slab-pool.ts";
 import type { DataPath } from "./data-path.ts";
-import { SystemCallError, type SystemCalls } from "./system-calls.ts";
+import { SystemCallError, type SystemCalls } from "./unsupported/system-calls.ts";
 
 const mappedMsMax = 500;
 /** The page cache is checked again before an older mapping is used. */

@@ -1,14 +1,14 @@
 // What a client needs from the JavaScript engine for the buffers of fetched records.
 
 import process from "node:process";
-import { youngBallast } from "./young-ballast.ts";
+import { reportConsumed } from "./unsupported/young-padding.ts";
 
 let markAsUntransferable: ((buffer: object) => void) | undefined;
 
 export const nodeHeap = {
-  /** See `YoungBallast.consumed`. */
+  /** See `YoungPadding.consumed`. */
   consumed(bytes: number, aliveBytes: number): void {
-    youngBallast.consumed(bytes, aliveBytes);
+    reportConsumed(bytes, aliveBytes);
   },
 
   /** Makes a transfer of the buffer to a worker fail, or on Node 20 copy it. */

@@ -6,9 +6,8 @@ import { access, constants, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
 import { DiskError, type DiskLock } from "../disk.ts";
-import { isNode } from "./engine.ts";
 import { lockWithLevelDb } from "./leveldb-lock.ts";
-import { lockByExclusiveOpen } from "./windows-lock.ts";
+import { lockByExclusiveOpen } from "./unsupported/windows-lock.ts";
 
 /** Hidden from `list`. No other code may open it: closing any descriptor for it releases the lock. */
 export const lockFileName = ".lock";
@@ -30,9 +29,11 @@ export async function lockDirectory(root: string): Promise<DiskLock> {
   throw new DiskError("locked", lockFileName, `the data directory ${root} is in use${who}`);
 }
 
-function tryLock(root: string): Promise<DiskLock | undefined> {
-  // The exclusive open needs a flag of libuv, which Bun and Deno might ignore.
-  if (process.platform === "win32" && isNode()) return lockByExclusiveOpen(join(root, lockFileName)).catch(cannotLock);
+async function tryLock(root: string): Promise<DiskLock | undefined> {
+  if (process.platform === "win32") {
+    const lock = await lockByExclusiveOpen(join(root, lockFileName)).catch(cannotLock);
+    if (lock !== "unavailable") return lock;
+  }
   // Node 20 has no node:sqlite, and Node 22 prints a warning when it is loaded.
   const hasSqlite = Number.parseInt(process.versions.node, 10) >= 24;
   return hasSqlite ? lockWithSqlite(root) : lockWithLevelDb(root, lockFileName).catch(cannotLock);

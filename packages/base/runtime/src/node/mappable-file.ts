@@ -4,7 +4,7 @@ import type { CachedPages } from "../disk.ts";
 import type { DataPath } from "./data-path.ts";
 import { NodeFile } from "./file.ts";
 import { FileMapping, type MappingSource } from "./file-mapping.ts";
-import { type CacheProbe, cachedReadBytesMax } from "./system-calls.ts";
+import { type CacheProbe, cachedReadBytesMax } from "./unsupported/system-calls.ts";
 
 /** Bounds the copies that closing the file has to make. */
 const mappingsPerFileMax = 64;

@@ -2,7 +2,7 @@
 // the log's file descriptors. Descriptors belong to the process, so the budgets do too.
 
 import type { Socket } from "node:net";
-import { tcpSocketOf } from "./tls/context.ts";
+import { tcpSocketOf } from "./unsupported/tls-parent.ts";
 
 export interface SocketLimits {
   /** At this many sockets a new one replaces the longest idle one, or is closed if none is idle. */

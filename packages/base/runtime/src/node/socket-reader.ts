@@ -4,17 +4,13 @@
 import type { Socket } from "node:net";
 import { release, retain } from "../leases.ts";
 import type { TcpEvents } from "../tcp.ts";
-import { isNode } from "./engine.ts";
+import { directReads } from "./unsupported/socket-handle.ts";
 
 export interface SocketInput extends Pick<TcpEvents, "data" | "nextBuffer"> {
   /** Whether `data` only borrows each chunk, which saves a copy. */
   readonly borrowsChunks?: boolean;
   /** The peer's FIN, after its data. The socket stays open for writing. */
   ended(): void;
-}
-
-interface Handle {
-  useUserBuffer?(buffer: Uint8Array): void;
 }
 
 /** Takes the reads of all sockets whose receiver offers no buffer. */
@@ -135,33 +131,6 @@ export class SocketReader {
     if (switched !== undefined) switched.#readInto?.(switched.#target ?? scratch!);
     switched = undefined;
   }
-}
-
-function handleOf(socket: Socket): Handle | null | undefined {
-  return (socket as { _handle?: Handle | null })._handle;
-}
-
-/**
- * Does what the option `onread` does. Node takes that only in the constructor of a plaintext client's
- * socket, so this sets the private fields that the option would set.
- * @returns a function that sets the buffer of the next read; undefined on other runtimes, or without the fields.
- */
-function directReads(
-  socket: Socket,
-  nextBuffer: () => Uint8Array,
-  onRead: (length: number) => boolean,
-): ((buffer: Uint8Array) => void) | undefined {
-  // Deno has the same fields, but other native code behind them, with its own rules for a buffer's lifetime.
-  if (!isNode()) return undefined;
-  const symbols = Object.getOwnPropertySymbols(socket);
-  const [buffer, generator, callback] = ["kBuffer", "kBufferGen", "kBufferCb"].map((name) =>
-    symbols.find(({ description }) => description === name),
-  );
-  if (handleOf(socket)?.useUserBuffer === undefined || !buffer || !generator || !callback) return undefined;
-  return (next) => {
-    Object.assign(socket, { [buffer]: next, [generator]: nextBuffer, [callback]: onRead });
-    handleOf(socket)?.useUserBuffer?.(next);
-  };
 }
 
 /** Buffer's `slice` does not copy. */

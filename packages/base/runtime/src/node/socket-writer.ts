@@ -8,6 +8,7 @@ import { isMapped } from "../mappings.ts";
 import { byteLengthOf, copyParts } from "../outgoing-message.ts";
 import { slabs } from "../slab-pool.ts";
 import { type FileMapping, mappingOf } from "./file-mapping.ts";
+import { descriptorOf } from "./unsupported/socket-handle.ts";
 
 /** Node has no event for a writable socket, so an ordinary write of this size waits for one. */
 const waitingWriteBytes = 4096;
@@ -160,10 +161,8 @@ export class SocketWriter {
     return sent === header.length ? [] : [header.subarray(sent)];
   }
 
-  /** Never keep it across an await: once the socket has closed, its number may belong to another. */
   get #descriptor(): number | undefined {
-    const descriptor = (this.#raw as { _handle?: { fd?: number } | null })._handle?.fd;
-    return this.#raw.writable && descriptor !== undefined && descriptor >= 0 ? descriptor : undefined;
+    return this.#raw.writable ? descriptorOf(this.#raw) : undefined;
   }
 
   /** Resolves when the kernel has taken these chunks and all earlier ones, or the socket has closed. */

@@ -11,7 +11,7 @@ import { SocketReader } from "./socket-reader.ts";
 import { SocketWriter } from "./socket-writer.ts";
 import { type TlsAcceptor, tlsAcceptor } from "./tls/acceptor.ts";
 import { startTls } from "./tls/client.ts";
-import { tcpSocketOf } from "./tls/context.ts";
+import { tcpSocketOf } from "./unsupported/tls-parent.ts";
 
 /** Absorbs a reconnect storm. The kernel caps it at net.core.somaxconn. */
 const backlog = 65_535;

@@ -1,7 +1,6 @@
 // Lets an HTTP/1.0 client, such as nginx with its defaults, see that a download has failed. That
 // version has no chunks, so a body that ends with a normal close looks complete (RFC 9112, 6.3).
 
-import { writeSync } from "node:fs";
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { tcpSocketOf } from "@varve/runtime/node";
@@ -29,7 +28,7 @@ export function failIfCutShort(response: ServerResponse): void {
     const fail = () => {
       clearTimeout(timer);
       if (socket.destroyed || tcp.destroyed) return;
-      if (!sendAlert(tcp) || socket.writableLength > 0) tcp.resetAndDestroy();
+      if (socket.writableLength > 0 || !sendAlert(tcp)) tcp.resetAndDestroy();
       socket.destroy(error);
     };
     const timer = setTimeout(fail, flushMsMax);
@@ -38,14 +37,8 @@ export function failIfCutShort(response: ServerResponse): void {
   };
 }
 
-/** Node has no API that sends an alert. */
+/** Node has no API that sends an alert, so it bypasses TLS. @returns whether the kernel took it at once. */
 function sendAlert(tcp: Socket): boolean {
-  try {
-    return (
-      writeSync((tcp as unknown as { readonly _handle: { readonly fd: number } })._handle.fd, tlsAlert) ===
-      tlsAlert.length
-    );
-  } catch {
-    return false;
-  }
+  tcp.write(tlsAlert);
+  return tcp.writableLength === 0;
 }

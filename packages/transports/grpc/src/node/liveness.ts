@@ -2,14 +2,10 @@
 // keepalive pings queue behind the data on a slow link.
 
 import type { Socket } from "node:net";
-import { tcpSocketOf } from "@varve/runtime/node";
+import { tcpSocketOf, writeQueueBytes } from "@varve/runtime/node";
 
 /** Silence is counted in checks, not in time, so that a stall of this process blames no peer. */
 const quietChecksMax = 20;
-
-interface SocketInternals {
-  readonly _handle?: { readonly writeQueueSize?: number } | null;
-}
 
 export interface Watched {
   /** Undefined once the connection is closed, which ends the watch. */
@@ -30,7 +26,7 @@ export function watchLiveness(watched: Watched, silenceMsMax: number): void {
     const socket = tcpSocketOf(watchedSocket);
     // A ping waits behind a blocked write, and node:http2 then reads nothing.
     // The write advances only if the peer acks.
-    const queuedNow = (socket as SocketInternals)._handle?.writeQueueSize ?? 0;
+    const queuedNow = writeQueueBytes(socket) ?? 0;
     if (socket.bytesRead !== read || (queued > 0 && queuedNow !== queued)) quietChecks = 0;
     else if (watched.isPinged()) quietChecks += 1;
     [read, queued] = [socket.bytesRead, queuedNow];

@@ -6,8 +6,10 @@ import type { Server, TLSSocket } from "node:tls";
 import { formatAddress } from "../../address.ts";
 import { type ConnectionSecurity, plaintextConnection, type ServerTls, type TlsMaterial } from "../../tls.ts";
 import { setSocketIdle } from "../socket-budget.ts";
+import { serverWithPartialTrust } from "../unsupported/partial-trust.ts";
+import { knowsTcpSockets, recordTcpSocket, tcpSocketOf } from "../unsupported/tls-parent.ts";
 import { describeVerifyError, toPeerCertificate } from "./certificate.ts";
-import { allowPartialTrustChain, contextOptions, loadTls, opensslReason, tcpSocketOf } from "./context.ts";
+import { contextOptions, loadTls, opensslReason } from "./context.ts";
 
 /** A connection that has not completed its handshake after this long is closed. */
 const tlsHandshakeMsMax = 10_000;
@@ -104,26 +106,37 @@ class Acceptor implements TlsAcceptor {
   #startHandshake(raw: Socket): void {
     let server: Server;
     try {
-      const material = this.#tls.material();
-      server = this.#servers.get(material) ?? this.#createServer(material);
-      this.#servers.set(material, server);
+      server = this.#serverFor(raw, this.#tls.material());
     } catch (error) {
       return this.#drop(raw, `cannot load this listener's certificate: ${(error as Error).message}`);
     }
     server.emit("connection", raw);
   }
 
+  #serverFor(raw: Socket, material: TlsMaterial): Server {
+    if (knowsTcpSockets()) {
+      const shared = this.#servers.get(material) ?? this.#createServer(material);
+      this.#servers.set(material, shared);
+      return shared;
+    }
+    // A server's events name no TCP socket, so this server gets only one connection.
+    return this.#createServer(material)
+      .prependListener("secureConnection", (socket) => recordTcpSocket(socket, raw))
+      .prependListener("tlsClientError", (_, socket) => recordTcpSocket(socket, raw));
+  }
+
   #createServer(material: TlsMaterial): Server {
     const requestCert = this.#tls.clientCertificate !== "none";
-    const server = loadTls().createServer({
+    const options = {
       // Node's default CAs must never vouch for a client. Bun rejects an empty CA, so it is set only if needed.
       ...contextOptions(requestCert ? { ...material, ca: material.ca ?? "" } : material),
       ALPNProtocols: this.#options.alpn,
       requestCert,
       // `#verify` rejects instead, because Node would not say why.
       rejectUnauthorized: false,
-    });
-    if (material.ca !== undefined) allowPartialTrustChain(server);
+    };
+    const { ca } = material;
+    const server = ca === undefined ? loadTls().createServer(options) : serverWithPartialTrust(options, ca);
     server.on("secureConnection", (socket) => this.#verify(socket.on("error", ignoreError)));
     server.on("tlsClientError", (error, socket) => {
       const reason = opensslReason(error);

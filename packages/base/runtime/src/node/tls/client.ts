@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { connect, isIP, type Socket } from "node:net";
 import type { PeerCertificate as NodeCertificate, SecureContext, TLSSocket } from "node:tls";
 import type { ClientTls, TlsMaterial } from "../../tls.ts";
+import { recordTcpSocket } from "../unsupported/tls-parent.ts";
 import { describeVerifyError, isVerifyError, toPeerCertificate } from "./certificate.ts";
 import { contextOptions, loadTls, opensslReason } from "./context.ts";
 
@@ -71,6 +72,7 @@ async function handshake(raw: Socket, tls: ClientTls, { host, protocol, signal }
       return wrongIdentity === undefined ? undefined : new Error(wrongIdentity);
     },
   });
+  recordTcpSocket(socket, raw);
   try {
     await waitFor(socket, "secureConnect", signal);
   } catch (error) {

@@ -1,7 +1,6 @@
 // The TLS settings that clients and servers share. node:tls loads on first use.
 
-import type { Socket } from "node:net";
-import type { SecureContext, SecureContextOptions, Server } from "node:tls";
+import type { SecureContextOptions } from "node:tls";
 import type { TlsMaterial } from "../../tls.ts";
 
 export function loadTls(): typeof import("node:tls") {
@@ -22,19 +21,6 @@ export function contextOptions({ ca, cert, key, passphrase }: TlsMaterial): Secu
     // A resumed session skips certificate verification. Node has no session cache, so only tickets could resume one.
     secureOptions: SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET,
   };
-}
-
-/**
- * Lets a server trust an intermediate CA on its own. Node's `createServer` drops `allowPartialTrustChain`,
- * and takes no ready-made context. Bun and Deno lack this private method.
- */
-export function allowPartialTrustChain(server: Server): void {
-  (server as Server & { readonly _sharedCreds?: SecureContext })._sharedCreds?.context?.setAllowPartialTrustChain?.();
-}
-
-/** The TCP socket under a TLS socket, or the socket itself. */
-export function tcpSocketOf(socket: Socket): Socket {
-  return (socket as { readonly _parent?: Socket | null })._parent ?? socket;
 }
 
 /** OpenSSL's reason, such as "wrong version number". Undefined for a network error. */

@@ -2,6 +2,7 @@
 // writes to the socket's handle directly, so the socket emits no event for this.
 
 import type { Socket } from "node:net";
+import { writeQueueBytes } from "@varve/runtime/node";
 
 const pollMs = 100;
 
@@ -11,14 +12,10 @@ export function afterPendingWrites(socket: Socket, done: () => void): void {
   const timer = setInterval(() => {
     // Not read earlier: the session may be about to write when one of its streams closes.
     endBytes ??= socket.bytesWritten;
-    if (!socket.closed && socket.bytesWritten - queuedBytes(socket) < endBytes) return;
+    // If the queue's size is not known, only the socket's close ends the wait.
+    const queuedBytes = writeQueueBytes(socket) ?? Number.POSITIVE_INFINITY;
+    if (!socket.closed && socket.bytesWritten - queuedBytes < endBytes) return;
     clearInterval(timer);
     done();
   }, pollMs).unref();
-}
-
-/** The property is private to Node. Without it, only the socket's close ends the wait. */
-function queuedBytes(socket: Socket): number {
-  const { _handle: handle } = socket as { _handle?: { readonly writeQueueSize?: number } | null };
-  return handle?.writeQueueSize ?? Number.POSITIVE_INFINITY;
 }

@@ -2,9 +2,9 @@
 
 import { constants, performServerHandshake, type ServerHttp2Session } from "node:http2";
 import type { Socket } from "node:net";
+import { ReadBuffers } from "@varve/runtime/node";
 import { type Headers, initialWindowBytes, type ServerSession, type ServerSessionOptions } from "../session.ts";
 import { sessionMegabytesMax, streamResets } from "../settings.ts";
-import { ReadBuffers } from "./read-buffers.ts";
 import { NodeServerStream } from "./server-stream.ts";
 
 /** Keeps the sum of all grants within a window's 31 bits. */

@@ -3,11 +3,13 @@
 // V8 starts a full collection when buffers have grown past their low point by 64 MiB, or by the old
 // generation's headroom, which in a small heap is 8 MiB. It starts a young collection only when the
 // young buffers reach 32 to 128 MiB. So full collections come first, and take half of a consumer's
-// CPU. Ballast is young but never freed, so it counts towards the last limit only. Its pages are
-// never touched.
+// CPU. Padding is a set of buffers that stay young and alive, so they count towards the last limit
+// only. Their pages are never touched.
 
 import { Buffer } from "node:buffer";
 import process from "node:process";
+import { isNode } from "../engine.ts";
+import { isDisabled } from "./switch.ts";
 
 const mebibyte = 1_048_576;
 const pieceBytes = 8 * mebibyte;
@@ -15,9 +17,9 @@ const pieceBytes = 8 * mebibyte;
 const earlyBytes = 8 * mebibyte;
 /** The same while more than that are alive, since a buffer that survives twice is promoted. */
 const lateBytes = 32 * mebibyte;
-/** Ballast must be renewed between any two collections. */
+/** Padding must be renewed between any two collections. */
 const renewAfterBytes = mebibyte / 2;
-/** Ballast is taken or kept when this much is consumed within `busyMsMax`. */
+/** Padding is taken or kept when this much is consumed within `busyMsMax`. */
 const periodBytes = 64 * mebibyte;
 const busyMsMax = 2_000;
 const idleMs = 10_000;
@@ -27,7 +29,7 @@ interface Piece {
   transfer(length?: number): Piece;
 }
 
-export class YoungBallast {
+export class YoungPadding {
   readonly #limitBytes: number | undefined;
   readonly #pieces: Piece[] = [];
   /** The other pieces are left to be promoted, and then do not count. */
@@ -93,10 +95,15 @@ function newPiece(): Piece {
  */
 function youngBufferBytesMax(nodeVersion: string): number | undefined {
   const major = Number.parseInt(nodeVersion, 10);
-  if (major < 22 || major > 26 || "bun" in process.versions || "deno" in process.versions) return undefined;
+  if (major < 22 || major > 26 || !isNode() || isDisabled("young-padding")) return undefined;
   if (major < 24) return 32 * mebibyte;
   return (major < 26 ? 128 : 64) * mebibyte;
 }
 
-/** One for all clients of a thread, since they share its heap. */
-export const youngBallast: YoungBallast = /* @__PURE__ */ new YoungBallast();
+let shared: YoungPadding | undefined;
+
+/** See `YoungPadding.consumed`. All clients of a thread use one padding, since they share its heap. */
+export function reportConsumed(bytes: number, aliveBytes: number): void {
+  shared ??= new YoungPadding();
+  shared.consumed(bytes, aliveBytes);
+}

@@ -5,8 +5,7 @@
 // - It enlarges the young generation whenever enough has survived, however long that took, so every
 //   broker ends up with up to 64 MB of it. Here it grows only while young collections are frequent.
 
-import { createRequire } from "node:module";
-import { isNode } from "./engine.ts";
+import { maySetFlags, setFlag } from "./v8-flags.ts";
 
 /** A changed flag invalidates the compile cache, so it waits for the code that the first requests load. */
 const delayMs = 2_000;
@@ -22,11 +21,11 @@ export function mayGrowYoung(capacityBytes: number, allocatedBytesPerSecond: num
 
 /** Only an entry point may call this. It yields to Node's flags, and does not keep the process alive. */
 export function tuneHeapGrowth(): void {
-  if (!isNode()) return;
-  const v8 = createRequire(import.meta.url)("node:v8") as typeof import("node:v8");
+  if (!maySetFlags("heap-growth")) return;
+  const v8 = process.getBuiltinModule("node:v8");
   const flags = `${process.execArgv} ${process.env.NODE_OPTIONS}`;
   setTimeout(() => {
-    if (!/heap.growing.percent/.test(flags)) v8.setFlagsFromString("--heap-growing-percent=100");
+    if (!/heap.growing.percent/.test(flags)) setFlag("doubleOldGeneration");
     if (!/semi.space/.test(flags)) limitYoungGrowth(v8);
   }, delayMs).unref();
 }
@@ -41,7 +40,7 @@ function limitYoungGrowth(v8: typeof import("node:v8")): void {
     const now = allocatedBytes()!;
     const young = v8.getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space")!;
     const should = mayGrowYoung(young.space_used_size + young.space_available_size, ((now - before!) * 1_000) / pollMs);
-    if (should !== mayGrow) v8.setFlagsFromString(`--semi-space-growth-factor=${should ? 2 : 1}`);
+    if (should !== mayGrow) setFlag(should ? "growYoungGeneration" : "freezeYoungGeneration");
     [before, mayGrow] = [now, should];
   }, pollMs).unref();
 }

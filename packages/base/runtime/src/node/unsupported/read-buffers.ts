@@ -6,10 +6,14 @@
 
 import { Buffer } from "node:buffer";
 import type { Http2Stream } from "node:http2";
-import { isNode } from "@varve/runtime/node";
+import { isNode } from "../engine.ts";
+import { isDisabled } from "./switch.ts";
 
 /** Node does not promise that a buffer serves only one read, so this is limited to the tested version. */
-const canFree = isNode() && process.versions.node.startsWith("26.");
+export function canFreeReadBuffers(): boolean {
+  return isNode() && process.versions.node.startsWith("26.") && !isDisabled("read-buffers");
+}
+
 /** Smaller buffers are left to the garbage collector. */
 const freedBytesMin = 8_192;
 
@@ -24,7 +28,7 @@ export class ReadBuffers {
 
   /** Must be called for every stream of the session. Its "data" listeners then only borrow their chunks. */
   watch(stream: Http2Stream): void {
-    if (!canFree) return;
+    if (!canFreeReadBuffers()) return;
     const push = stream.push.bind(stream);
     stream.push = (chunk: Buffer | null): boolean => {
       if (chunk === null) return push(null);

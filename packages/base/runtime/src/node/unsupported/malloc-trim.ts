@@ -1,8 +1,14 @@
 // Returns freed native memory to the kernel. glibc returns only the top of its heap, so the gaps that
 // buffers and V8's compilers leave below it would stay resident: about 25 MB in a busy broker.
 
-import type { DataPath } from "./data-path.ts";
-import { residentBytes } from "./resident-size.ts";
+import { residentBytes } from "../resident-size.ts";
+import { isDisabled } from "./switch.ts";
+import type { SystemCalls } from "./system-calls.ts";
+
+/** The part of `DataPath` that runs system calls, unless the node is on the portable path. */
+interface NativePath {
+  attempt(work: (calls: SystemCalls) => void): void;
+}
 
 /** Trimming takes a few milliseconds, and memory that is needed again is faulted in. */
 const pollMs = 2_000;
@@ -12,7 +18,8 @@ const growthBytesMin = 4_194_304;
 const repeatPolls = 30;
 
 /** Only an entry point may call this. It does nothing on the portable path, and does not keep the process alive. */
-export function startMallocTrim(dataPath: DataPath, sample: () => number | undefined = residentBytes): void {
+export function startMallocTrim(dataPath: NativePath, sample: () => number | undefined = residentBytes): void {
+  if (isDisabled("malloc-trim")) return;
   let lowBytes = sample() ?? 0;
   let pollsLeft = Number.POSITIVE_INFINITY;
   setInterval(() => {

@@ -3,7 +3,9 @@
 // drives the stream's native handle, as Node's own synchronous functions do.
 
 import type { Transform } from "node:stream";
+import { createGunzip, gzipSync } from "node:zlib";
 import { DecompressionError } from "@varve/model";
+import { isDisabled } from "./switch.ts";
 
 const pieceBytes = 262_144;
 
@@ -22,6 +24,24 @@ interface ZlibInternals {
   /** Unused output bytes and unused input bytes of the last write. */
   readonly _writeState: Uint32Array;
   readonly _finishFlushFlag: number;
+}
+
+let isWorking: boolean | undefined;
+
+/** Whether `zlibPieces` may be called. The first call decompresses a sample with it. */
+export function hasZlibPieces(): boolean {
+  isWorking ??= !isDisabled("zlib-pieces") && probe();
+  return isWorking;
+}
+
+function probe(): boolean {
+  try {
+    // A second piece would be wrong, and no third one is requested, so a changed Node cannot make this loop.
+    const [piece, second] = zlibPieces("gzip", createGunzip, gzipSync(Uint8Array.of(1, 2, 3)));
+    return piece?.join() === "1,2,3" && second === undefined;
+  } catch {
+    return false;
+  }
 }
 
 /** @throws {DecompressionError} on corrupt input or trailing bytes. */

@@ -3,8 +3,7 @@
 // would mark the whole heap after every 64 MB. Paths that use slabs leave it nothing to collect.
 
 import { Buffer } from "node:buffer";
-import { createRequire } from "node:module";
-import { isNode } from "./engine.ts";
+import { maySetFlags, setFlag } from "./v8-flags.ts";
 
 /** Buffer growth that triggers a young collection, which takes about half a millisecond. */
 export const deadBufferBytesMax = 12_582_912;
@@ -45,16 +44,16 @@ export class BufferCollector {
 
 /** Only an entry point may call this, never a library. It does not keep the process alive. */
 export function startBufferCollector(): void {
-  if (!isNode()) return;
-  const require = createRequire(import.meta.url);
-  const v8 = require("node:v8") as typeof import("node:v8");
+  if (!maySetFlags("buffer-collector")) return;
+  const v8 = process.getBuiltinModule("node:v8");
   let gc: NodeJS.GCFunction | undefined;
   function loadGc(): NodeJS.GCFunction {
     // After freeing a block of this size, glibc keeps twice as much free memory for reuse, instead
     // of returning it to the kernel and faulting it in again. See M_MMAP_THRESHOLD in mallopt(3).
     Buffer.allocUnsafeSlow(deadBufferBytesMax);
-    v8.setFlagsFromString("--expose-gc");
-    return (require("node:vm") as typeof import("node:vm")).runInNewContext("gc") as NodeJS.GCFunction;
+    setFlag("exposeGc");
+    // If V8 ignores the flag, its own collections free the buffers.
+    return process.getBuiltinModule("node:vm").runInNewContext("globalThis.gc") ?? (() => {});
   }
   const collector = new BufferCollector({
     bytes: () => v8.getHeapStatistics().external_memory,

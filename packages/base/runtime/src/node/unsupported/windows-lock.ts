@@ -3,7 +3,9 @@
 
 import { closeSync, constants, openSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import type { DiskLock } from "../disk.ts";
+import type { DiskLock } from "../../disk.ts";
+import { isNode } from "../engine.ts";
+import { isDisabled } from "./switch.ts";
 
 /** UV_FS_O_EXLOCK, which Node passes on but does not export. Source: libuv's include/uv/win.h. */
 const withoutSharing = 0x1000_0000;
@@ -11,13 +13,22 @@ const withoutSharing = 0x1000_0000;
 const attemptsMax = 10;
 const backoffMs = 50;
 
-/** @returns undefined if this process or another one holds the lock. */
-export async function lockByExclusiveOpen(path: string): Promise<DiskLock | undefined> {
+/** @returns undefined if this process or another one holds the lock; "unavailable" if the caller must use another lock. */
+export async function lockByExclusiveOpen(path: string): Promise<DiskLock | "unavailable" | undefined> {
+  // Bun and Deno might ignore libuv's flag.
+  if (!isNode() || isDisabled("windows-lock")) return "unavailable";
   let descriptor = tryOpen(path);
   for (let attempts = 1; descriptor === undefined; attempts++) {
     if (attempts === attemptsMax) return undefined;
     await delay(backoffMs);
     descriptor = tryOpen(path);
+  }
+  // The probe: a second open succeeds only if Node ignores the flag.
+  const second = tryOpen(path);
+  if (second !== undefined) {
+    closeSync(second);
+    closeSync(descriptor);
+    return "unavailable";
   }
   return {
     async release() {

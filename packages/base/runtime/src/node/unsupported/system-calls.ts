@@ -3,7 +3,8 @@
 
 import { builtinModules } from "node:module";
 import { getSystemErrorName } from "node:util";
-import { isNode } from "./engine.ts";
+import { isNode } from "../engine.ts";
+import { internalsVariable, isDisabled } from "./switch.ts";
 
 export interface SystemCalls {
   readonly pageBytes: number;
@@ -62,6 +63,7 @@ const readNoWait = 8;
 /** Why `loadSystemCalls` is certain to fail, if it is. This loads nothing. */
 export function missingSystemCalls(): string | undefined {
   const { platform, arch, version } = process;
+  if (isDisabled("system-calls")) return `${internalsVariable} turns the system calls off`;
   if (platform !== "linux" || (arch !== "x64" && arch !== "arm64")) return `${platform} on ${arch} is not supported`;
   if (!isNode()) return "the native path needs Node itself, not Bun or Deno";
   return builtinModules.includes("node:ffi") ? undefined : `node:ffi is not available in Node ${version}`;
@@ -159,10 +161,12 @@ function bindSystemCalls(): SystemCalls {
     trimHeap: bindTrim(ffi),
   };
 
+  // These calls probe node:ffi, which is experimental, with each type of argument and result.
   // A seccomp filter shows as another error than the one that these arguments cause.
   mincore(addresses.get(calls.reserve(pageBytes))!, pageBytes);
   try {
     calls.sendfile(-1, -1, 0, 1);
+    throw new Error("node:ffi did not report the failure of a call");
   } catch (error) {
     if (!(error instanceof SystemCallError) || error.code !== "EBADF") throw error;
   }
