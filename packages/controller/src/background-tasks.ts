@@ -11,20 +11,20 @@ import { PreferredLeaders } from "./preferred-leaders.ts";
 import { type SessionOptions, Sessions } from "./sessions.ts";
 
 /**
- * A controller that seems isolated resigns at most once per interval; otherwise it fences the
- * brokers.
+ * A controller that seems cut off from the brokers resigns at most once per this interval. Otherwise it fences
+ * them.
  */
 const resignIntervalMs = 300_000;
 
 export interface BackgroundOptions extends SessionOptions {
-  /** `auto.leader.rebalance.enable`. Default: true. */
+  /** Whether leadership returns to preferred replicas automatically (`auto.leader.rebalance.enable`). Default: true. */
   readonly autoLeaderRebalance?: boolean;
   readonly judge: Pick<NodeJudge, "isOverdue" | "demotionOnExpiry" | "noteDemoted">;
 }
 
 export class BackgroundTasks {
   readonly sessions: Sessions;
-  /** Undefined unless this controller is active. */
+  /** The task that returns leadership to preferred replicas. Undefined unless this controller is active. */
   preferredLeaders: PreferredLeaders | undefined;
   private readonly loop: DecisionLoop;
   private readonly clock: Clock;
@@ -40,7 +40,10 @@ export class BackgroundTasks {
   /** Aborted when this controller stops being active. */
   private leadership = new AbortController();
 
-  /** @param resign attempts a leadership transfer, and resolves whether or not it succeeds. */
+  /**
+   * Creates the tasks, which stay idle until `start`.
+   * @param resign attempts a leadership transfer, and resolves whether or not it succeeds.
+   */
   constructor(
     loop: DecisionLoop,
     clock: Clock,
@@ -58,7 +61,7 @@ export class BackgroundTasks {
   }
 
   /**
-   * Call on becoming active.
+   * Starts tracking broker sessions and preferred leaders. Call on becoming the active controller.
    * @param image includes all earlier commits.
    */
   start(image: MetadataImage): void {
@@ -72,7 +75,7 @@ export class BackgroundTasks {
     this.preferredLeaders.follow(image);
   }
 
-  /** Call with each committed image. */
+  /** Updates the background tasks from the metadata. Call with each committed image. */
   follow(image: MetadataImage): void {
     this.sessions.follow(image.brokers);
     this.preferredLeaders?.follow(image);

@@ -11,7 +11,7 @@ export interface ControllerMetrics {
   batchCommitted(durationMs: number): void;
 }
 
-/** Registers the metrics. Cluster gauges reflect committed state. */
+/** Registers the controller's metrics. Cluster gauges reflect committed state. */
 export function controllerMetrics(
   metrics: Metrics,
   loop: DecisionLoop,

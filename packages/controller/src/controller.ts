@@ -42,20 +42,23 @@ export type ControllerPorts = Pick<Ports, "clock" | "entropy" | "logger" | "metr
 
 export interface ControllerOptions {
   readonly nodeId: NodeId;
-  /** Undefined on a single node. */
+  /** Opens a connection to another node. Undefined on a single node. */
   readonly connect: ConnectPeer | undefined;
   readonly verifyOldBroker?: VerifyOldBroker;
   /** A broker is fenced after this long without a heartbeat. */
   readonly sessionTimeoutMs: number;
-  /** `broker.silence.timeout.ms`. Default: 0. */
+  /**
+   * How long a broker may go unheard before it counts as silent (`broker.silence.timeout.ms`). Default: 0, which
+   * is off.
+   */
   readonly silenceTimeoutMs?: number;
-  /** `auto.demotion.enable`. Default: true. */
+  /** Whether degraded brokers are demoted automatically (`auto.demotion.enable`). Default: true. */
   readonly autoDemotion?: boolean;
-  /** `auto.leader.rebalance.enable`. Default: true. */
+  /** Whether leadership returns to preferred replicas automatically (`auto.leader.rebalance.enable`). Default: true. */
   readonly autoLeaderRebalance?: boolean;
   /**
-   * Assigned to a new cluster, or checked against an existing one. A single controller may omit it
-   * to generate one.
+   * The id that a new cluster gets, or that an existing one must have. A single controller may omit it to generate
+   * one.
    */
   readonly clusterId?: string;
   /** The feature level is not raised above this. Default: the highest that this version supports. */
@@ -63,7 +66,7 @@ export interface ControllerOptions {
   readonly defaults: TopicDefaults;
   /** The `auto.balance` settings of this node, unless they are the defaults. */
   readonly balancing?: BalanceSettings;
-  /** Minimum number of records between snapshots. See snapshots.ts. */
+  /** The fewest metadata records between two snapshots. See snapshots.ts. */
   readonly snapshotRecordsMin: number;
   /**
    * Called at most once, when a storage failure stops the controller. The process should log it and
@@ -78,11 +81,11 @@ export type ControllerLog = MetadataLog &
 
 export interface Controller {
   /**
-   * Requests are decided in call order and resolve on commit. Aborting does not undo a decided
-   * request.
+   * The controller's operations. Requests are decided in call order and resolve on commit. Aborting does not undo
+   * a decided request.
    */
   readonly api: ControllerApi;
-  /** The committed image. */
+  /** The committed metadata image. */
   readonly image: MetadataImage;
   /** The committed image and the index of its last entry. */
   readonly committed: { readonly image: MetadataImage; readonly index: number };
@@ -93,7 +96,7 @@ export interface Controller {
    * @returns a function that unsubscribes.
    */
   follow(listener: (image: MetadataImage, index: number) => void): () => void;
-  /** As `PeerApi.acceptMetadata`. */
+  /** Streams a metadata snapshot, then every committed entry, to a peer. Implements `PeerApi.acceptMetadata`. */
   acceptMetadata(from: PeerIdentity, stream: PeerStream<MetadataUpdate>): PeerStreamEvents<never>;
   /**
    * Resolves once the local log is replayed and the cluster has an id.
@@ -109,7 +112,7 @@ export interface Controller {
   close(): Promise<void>;
 }
 
-/** Takes ownership of `log` and returns immediately. See `whenReady`. */
+/** Starts a controller on a metadata log, of which it takes ownership. Returns immediately; see `whenReady`. */
 export function startController(log: ControllerLog, ports: ControllerPorts, options: ControllerOptions): Controller {
   const { clock, entropy } = ports;
   const logger = ports.logger.with({ component: "controller" });
@@ -204,7 +207,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
     // If this node loses leadership first, the next leader assigns the id.
     loop.submit((image) => initCluster(image, clusterId), new AbortController().signal).catch(rethrowInvariantError);
   };
-  /** Brokers cannot see Raft configurations, so the committed voter set is copied into the metadata. */
+  /** Copies the committed voter set into the metadata, since brokers cannot see Raft configurations. */
   const publishVoters = (): void => {
     const { committed } = state;
     if (loop.leader.kind !== "leader" || committed.clusterId === undefined || isPublished(committed, log.voters))

@@ -22,11 +22,11 @@ import { replayInSteps } from "./replay-in-steps.ts";
 import type { StateMachine } from "./state-machine.ts";
 import { type Submission, submission } from "./submission.ts";
 
-/** A decision with more records ends its batch, and is applied in time slices. */
+/** A decision with more records than this ends its batch, and is applied in time slices. */
 const recordsInOneStepMax = 2_000;
 
 export interface DecisionLoopEvents {
-  /** The committed state changed. `entry` is undefined if a snapshot replaced it. */
+  /** Called when the committed state has changed. `entry` is undefined if a snapshot replaced it. */
   committed(entry: LogEntry | undefined): void;
   leadership(leadership: Leadership): void;
   /** Reports the time from a batch's append to its commit. */
@@ -35,7 +35,7 @@ export interface DecisionLoopEvents {
 
 interface DecidedRequest {
   readonly request: Submission;
-  /** Whether it may have produced records. If not, a failed batch leaves no doubt about its outcome. */
+  /** Whether the request may have produced records. If not, a failed batch leaves no doubt about its outcome. */
   readonly isWriting: boolean;
 }
 
@@ -46,9 +46,9 @@ interface Batch {
   readonly entries: (readonly MetadataRecord[])[];
   /** The rest of the last request's decision, if that has outlasted the time budget. */
   readonly undecided: Steps<readonly MetadataRecord[]> | undefined;
-  /** The last entry is left for `write` to apply in time slices. */
+  /** Whether the batch's last entry is so large that `write` still has to apply it, in time slices. */
   endsUnaccepted: boolean;
-  /** The entries may be in the log, so a later leader could commit them. */
+  /** Whether the batch's entries may be in the Raft log, so that a later leader could commit them. */
   isProposed: boolean;
 }
 
@@ -113,7 +113,10 @@ export class DecisionLoop implements MetadataLogListener {
     return first.done && first.value.records.length === 0 ? first.value.response : this.submit(decide, signal);
   }
 
-  /** @throws {ClusterError} NOT_CONTROLLER */
+  /**
+   * Throws unless this controller is the active one.
+   * @throws {ClusterError} NOT_CONTROLLER
+   */
   requireActive(): void {
     if (this.lifetime.signal.aborted) throw notController("it is shutting down");
     if (this.current.kind !== "leader") throw notController(describe(this.current));

@@ -8,7 +8,7 @@ import { stepBudgetMs, turn } from "@varve/runtime";
 const recordsPerClockCheck = 64;
 
 /**
- * Lazily yields one or more record lists. All but the last, which may be empty, have at least
+ * Encodes metadata records lazily into one or more parts. All but the last, which may be empty, have at least
  * `partBytesMin` bytes.
  */
 export async function* partsInSteps(
@@ -34,7 +34,7 @@ export async function* partsInSteps(
   if (writer.byteLength > 0 || isFirst) yield writer.take();
 }
 
-/** All parts of `partsInSteps`. */
+/** Encodes metadata records into parts, and yields to the event loop between time slices. See `partsInSteps`. */
 export async function encodeInSteps(
   records: Iterable<MetadataRecord>,
   partBytesMin: number,

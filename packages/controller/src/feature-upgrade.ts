@@ -32,13 +32,13 @@ export interface FeatureUpgradeOptions {
   readonly connect: ConnectPeer | undefined;
   readonly loop: DecisionLoop;
   readonly quorum: Pick<Quorum, "members">;
-  /** The committed image. */
+  /** Returns the committed metadata image. */
   readonly image: () => MetadataImage;
 }
 
 export class FeatureUpgrade {
   readonly #options: FeatureUpgradeOptions;
-  /** Undefined unless this controller is active. */
+  /** Aborts when this controller stops being active. Undefined unless it is active. */
   #leadership: AbortController | undefined;
   #polling: Promise<void> | undefined;
   #timer: Timer | undefined;
@@ -48,27 +48,30 @@ export class FeatureUpgrade {
     this.#options = options;
   }
 
-  /** Names the nodes that held the level back in the last poll. */
+  /** Names the nodes that held the feature level back in the last poll. */
   get blockers(): string {
     return this.#blockers;
   }
 
-  /** Whether the cluster is new and its first level is still being decided. */
+  /** Whether the cluster is new and its first feature level is still being decided. */
   get isBootstrapping(): boolean {
     return this.#polling !== undefined && this.#options.image().brokers.size === 0;
   }
 
-  /** Whether a topic config needs a higher level than the cluster has. */
+  /** Whether a topic config needs a higher feature level than the cluster has. */
   isGated(config: ReadonlyMap<string, string>): boolean {
     return closedGate(config, this.#options.image().featureLevel) !== undefined;
   }
 
-  /** Polls if the cluster is below `level`, so that a request need not wait for the next poll. */
+  /**
+   * Asks the nodes for their feature levels now if the cluster is below `level`, so that a request need not wait
+   * for the next poll.
+   */
   async pollIfBelow(level: number): Promise<void> {
     if (this.#options.image().featureLevel < level) await this.poll();
   }
 
-  /** This controller has become active. */
+  /** Starts polling the nodes for their feature levels. Call when this controller has become active. */
   start(): void {
     this.stop();
     this.#leadership = new AbortController();
@@ -82,7 +85,10 @@ export class FeatureUpgrade {
     this.#timer?.cancel();
   }
 
-  /** Polls now, or joins the poll in progress. Resolves when a raise, if any, is committed. */
+  /**
+   * Asks the nodes for their feature levels, or joins the poll in progress. Resolves when a raise, if any, is
+   * committed.
+   */
   async poll(): Promise<void> {
     if (this.#leadership === undefined) return;
     const { signal } = this.#leadership;
@@ -96,7 +102,8 @@ export class FeatureUpgrade {
   }
 
   /**
-   * Checks a controller before it is added. The quorum itself rejects an unreachable one.
+   * Checks that a controller supports the cluster's feature level before it is added. The quorum itself rejects an
+   * unreachable one.
    * @throws {ClusterError} UNSUPPORTED_VERSION
    */
   async admit(node: Voter, signal: AbortSignal): Promise<void> {
@@ -137,7 +144,7 @@ export class FeatureUpgrade {
     }
   }
 
-  /** Resolves undefined when the node does not respond in time. */
+  /** Asks a node for its feature levels. Resolves to undefined when the node does not respond in time. */
   async #probe(
     { nodeId, address }: Voter,
     signal: AbortSignal,

@@ -4,7 +4,7 @@ import type { TopicId } from "@varve/model";
 import { InvariantError, uuidToText } from "@varve/model";
 import type { Entropy } from "@varve/runtime";
 
-/** Each attempt fails with probability 1/64. */
+/** The most attempts to draw a UUID that does not start with `-`. Each fails with probability 1/64. */
 const attemptsMax = 100;
 
 /**

@@ -5,7 +5,10 @@ import type { ConnectPeer, PeerConnection, PeerStream } from "@varve/api";
 import type { BrokerImage } from "@varve/metadata";
 import type { Clock, Timer } from "@varve/runtime";
 
-/** Connections can break between live nodes, so reconnects are tried for this long. */
+/**
+ * How long a broken liveness stream is reconnected before the broker counts as gone. Connections can break between
+ * live nodes.
+ */
 const reconnectGraceMs = 300;
 const reopenDelayMs = 50;
 
@@ -17,12 +20,15 @@ export class LivenessStream {
   private openedMs = 0;
   /** Start of the latest run of disconnects; undefined before the first. */
   private lostMs: number | undefined;
-  /** The broker has closed a stream cleanly since `lostMs`. */
+  /** Whether the broker has closed a stream cleanly since the latest run of disconnects began. */
   private hasClosedCleanly = false;
   private reopening: Timer | undefined;
   private isClosed = false;
 
-  /** @param onDisconnect called whenever the stream ends. It is reopened unless `isGone`. */
+  /**
+   * Opens an idle stream to a broker, whose end reveals the broker's exit.
+   * @param onDisconnect called whenever the stream ends. It is reopened unless `isGone`.
+   */
   constructor(clock: Clock, connect: ConnectPeer, { clusterAddress, id }: BrokerImage, onDisconnect: () => void) {
     this.clock = clock;
     this.connection = connect(clusterAddress, id);

@@ -6,16 +6,16 @@ import { ClusterError, failureOf, hostOf, type NodeId, partitionKey } from "@var
 import { type Clock, type Logger, retry, untilAborted } from "@varve/runtime";
 import { type Contest, mostComplete } from "./decide/unclean-recovery.ts";
 
-/** Partitions in one query. */
+/** The most partitions in one query for log positions. */
 export const queriedPartitionsMax = 1_000;
 /**
- * A query's timeout is this much for each `queriedPartitionsMax` in the whole survey, since a broker
+ * The timeout of a query for log positions, per `queriedPartitionsMax` partitions in the whole survey. A broker
  * with many partitions is also slow to apply the metadata changes of a crash.
  */
 const queryTimeoutMs = 800;
 const queryTimeoutMsMax = 6_000;
 const retryBackoffMs = 50;
-/** How long a finished survey waits for the broker's next attempt to register. */
+/** How long the collected log positions are kept for the broker's next attempt to register. */
 const keptMs = 15_000;
 
 export interface SurveyPorts {
@@ -29,7 +29,7 @@ export type Successors = ReadonlyMap<string, NodeId>;
 
 export interface SurveyRequest {
   readonly contests: readonly Contest[];
-  /** Of `contests`. */
+  /** A summary of `contests` that changes whenever the positions collected for them may be stale. */
   readonly fingerprint: string;
 }
 
@@ -41,8 +41,8 @@ interface KeptSurvey {
 }
 
 /**
- * Keeps at most one survey per broker. A survey outlives the request that started it, because a
- * broker waits only 2 s for each attempt to register.
+ * Collects the log positions that decide who leads after a broker's crash, in at most one survey per broker. A
+ * survey outlives the request that started it, because a broker waits only 2 s for each attempt to register.
  */
 export class LogSurveys {
   readonly #ports: SurveyPorts;
@@ -54,7 +54,8 @@ export class LogSurveys {
   }
 
   /**
-   * Starts a survey, or joins the one that an earlier attempt started for the same contests.
+   * Finds the replicas that should lead instead of a registering broker. Starts a survey, or joins the one that an
+   * earlier attempt started for the same partitions.
    * @throws {ClusterError} NOT_CONTROLLER if the survey is cancelled; the signal's reason.
    */
   async successors(
@@ -70,7 +71,7 @@ export class LogSurveys {
     return untilAborted((isCurrent ? kept : this.#start(registration, contests, key)).successors, signal);
   }
 
-  /** Call once the broker's registration is decided. */
+  /** Drops a broker's survey. Call once its registration is decided. */
   forget(brokerId: NodeId): void {
     this.#surveys.get(brokerId)?.lifetime.abort(cancelled());
     this.#surveys.delete(brokerId);
@@ -150,8 +151,8 @@ class Survey {
   }
 
   /**
-   * A broker fsyncs logs only for a short time per query, so this asks again for the unsynced ones
-   * while their number falls.
+   * Asks a broker for its log positions. A broker fsyncs logs only for a short time per query, so this asks again
+   * for the unsynced ones while their number falls.
    * @returns positions by partition key.
    */
   async #positions(
@@ -173,8 +174,8 @@ class Survey {
   }
 
   /**
-   * Retries network errors until the timeout. After a power loss, the shared connection still belongs
-   * to the broker's previous incarnation, and the first call on it is reset.
+   * Sends one query for log positions, and retries network errors until the timeout. After a power loss, the
+   * shared connection still belongs to the broker's previous incarnation, and the first call on it is reset.
    * @returns no positions if that incarnation does not respond in time.
    */
   async #query(

@@ -10,7 +10,7 @@ import { followerWaitingBytesMax, metadataFollowersMax } from "./limits.ts";
 import type { LogEntry } from "./metadata-log.ts";
 import type { StateMachine } from "./state-machine.ts";
 
-/** Snapshot bytes per message; small enough to interleave with other traffic. */
+/** The size of each message of a metadata snapshot, which is small enough to interleave with other traffic. */
 const partBytesMin = 65_536;
 /** Memory overhead per queued entry. Followers share the payload itself. */
 const waitingEntryBytes = 100;
@@ -26,7 +26,10 @@ export class MetadataFollowers {
     this.clock = clock;
   }
 
-  /** @throws {ClusterError} NOT_CONTROLLER once closed, INCONSISTENT_CLUSTER_ID, THROTTLING_QUOTA_EXCEEDED. */
+  /**
+   * Starts streaming metadata to a peer.
+   * @throws {ClusterError} NOT_CONTROLLER once closed, INCONSISTENT_CLUSTER_ID, THROTTLING_QUOTA_EXCEEDED.
+   */
   accept(from: PeerIdentity, stream: PeerStream<MetadataUpdate>): PeerStreamEvents<never> {
     if (this.isClosed) throw new ClusterError("NOT_CONTROLLER", "this controller is shutting down");
     const { clusterId } = this.state.committed;
@@ -59,7 +62,7 @@ export class MetadataFollowers {
     for (const follower of this.followers) follower.add(entry);
   }
 
-  /** A snapshot replaced the state, so every follower must restart its stream. */
+  /** Makes every follower restart its metadata stream. Call when a snapshot has replaced the state. */
   replaced(): void {
     for (const follower of this.followers) {
       follower.end(
@@ -132,7 +135,7 @@ class Follower {
   }
 
   /**
-   * Waits out backpressure.
+   * Sends a metadata update, waiting out any backpressure.
    * @returns false if the stream is closed.
    */
   private async send(update: MetadataUpdate): Promise<boolean> {

@@ -3,11 +3,11 @@
 import type { NodeId } from "@varve/model";
 
 export interface LogEntry {
-  /** Consecutive, starting at 1. */
+  /** The entry's position in the metadata log. Indexes are consecutive, starting at 1. */
   readonly index: number;
   /** Term of the proposing leader. Never decreases along the log. */
   readonly term: number;
-  /** Empty for Raft's no-op and configuration entries. */
+  /** The entry's encoded metadata records. Empty for Raft's no-op and configuration entries. */
   readonly payload: Uint8Array;
 }
 
@@ -26,9 +26,12 @@ export type Leadership =
   /** Storage failed, and the node no longer takes part in the quorum. */
   | { readonly kind: "stopped"; readonly error: Error };
 
-/** Called in log order, never reentrantly, and never while a `snapshot` call is pending. */
+/**
+ * Receives the metadata log's committed entries and snapshots. It is called in log order, never reentrantly, and
+ * never while a `snapshot` call is pending.
+ */
 export interface MetadataLogListener {
-  /** Replaces everything up to its index. The next entry is the one after it. */
+  /** Replaces the listener's state with a snapshot. The next entry is the one after the snapshot's index. */
   snapshot(snapshot: LogSnapshot): Promise<void>;
   /** Whether an entry takes long to apply although it is small. */
   isSlow?(entry: LogEntry): boolean;
@@ -40,8 +43,8 @@ export interface MetadataLogListener {
 }
 
 /**
- * "lost": the outcome is unknown, as a later leader may still commit it. "refused": it was never
- * appended.
+ * What became of entries proposed to the metadata log. With "lost" the outcome is unknown, as a later leader may
+ * still commit them. With "refused" they were never appended.
  */
 export type ProposalOutcome = "committed" | "lost" | "refused";
 

@@ -16,21 +16,24 @@ import { electLeaders } from "./decide/elect-leaders.ts";
 import type { DecisionLoop } from "./decision-loop.ts";
 import { balancedLeadersMax } from "./limits.ts";
 
-/** How long a replica must have been able to lead. Each relapse of its broker triples this. */
+/**
+ * How long a preferred replica must have been able to lead before it gets the leadership back (the hold). Each
+ * relapse of its broker triples this.
+ */
 export const holdMsMin = 3_000;
 /**
- * The shortest hold after a drain. A script that ends one may run its own election next, which
- * fails if it is not needed.
+ * The shortest wait before a broker gets leaderships back after a drain. A script that ends one may run its own
+ * election next, which fails if it is not needed.
  */
 export const drainHoldMsMin = 10_000;
 /**
- * The longest hold, which also applies after a reassignment has changed the preferred replica.
- * Source: Kafka's leader.imbalance.check.interval.seconds.
+ * The longest wait before a preferred replica gets the leadership. It also applies after a reassignment has
+ * changed the preferred replica. Source: Kafka's leader.imbalance.check.interval.seconds.
  */
 export const holdMsMax = 300_000;
 /** A broker that loses a leadership this soon after it got some back has relapsed. */
 const relapseMs = 300_000;
-/** Between batches of elections, so that brokers apply one before the next arrives. */
+/** The pause between batches of preferred leader elections, so that brokers apply one before the next arrives. */
 const batchIntervalMs = 250;
 
 export interface PreferredLeadersOptions {
@@ -46,21 +49,27 @@ export interface PreferredLeadersOptions {
 interface Displaced {
   readonly id: PartitionId;
   readonly dueMs: number;
-  /** It is held because a reassignment changed its preferred replica, not because that one failed. */
+  /**
+   * Whether the partition awaits its preferred leader because a reassignment changed that replica, not because it
+   * failed.
+   */
   readonly isReassigned: boolean;
 }
 
 interface PreferredBroker {
   /** Partitions that prefer this broker and have it in the ISR, but another leader. By partition key. */
   readonly displaced: Map<string, Displaced>;
-  /** The end of the hold that began when it was last unfenced, undrained or restarted. */
+  /**
+   * The time until which the broker gets no leaderships back, counted from when it was last unfenced, undrained or
+   * restarted.
+   */
   heldUntilMs: number;
-  /** When it last got leaderships back; undefined once it has lost one since. */
+  /** When the broker last got leaderships back; undefined once it has lost one since. */
   restoredMs: number | undefined;
   relapses: number;
 }
 
-/** Lives for one term of leadership. */
+/** Returns leadership to the preferred replicas. An instance lasts for one term of the active controller. */
 export class PreferredLeaders {
   readonly #options: PreferredLeadersOptions;
   readonly #lifetime = new AbortController();
@@ -68,14 +77,14 @@ export class PreferredLeaders {
   /** For each broker, the number of ISRs that it has yet to rejoin. */
   readonly #behind = new Map<NodeId, number>();
   #image: MetadataImage = emptyImage;
-  /** Set until its batch has been decided. */
+  /** The timer for the next batch of elections. It stays set until that batch has been decided. */
   #timer: Timer | undefined;
 
   constructor(options: PreferredLeadersOptions) {
     this.#options = options;
   }
 
-  /** Call with each committed image. */
+  /** Notes the partitions that are not led by their preferred replica. Call with each committed image. */
   follow(image: MetadataImage): void {
     const { brokers, topicsRemoved, topicsAdded, topicsChanged } = deltaBetween(this.#image, image);
     this.#image = image;
@@ -147,7 +156,10 @@ export class PreferredLeaders {
     broker.displaced.set(partitionKey(id), { id, dueMs: nowMs + holdMs, isReassigned });
   }
 
-  /** Skips partitions without a leader to copy from, and replicas that a move is adding. */
+  /**
+   * Adds `step` to the count of each replica that is outside the partition's ISR. Skips partitions without a
+   * leader to copy from, and replicas that a move is adding.
+   */
   #countBehind(state: PartitionImage | undefined, step: 1 | -1): void {
     if (state?.leader === undefined || state.inSyncReplicas.length === state.replicas.length) return;
     for (const node of state.replicas) {

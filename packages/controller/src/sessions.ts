@@ -8,26 +8,29 @@ import type { Clock, Timer } from "@varve/runtime";
 import { LivenessStream } from "./liveness-stream.ts";
 
 const checksPerTimeout = 10;
-/** Silence for this fraction of the session timeout means a missed heartbeat. */
+/** A broker has missed a heartbeat once it has been silent for this fraction of the session timeout. */
 const suspectFraction = 0.5;
 
 export interface SessionOptions {
-  /** This node. Its broker shares the process, so it needs no liveness stream. */
+  /** The id of this node. Its broker shares the process, so it needs no liveness stream. */
   readonly nodeId: NodeId;
-  /** Undefined on a single node. */
+  /** Opens a connection to another node. Undefined on a single node. */
   readonly connect: ConnectPeer | undefined;
   readonly sessionTimeoutMs: number;
 }
 
 interface Session {
   broker: BrokerImage;
-  /** On the `awakeNowMs` clock. */
+  /** When the broker's last heartbeat arrived, on the clock that skips this process's own stalls (`awakeNowMs`). */
   lastHeartbeatMs: number;
-  /** This incarnation has been in contact since its liveness stream opened. */
+  /** Whether this incarnation of the broker has been in contact since its liveness stream opened. */
   isConfirmed: boolean;
-  /** Whether it has sent a heartbeat since this controller became active. */
+  /** Whether the broker has sent a heartbeat since this controller became active. */
   hasHeartbeat: boolean;
-  /** Undefined for the local broker, and for one without an inter-node address. */
+  /**
+   * The idle stream whose end reveals the broker's exit. Undefined for the local broker, and for one without an
+   * inter-node address.
+   */
   readonly liveness: LivenessStream | undefined;
 }
 
@@ -37,20 +40,23 @@ export class Sessions {
   private readonly onExpired: (broker: BrokerImage) => void;
   private readonly sessions = new Map<NodeId, Session>();
   private brokers: MetadataImage["brokers"] | undefined;
-  /** `awakeNowMs` at the last check. */
+  /** The time of the last check, on the clock that skips this process's own stalls (`awakeNowMs`). */
   private awakeMs = 0;
   /** Monotonic time of the last check. */
   private lastCheckMs = 0;
   private timer: Timer | undefined;
 
-  /** @param onExpired called on every check until the broker is fenced or recovers. */
+  /**
+   * Creates the tracker of broker sessions.
+   * @param onExpired called on every check until the broker is fenced or recovers.
+   */
   constructor(clock: Clock, options: SessionOptions, onExpired: (broker: BrokerImage) => void) {
     this.clock = clock;
     this.options = options;
     this.onExpired = onExpired;
   }
 
-  /** Gives every broker a full session timeout. Liveness streams detect exits sooner. */
+  /** Starts tracking sessions, and gives every broker a full session timeout. Liveness streams detect exits sooner. */
   start(brokers: MetadataImage["brokers"]): void {
     this.stop();
     this.brokers = brokers;

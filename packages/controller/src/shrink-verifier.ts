@@ -18,11 +18,14 @@ import type { DecisionLoop } from "./decision-loop.ts";
 
 const callTimeoutMs = 15_000;
 const retryBackoffMs = 1_000;
-/** A request waits this long for its verifications, so that a small log has moved by the response. */
+/**
+ * How long a reassignment request waits for the new replicas to verify their logs, so that a small log has moved
+ * by the response.
+ */
 const responseDelayMsMax = 1_000;
 
 /**
- * As `NodeApi.verifyLog`, for a broker whose release lacks that call.
+ * Verifies a log as `NodeApi.verifyLog` does, on a broker whose release lacks that call.
  * @throws {ClusterError} UNSUPPORTED_VERSION if this node has no other way to have it read its log.
  */
 export type VerifyOldBroker = (brokerId: NodeId, query: VerifyLogQuery, signal: AbortSignal) => Promise<VerifiedRange>;
@@ -30,11 +33,11 @@ export type VerifyOldBroker = (brokerId: NodeId, query: VerifyLogQuery, signal: 
 export interface ShrinkVerifierOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Undefined on a single node, which has no replica to drop. */
+  /** Opens a connection to another node. Undefined on a single node, which has no replica to drop. */
   readonly connect: ConnectPeer | undefined;
   readonly verifyOldBroker: VerifyOldBroker | undefined;
   readonly loop: DecisionLoop;
-  /** The committed image. */
+  /** Returns the committed metadata image. */
   readonly image: () => MetadataImage;
 }
 
@@ -42,7 +45,10 @@ export interface ShrinkVerifierOptions {
 interface Progress {
   readonly brokerEpoch: number;
   nextOffset: Offset;
-  /** The log end at the first response. Later batches were checked as they were appended. */
+  /**
+   * The offset up to which the log must be verified: its end at the first response. Later batches were checked as
+   * they were appended.
+   */
   end: number;
   problem?: string;
 }
@@ -51,11 +57,11 @@ export class ShrinkVerifier {
   /** The monotonic time at which a verification last advanced. */
   lastProgressMs: number = Number.NEGATIVE_INFINITY;
   readonly #options: ShrinkVerifierOptions;
-  /** By partition key. */
+  /** The running verifications, by partition key. */
   readonly #running = new Map<string, Promise<void>>();
-  /** Each broker's latest call. A broker gets one at a time, which bounds the load on its disk. */
+  /** The latest verification call to each broker. A broker gets one at a time, which bounds the load on its disk. */
   readonly #calls = new Map<NodeId, Promise<unknown>>();
-  /** Undefined unless this controller is active. */
+  /** Aborts when this controller stops being active. Undefined unless it is active. */
   #leadership: AbortController | undefined;
   #topics: MetadataImage["topics"] | undefined;
 
@@ -63,7 +69,7 @@ export class ShrinkVerifier {
     this.#options = options;
   }
 
-  /** Call when this controller gains or loses leadership. */
+  /** Starts or stops verifying logs. Call when this controller gains or loses leadership. */
   setActive(isActive: boolean): void {
     this.#leadership?.abort();
     this.#running.clear();
@@ -74,7 +80,7 @@ export class ShrinkVerifier {
     for (const topic of this.#topics.values()) this.#consider(topic, topic.partitions.keys());
   }
 
-  /** Call after each commit. */
+  /** Starts the verifications that reassignments are waiting for. Call after each metadata commit. */
   follow(): void {
     if (this.#topics === undefined) return;
     const { topics } = this.#options.image();

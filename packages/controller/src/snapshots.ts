@@ -9,9 +9,12 @@ import type { MetadataLog } from "./metadata-log.ts";
 import { replayInSteps } from "./replay-in-steps.ts";
 import type { StateMachine } from "./state-machine.ts";
 
-/** A value of this size is read, checked and decoded in a few milliseconds. */
+/** The target size of one part of a metadata snapshot, which is read, checked and decoded in a few milliseconds. */
 const partBytesMin = 65_536;
-/** The log since the last snapshot stays in memory, and a single record can have a megabyte of settings. */
+/**
+ * The least growth of the metadata log, in bytes, that triggers a snapshot. The log since the last snapshot stays
+ * in memory, and a single record can have a megabyte of settings.
+ */
 export const logBytesMin = 8_388_608;
 
 export class Snapshots {
@@ -25,7 +28,10 @@ export class Snapshots {
   /** The size of the last snapshot that this process took. */
   private snapshotBytes = 0;
 
-  /** @param recordsMin minimum number of records between snapshots. */
+  /**
+   * Creates the scheduler of metadata snapshots.
+   * @param recordsMin minimum number of records between snapshots.
+   */
   constructor(log: MetadataLog, state: StateMachine, clock: Clock, logger: Logger, recordsMin: number) {
     this.log = log;
     this.state = state;
@@ -66,7 +72,7 @@ export class Snapshots {
     }
   }
 
-  /** A snapshot that a restart could not load must not replace the log. */
+  /** Whether a new snapshot can be loaded again. One that a restart could not load must not replace the log. */
   private async isLoadable(parts: readonly Uint8Array[]): Promise<boolean> {
     try {
       await replayInSteps(emptyImage, this.untilClosed(decodeParts(parts)), this.clock);

@@ -38,27 +38,30 @@ export class StateMachine {
     return this.acceptedImage;
   }
 
-  /** Index of the last entry in `committed`. */
+  /** The index of the last log entry in the committed image. */
   get committedIndex(): number {
     return this.index;
   }
 
-  /** Term of the last entry in `committed`. */
+  /** The term of the last log entry in the committed image. */
   get committedTerm(): number {
     return this.term;
   }
 
-  /** Records that were committed since the last snapshot was taken or installed. */
+  /** The number of records that were committed since the last snapshot was taken or installed. */
   get recordsSinceSnapshot(): number {
     return this.records;
   }
 
-  /** The size of their entries. */
+  /** The size of the log entries that were committed since the last snapshot was taken or installed. */
   get bytesSinceSnapshot(): number {
     return this.bytes;
   }
 
-  /** Call when starting a snapshot of the current state. */
+  /**
+   * Resets the counts of records and bytes since the last snapshot. Call when starting a snapshot of the current
+   * state.
+   */
   noteSnapshot(): void {
     this.records = 0;
     this.bytes = 0;
@@ -78,14 +81,14 @@ export class StateMachine {
     this.steps.push({ after: this.acceptedImage, recordCount: records.length });
   }
 
-  /** Resets the accepted image to the committed one. */
+  /** Discards the uncommitted records, by resetting the accepted image to the committed one. */
   revertToCommitted(): void {
     this.steps = [];
     this.acceptedTerm = undefined;
     this.acceptedImage = this.committedImage;
   }
 
-  /** Whether a small entry needs `prepare` all the same. */
+  /** Whether an entry takes long to replay although it is small, and so needs `prepare`. */
   isSlow({ term, payload }: LogEntry): boolean {
     const image = this.committedImage;
     if (this.acceptedTerm === term || payload.length === 0 || !hasManyTopics(image)) return false;

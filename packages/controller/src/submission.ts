@@ -7,12 +7,12 @@ import { type Decide, decideInSteps } from "./decide/decision.ts";
 
 const recordsPerStep = 1_024;
 
-/** A request with its response type erased. */
+/** A request that waits in the controller's decision loop, with its response type erased. */
 export interface Submission {
-  /** The caller aborted. The request is skipped unless already decided. */
+  /** Whether the caller has aborted. The request is then skipped unless it is already decided. */
   readonly isAbandoned: boolean;
   /**
-   * Keeps the response or error for `respond`.
+   * Decides the request, and keeps the response or error for `respond`.
    * @returns the records to write; none on failure.
    */
   decide(image: MetadataImage): Steps<readonly MetadataRecord[]>;
@@ -22,7 +22,10 @@ export interface Submission {
   fail(error: ClusterError): void;
 }
 
-/** @returns the submission and its response, which rejects with the signal's reason on abort. */
+/**
+ * Wraps an operation for the decision loop.
+ * @returns the submission and its response, which rejects with the signal's reason on abort.
+ */
 export function submission<Response>(
   decide: Decide<Response>,
   signal: AbortSignal,
@@ -61,7 +64,7 @@ export function submission<Response>(
   };
 }
 
-/** An invalid record would crash every node that replays the log, so fail the request instead. */
+/** Fails the request if one of its records is invalid, since that would crash every node that replays the log. */
 function* validateRecords(records: readonly MetadataRecord[]): Steps {
   for (const [at, record] of records.entries()) {
     if ((at + 1) % recordsPerStep === 0) yield;

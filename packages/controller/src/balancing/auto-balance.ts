@@ -5,7 +5,10 @@ import { effectiveSetting, type MetadataImage } from "@varve/metadata";
 import { type BalanceConfigKey, featureLevels, type NodeId, type ServerConfig } from "@varve/model";
 import { holdsReplicas, type PlanRequest, runningPlan } from "./goal.ts";
 
-/** A command that follows a plan must see it end before the next plan replaces its status. */
+/**
+ * How long after a plan has ended no automatic plan starts. A command that follows a plan must see it end before
+ * the next replaces its status.
+ */
 const planEndHoldMs = 3_000;
 
 export type BalanceSettings = Pick<ServerConfig, BalanceConfigKey>;
@@ -14,7 +17,7 @@ export function isAutoBalanceOn(image: MetadataImage, file: BalanceSettings): bo
   return image.featureLevel >= featureLevels.balancing && effectiveSetting(image, file, "auto.balance.enable");
 }
 
-/** Its delays restart on each new controller. */
+/** Decides when `auto.balance.enable` starts a balancing plan. Its delays restart on each new active controller. */
 export class AutoBalance {
   readonly #file: BalanceSettings;
   /** When each broker last registered, was fenced or came back. */
@@ -27,7 +30,7 @@ export class AutoBalance {
     this.#file = file;
   }
 
-  /** Call regularly. @returns the rate for the running automatic plan, if its setting has just changed. */
+  /** Returns the new throttle rate for the running automatic plan, if its setting has just changed. Call regularly. */
   changedThrottle(image: MetadataImage): number | undefined {
     const before = this.#throttleBytes;
     this.#throttleBytes = effectiveSetting(image, this.#file, "auto.balance.throttle.bytes");
@@ -35,7 +38,7 @@ export class AutoBalance {
     return hasChanged && runningPlan(image)?.isAutomatic === true ? this.#throttleBytes : undefined;
   }
 
-  /** Call regularly. @returns the plan to start now, if any. */
+  /** Returns the balancing plan to start now, if any. Call regularly. */
   check(image: MetadataImage, nowMs: number): PlanRequest | undefined {
     const setting = <Key extends BalanceConfigKey>(key: Key) =>
       effectiveSetting<BalanceConfigKey>(image, this.#file, key) as BalanceSettings[Key];

@@ -12,9 +12,9 @@ import { causeOf, type PlannedMoves, planMoves, totalOf } from "./plan-moves.ts"
 import { PlanRunner, type RunnerContext } from "./plan-runner.ts";
 
 const autoCheckIntervalMs = 1_000;
-/** The backoff after an automatic plan turned out to be impossible. */
+/** The backoff after an automatic balancing plan turned out to be impossible. */
 const autoBackoffMs = 30_000;
-/** Requests that may wait for the planner. */
+/** The most balancing requests that may wait for the planner. */
 const waitingPlansMax = 16;
 
 const nothingToDo: BalancePreview = {
@@ -33,15 +33,21 @@ export class Balancer {
   #isActive = false;
   #runner: PlanRunner | undefined;
   #autoChecks: AbortController | undefined;
-  /** Why the automatic plan that is due cannot start. */
+  /** Why the automatic balancing plan that is due cannot start. */
   #autoObstacle: string | undefined;
-  /** Plans are computed one at a time, since each holds a copy of the placement. */
+  /**
+   * The latest queued computation of a plan. Plans are computed one at a time, since each holds a copy of the
+   * placement.
+   */
   #planning: Promise<unknown> = Promise.resolve();
   #waitingPlans = 0;
-  /** While set, the request that stores a plan also starts its runner. */
+  /** Whether a request is storing a new plan. That request then also starts the plan's runner. */
   #isStarting = false;
 
-  /** @param settings this node's own, which those in the metadata override. */
+  /**
+   * Creates an inactive balancer.
+   * @param settings this node's own, which those in the metadata override.
+   */
   constructor(context: RunnerContext, metrics: Metrics, settings: BalanceSettings) {
     this.#context = context;
     this.#settings = settings;
@@ -70,7 +76,7 @@ export class Balancer {
     });
   }
 
-  /** Call when this controller gains or loses leadership. */
+  /** Starts or stops running balancing plans. Call when this controller gains or loses leadership. */
   setActive(isActive: boolean): void {
     this.#isActive = false;
     this.follow();
@@ -78,7 +84,7 @@ export class Balancer {
     this.follow();
   }
 
-  /** Call after each commit. */
+  /** Keeps a runner going for the stored plan. Call after each metadata commit. */
   follow(): void {
     const image = this.#context.image();
     const plan = this.#isActive ? runningPlan(image) : undefined;
@@ -128,7 +134,10 @@ export class Balancer {
     }
   }
 
-  /** Stores the plan, and runs it. @returns its id. */
+  /**
+   * Stores a balancing plan in the metadata, and runs it.
+   * @returns its id.
+   */
   async #start(
     request: PlanRequest,
     { moves, preview }: PlannedMoves,

@@ -18,18 +18,24 @@ import { reassignPartitions } from "../decide/reassign-partitions.ts";
 import { availableBrokers, checkThrottle, holdsReplicas, runningPlan } from "./goal.ts";
 import { finalReplicas, type QueuedMove, totalOf } from "./plan-moves.ts";
 
-/** Copies that one broker may send or receive at a time. */
+/** The most replica copies that one broker may send or receive at a time. */
 export const movesPerBrokerMax = 8;
-/** Bounds the plan's record. */
+/** The most moves that a balancing plan runs at once, which bounds the size of its metadata record. */
 export const runningMovesMax = 400;
 
-/** Stores the plan. Inherited moves get its throttle, or are reverted if their destination is no member. */
+/**
+ * Returns the records that store a new balancing plan. Moves that it inherits get its throttle, or are reverted if
+ * their destination is not one of its brokers.
+ */
 export function startPlan(image: MetadataImage, plan: BalancePlan): readonly MetadataRecord[] {
   const isKept = ({ added }: RunningMove) => added.every((id) => plan.members.includes(id));
   return withRunningMoves(image, plan, isKept);
 }
 
-/** @throws {ClusterError} as `BalancingApi.alterBalance`. */
+/**
+ * Cancels the running balancing plan, or changes its throttle.
+ * @throws {ClusterError} as `BalancingApi.alterBalance`.
+ */
 export function alterPlan(image: MetadataImage, { cancel, throttleBytesPerSecond }: BalanceChange): Decision<void> {
   checkThrottle(throttleBytesPerSecond);
   const plan = runningPlan(image);
@@ -84,17 +90,17 @@ function settle(image: MetadataImage, plan: BalancePlan): { plan: BalancePlan; o
 export interface Candidates {
   /** The next queued moves. */
   readonly moves: readonly QueuedMove[];
-  /** `totalOf` the whole queue. */
+  /** The number of replicas and bytes that all queued moves will copy. */
   readonly queued: { readonly moves: number; readonly bytes: number };
-  /** What each broker can take beyond its running moves. Absent if it does not respond. */
+  /** The disk space that each broker can spare beyond its running moves. A broker that does not respond is absent. */
   readonly spareBytes: ReadonlyMap<NodeId, number>;
 }
 
 export interface Advance {
   readonly started: readonly QueuedMove[];
-  /** Their partitions were deleted, or reassigned by an operator. */
+  /** The moves that were given up, because their partitions were deleted or reassigned by an operator. */
   readonly dropped: readonly RunningMove[];
-  /** Why other moves cannot start or finish. They name no topic, since the caller may not see all. */
+  /** Why other moves cannot start or finish. The texts name no topic, since the caller may not see all. */
   readonly obstacles: ReadonlySet<string>;
 }
 
@@ -173,7 +179,7 @@ export function advancePlan(image: MetadataImage, stored: BalancePlan, candidate
   };
 }
 
-/** A reassignment needs a leader to copy from, and the `needed` brokers. */
+/** Why a move cannot proceed, if so. A reassignment needs a leader to copy from, and the `needed` brokers. */
 function obstacleOf(image: MetadataImage, move: RunningMove, needed: readonly NodeId[]): string | undefined {
   const { leader, replicas } = stateOf(image, move)!;
   const down = needed.find((id) => image.brokers.get(id)?.isFenced !== false);
@@ -195,7 +201,7 @@ function diskObstacle(
 }
 
 /**
- * Ends the plan. A decommission also unregisters its brokers.
+ * Ends a balancing plan. A decommission also unregisters its brokers.
  * @returns an obstacle instead, while one of them has replicas.
  */
 export function finishPlan(image: MetadataImage, plan: BalancePlan): Decision<string | undefined> {

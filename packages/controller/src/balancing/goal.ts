@@ -5,7 +5,7 @@ import type { BalancePlan, MetadataImage, PartitionState } from "@varve/metadata
 import { ClusterError, featureLevels, type NodeId, nodeOfBroker, requireFeature } from "@varve/model";
 
 export interface PlanRequest extends BalanceRequest {
-  /** Set by automatic balancing: the brokers to empty, without removing them. */
+  /** The lost brokers that automatic balancing wants to empty, without removing them. */
   readonly lost?: readonly NodeId[];
 }
 
@@ -19,7 +19,8 @@ export function leavingBrokers(image: MetadataImage): readonly NodeId[] {
 }
 
 /**
- * It inherits the running plan's moves, and its progress if the goal is the same.
+ * Builds the balancing plan for a request. It inherits the running plan's moves, and its progress if the goal is
+ * the same.
  * @returns undefined if the request names only brokers that are decommissioned already.
  * @throws {ClusterError} as `BalancingApi.balanceCluster`.
  */
@@ -53,7 +54,10 @@ export function planFor(image: MetadataImage, request: PlanRequest, nowMs: numbe
   };
 }
 
-/** @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Checks that a throttle rate is a whole, non-negative number.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function checkThrottle(rate: number | undefined): void {
   if (rate !== undefined && !(Number.isSafeInteger(rate) && rate >= 0))
     throw new ClusterError("INVALID_REQUEST", `a throttle must be a whole number of bytes per second, not ${rate}`);
@@ -76,7 +80,7 @@ function brokersToBalance(image: MetadataImage, { lost = [] }: PlanRequest): Pla
   return { members, leaving: lost };
 }
 
-/** A node's id stands for all its brokers. */
+/** The brokers that a request decommissions. A node's id stands for all its brokers. */
 function brokersToDecommission(image: MetadataImage, { decommission }: PlanRequest): PlanBrokers | undefined {
   const unknown = decommission.find((id) => !image.brokers.has(id) && !image.retiredBrokers.has(id));
   if (unknown !== undefined) throw new ClusterError("BROKER_ID_NOT_REGISTERED", `no broker ${unknown} is registered`);

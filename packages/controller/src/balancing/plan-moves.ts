@@ -19,7 +19,7 @@ import { querySizes, type SurveyPorts } from "./survey.ts";
 const previewChangesMax = 1_000;
 
 export interface QueuedMove extends RunningMove {
-  /** The move is dropped if the partition no longer has these replicas. */
+  /** The partition's replicas when the move was planned. The move is dropped if they have changed since. */
   readonly before: readonly NodeId[];
 }
 
@@ -29,7 +29,7 @@ export interface PlannedMoves {
 }
 
 export interface PlanningOptions extends Pick<PlacementOptions, "scope" | "evensBytes"> {
-  /** By `partitionKey`: partitions that an operator has moved since the plan started. */
+  /** The keys of the partitions that an operator has moved since the plan started, and that the plan leaves alone. */
   readonly pinned: ReadonlySet<string>;
 }
 
@@ -39,8 +39,8 @@ interface Partition extends PlacementPartition {
 }
 
 /**
- * Reassignments in progress count as finished. A member that is down keeps its share, so that a
- * restart does not change the plan.
+ * Computes the moves that a balancing plan still needs. Reassignments in progress count as finished. A broker that
+ * is down keeps its share, so that a restart does not change the plan.
  * @throws {ClusterError} INVALID_REPLICA_ASSIGNMENT; the signal's reason.
  */
 export async function planMoves(

@@ -12,42 +12,51 @@ import { runningPlan } from "./goal.ts";
 import { causeOf, planMoves, type QueuedMove, totalOf } from "./plan-moves.ts";
 import { querySizes, type SurveyPorts } from "./survey.ts";
 
-/** How often to look for metadata changes, such as a finished move. */
+/** How often a running plan looks for metadata changes, such as a finished move. */
 const pollIntervalMs = 25;
 const surveyIntervalMs = 1_000;
 /** The backoff after planning has failed, or could not end the plan. */
 const planningBackoffMs = 3_000;
-/** Queued moves that one decision looks at. */
+/** The most queued moves that one decision to start moves looks at. */
 const candidatesMax = 1_000;
-/** A cluster whose topics keep changing gets no more rounds of balancing than this. */
+/**
+ * How often one plan may balance the whole cluster again. The limit lets a plan end in a cluster whose topics keep
+ * changing.
+ */
 const roundsMax = 4;
 const obstaclesMax = 10;
 const electionIntervalMs = 250;
-/** Covers the hold after a restart or a drain. A broker that keeps failing gets its leaderships later. */
+/**
+ * How long a finished plan waits for its preferred leader elections to make progress. This covers the hold after a
+ * restart or a drain. A broker that keeps failing gets its leaderships later.
+ */
 const electionWaitMsMax = 12_000;
 
 export interface RunnerContext extends SurveyPorts {
   readonly logger: Logger;
   readonly loop: DecisionLoop;
-  /** The committed image. */
+  /** Returns the committed metadata image. */
   readonly image: () => MetadataImage;
-  /** Undefined unless this controller is active. */
+  /** Returns the task that elects preferred leaders, or undefined unless this controller is active. */
   readonly preferredLeaders: () => Pick<PreferredLeaders, "electForPlan"> | undefined;
-  /** See `ShrinkVerifier.lastProgressMs`. A move copies nothing while a large log is verified. */
+  /**
+   * Returns when the verification of a moved log last advanced. A move copies nothing while a large log is
+   * verified.
+   */
   readonly lastVerifiedMs: () => number;
 }
 
 export class PlanRunner {
   readonly planId: number;
-  /** No move starts meanwhile, so that a new plan is not outdated before it is stored. */
+  /** Whether starting moves is suspended, so that a new plan is not outdated before it is stored. */
   isPaused = false;
   readonly #context: RunnerContext;
   readonly #lifetime = new AbortController();
-  /** By `partitionKey`. Moves that have to wait go to the back. */
+  /** The moves that have not started, by `partitionKey`. Moves that have to wait go to the back. */
   readonly #queue = new Map<string, QueuedMove>();
   #queued = totalOf([]);
   readonly #pinned = new Set<string>();
-  /** How often the queue has been filled. */
+  /** How many times the queue of moves has been filled. */
   #rounds = 0;
   #nextPlanningMs = 0;
   #nextSurveyMs = 0;
@@ -58,7 +67,10 @@ export class PlanRunner {
   #moveObstacles: ReadonlySet<string> = new Set();
   #lastProgressMs: number;
 
-  /** @param moves those of a plan that has just been computed. */
+  /**
+   * Creates the runner of the stored plan.
+   * @param moves those of a plan that has just been computed.
+   */
   constructor(context: RunnerContext, planId: number, moves?: readonly QueuedMove[]) {
     this.#context = context;
     this.planId = planId;
@@ -77,7 +89,7 @@ export class PlanRunner {
     return Math.round(clock.monotonicMs() - Math.max(this.#lastProgressMs, lastVerifiedMs()));
   }
 
-  /** As of the last survey, and at most the move's planned size. */
+  /** How many bytes a running move had copied at the last survey, at most its planned size. */
   copiedBytes({ id, added, bytes }: RunningMove): number {
     return Math.min(this.#copied.get(partitionKey(id)) ?? 0, added.length * bytes);
   }
@@ -120,7 +132,10 @@ export class PlanRunner {
     await this.#advance(plan);
   }
 
-  /** @returns an obstacle if there is no plan. */
+  /**
+   * Computes the plan's remaining moves again.
+   * @returns an obstacle if that fails.
+   */
   async #planAgain(plan: BalancePlan): Promise<string | undefined> {
     const { image, logger } = this.#context;
     const { signal } = this.#lifetime;
@@ -195,7 +210,10 @@ export class PlanRunner {
       this.#lastProgressMs = clock.monotonicMs();
   }
 
-  /** @returns an obstacle if the plan cannot end yet. */
+  /**
+   * Elects the preferred leaders, and ends the plan.
+   * @returns an obstacle if the plan cannot end yet.
+   */
   async #finish({ goal }: BalancePlan): Promise<string | undefined> {
     const { clock, preferredLeaders } = this.#context;
     const scope = goal === "balance" ? "all" : "reassigned";
@@ -208,7 +226,10 @@ export class PlanRunner {
     return this.#decide(finishPlan);
   }
 
-  /** @returns undefined if the plan has ended, or was replaced. */
+  /**
+   * Submits a decision about this runner's plan.
+   * @returns undefined if the plan has ended, or was replaced.
+   */
   #decide<Response>(
     decide: (image: MetadataImage, plan: BalancePlan) => Decision<Response>,
   ): Promise<Response | undefined> {

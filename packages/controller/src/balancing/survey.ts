@@ -5,7 +5,7 @@ import type { BrokerImage } from "@varve/metadata";
 import { failureOf, type PartitionId } from "@varve/model";
 import { anySignal, type Clock } from "@varve/runtime";
 
-/** Once, and again for every 10,000 partitions. */
+/** The timeout for asking a broker for its log sizes. It is granted once, and again for every 10,000 partitions. */
 const queryTimeoutMs = 2_000;
 
 export interface SurveyPorts {
@@ -13,7 +13,10 @@ export interface SurveyPorts {
   readonly connect: ConnectPeer | undefined;
 }
 
-/** @returns undefined if the broker is fenced, or does not respond in time. */
+/**
+ * Asks a broker for its log sizes and spare disk space.
+ * @returns undefined if the broker is fenced, or does not respond in time.
+ */
 export async function querySizes(
   { clock, connect }: SurveyPorts,
   { id, clusterAddress, isFenced }: BrokerImage,

@@ -13,7 +13,10 @@ import {
 } from "@varve/model";
 import { stateLimits } from "@varve/runtime";
 
-/** @returns the user's keys after the change. @throws {ClusterError} */
+/**
+ * Returns a user's access keys after a change.
+ * @throws {ClusterError}
+ */
 export function changedAccessKeys(image: MetadataImage, change: UserChange, nowMs: number): readonly AccessKey[] {
   const { name, addAccessKey, removeAccessKey } = change;
   const before = image.users.get(name)?.accessKeys ?? [];

@@ -10,7 +10,10 @@ class FieldIndex {
   #anyValue = 0n;
   readonly #byValue = new Map<string, bigint>();
 
-  /** @param value undefined accepts every value. */
+  /**
+   * Notes that the filter `bit` accepts a value of this field.
+   * @param value undefined accepts every value.
+   */
   add(bit: bigint, value: string | undefined): void {
     if (value === undefined) this.#anyValue |= bit;
     else this.#byValue.set(value, (this.#byValue.get(value) ?? 0n) | bit);
@@ -23,12 +26,15 @@ class FieldIndex {
 
 export class AclFilterIndex {
   readonly #fields = equalFields.map((field) => ({ field, index: new FieldIndex() }));
-  /** By the ACL's pattern type. */
+  /** The filters that accept each resource name, by the ACL's pattern type. */
   readonly #names = { literal: new FieldIndex(), prefixed: new FieldIndex() };
-  /** No stored prefix is empty, so that value stands for an ACL without one. */
+  /**
+   * The filters that accept each key prefix. No stored prefix is empty, so that value stands for an ACL without
+   * one.
+   */
   readonly #keyPrefixes = new FieldIndex();
 
-  /** @param filters must be valid. */
+  /** Indexes a list of ACL filters, which must be valid. */
   constructor(filters: readonly AclFilter[]) {
     for (const [at, filter] of filters.entries()) {
       const bit = 1n << BigInt(at);
@@ -39,7 +45,7 @@ export class AclFilterIndex {
     }
   }
 
-  /** The filter's position; undefined if none matches. */
+  /** The position of the first filter that matches the ACL; undefined if none does. */
   firstMatch(acl: Acl): number | undefined {
     let bits = this.#names[acl.patternType].accepting(acl.resourceName);
     for (const { field, index } of this.#fields) bits &= index.accepting(acl[field]);

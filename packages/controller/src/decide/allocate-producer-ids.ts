@@ -6,7 +6,10 @@ import { ClusterError } from "@varve/model";
 import { producerIdBlockLength } from "../limits.ts";
 import type { Decision } from "./decision.ts";
 
-/** @throws {ClusterError} POLICY_VIOLATION when the ids below 2^53 are used up. */
+/**
+ * Allocates the next block of producer ids.
+ * @throws {ClusterError} POLICY_VIOLATION when the ids below 2^53 are used up.
+ */
 export function allocateProducerIds(image: MetadataImage): Decision<ProducerIdBlock> {
   const first = image.nextProducerId;
   const nextProducerId = first + producerIdBlockLength;

@@ -16,7 +16,10 @@ import { AclFilterIndex } from "./acl-filter-index.ts";
 import { type Decision, outcomeOf } from "./decision.ts";
 import { checkSecurityRequest, decideInOrder } from "./security-change.ts";
 
-/** @throws {ClusterError} as `checkSecurityRequest`. */
+/**
+ * Creates ACLs, with one outcome for each.
+ * @throws {ClusterError} as `checkSecurityRequest`.
+ */
 export function createAcls(
   image: MetadataImage,
   acls: readonly Acl[],
@@ -27,8 +30,9 @@ export function createAcls(
 }
 
 /**
- * All deletions go into one log entry, so that no broker sees an allow outlive the deny that was
- * deleted with it. `aclsMax` of the largest ACLs take 12 MiB, which fits an inter-node message.
+ * Deletes the ACLs that match the filters. All deletions go into one log entry, so that no broker sees an allow
+ * outlive the deny that was deleted with it. `aclsMax` of the largest ACLs take 12 MiB, which fits an inter-node
+ * message.
  * @throws {ClusterError} as `checkSecurityRequest`.
  */
 export function deleteAcls(

@@ -11,8 +11,9 @@ import { checkTieredConfig } from "./tiered-config.ts";
 import { checkConfigGates, checkTopicConfig } from "./topic-config.ts";
 
 /**
- * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION; INVALID_CONFIG with all problems: unknown keys, bad values, keys both set and unset;
- *   as `checkConfigGates`.
+ * Sets and unsets keys of a topic's config.
+ * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION; INVALID_CONFIG with all problems: unknown keys, bad values,
+ * keys both set and unset; as `checkConfigGates`.
  */
 export function alterConfigs(image: MetadataImage, change: ConfigChange, levelBlockers?: string): Decision<void> {
   const topic = findTopic(image, { name: change.topicName });
@@ -32,7 +33,11 @@ export function alterConfigs(image: MetadataImage, change: ConfigChange, levelBl
   return { records: change.validateOnly ? [] : records, response: undefined };
 }
 
-/** @param texts from `checkTopicConfig`. @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Returns the records that change a topic's config.
+ * @param texts from `checkTopicConfig`.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function configChanges(
   image: MetadataImage,
   { topicId, name, configTexts }: TopicImage,

@@ -8,7 +8,10 @@ import type { Decision } from "./decision.ts";
 import { decideEach, type FoundPartition } from "./each-partition.ts";
 import type { PartitionChange } from "./partition-change.ts";
 
-/** @throws {ClusterError} STALE_BROKER_EPOCH; INVALID_REQUEST when there are too many changes. */
+/**
+ * Applies a leader's ISR changes, with one outcome per partition.
+ * @throws {ClusterError} STALE_BROKER_EPOCH; INVALID_REQUEST when there are too many changes.
+ */
 export function alterInSync(
   image: MetadataImage,
   brokerId: NodeId,

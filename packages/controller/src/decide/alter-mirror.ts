@@ -43,7 +43,11 @@ import { Draft, followTopic } from "./mirrored-topics.ts";
 const causeLengthMax = 1_000;
 const topicIdLength = 22;
 
-/** @param freshIds one for each topic. @throws {ClusterError} as `MirrorChanges.alterMirror`. */
+/**
+ * Defines a mirror, or applies what its brokers report of the source.
+ * @param freshIds one for each topic.
+ * @throws {ClusterError} as `MirrorChanges.alterMirror`.
+ */
 export function alterMirror(
   image: MetadataImage,
   change: MirrorChange,
@@ -116,7 +120,10 @@ function define(draft: Draft, { name, config, mirrorId, topics }: MirrorChange):
     draft.setMirrorKeys("mirror-notes", name, [[stagedNote, ""]]);
 }
 
-/** A new copy of a Varve topic has the id of the deleted one, and must not inherit its notes. */
+/**
+ * Removes a mirror's notes about deleted topics. A new copy of a Varve topic has the id of the deleted one, and
+ * must not inherit them.
+ */
 function forgetDeletedCopies(draft: Draft, { name }: MirrorConfig): void {
   for (const key of [...settingsOf(draft.image, "mirror-notes", name).keys()]) {
     const prefix = [staleNotePrefix, tornRangePrefix].find((start) => key.startsWith(start));
@@ -140,7 +147,10 @@ function definitionProblem(image: MetadataImage, mirror: MirrorConfig, before?: 
   return other && `a standby has only one mirror, and this cluster has ${other.name}`;
 }
 
-/** The source's producers keep their ids after a promotion, and its logs hold those of earlier ones. */
+/**
+ * Moves this cluster's next producer id far above the source's. The source's producers keep their ids after a
+ * promotion, and its logs hold those of earlier ones.
+ */
 function raiseProducerIds(draft: Draft, sourceProducerId: number): void {
   const wanted = sourceProducerId + producerIdMargin;
   if (draft.image.nextProducerId >= wanted) return;

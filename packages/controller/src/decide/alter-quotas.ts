@@ -14,7 +14,10 @@ import {
 import type { Decision } from "./decision.ts";
 import { checkSecurityRequest, decideInOrder } from "./security-change.ts";
 
-/** @throws {ClusterError} as `checkSecurityRequest`. */
+/**
+ * Sets and removes quota values, with one outcome for each change.
+ * @throws {ClusterError} as `checkSecurityRequest`.
+ */
 export function alterQuotas(
   image: MetadataImage,
   changes: readonly QuotaChange[],

@@ -19,7 +19,8 @@ import type { Decision } from "./decision.ts";
 import { withPartitionChanges } from "./default-change.ts";
 
 /**
- * Unsetting a key that is not set succeeds at every feature level.
+ * Changes the settings of the cluster, a broker or a group. Unsetting a key that is not set succeeds at every
+ * feature level.
  * @param blockers names the nodes that hold the feature level back.
  * @throws {ClusterError} as `SettingsChanges.alterSettings`.
  */
@@ -40,7 +41,7 @@ export function alterSettings(image: MetadataImage, change: SettingsChange, bloc
   return { records: withPartitionChanges(image, records), response: undefined };
 }
 
-/** @returns each value in its stored form; undefined for an unset key. */
+/** Parses a change of settings into each value's stored form, with undefined for an unset key. */
 function parseChange({ resource: { type }, set, unset }: SettingsChange): ReadonlyMap<string, string | undefined> {
   const texts = new Map<string, string | undefined>();
   const problems: string[] = [];

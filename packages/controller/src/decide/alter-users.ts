@@ -15,6 +15,7 @@ import type { Decision } from "./decision.ts";
 import { checkSecurityRequest, decideInOrder } from "./security-change.ts";
 
 /**
+ * Creates, changes and removes users, with one outcome for each change.
  * @param userIds a fresh UUID for each change, used if it creates the user.
  * @param nowMs the creation time of a new access key.
  * @throws {ClusterError} as `checkSecurityRequest`; INVALID_REQUEST for more than one new access key.
@@ -80,7 +81,10 @@ function checkPreconditions({ name, set, remove, requires }: UserChange, before:
     throw new ClusterError("RESOURCE_NOT_FOUND", `user ${quoted} has no ${missing} credential`);
 }
 
-/** The image outlives the request, whose bytes may be views of a network buffer. */
+/**
+ * Copies a credential's bytes, which may be views of a network buffer, since the metadata image outlives the
+ * request.
+ */
 function copyOf({ mechanism, salt, iterations, storedKey, serverKey }: ScramCredential): ScramCredential {
   return {
     mechanism,

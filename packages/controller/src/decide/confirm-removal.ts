@@ -5,7 +5,10 @@ import type { MetadataImage, MetadataRecord } from "@varve/metadata";
 import type { NodeId, TopicId } from "@varve/model";
 import type { Decision } from "./decision.ts";
 
-/** Idempotent: ignores topics for which the broker has no pending deletion. */
+/**
+ * Records that a broker has deleted its logs of removed topics. Idempotent: it ignores topics for which the broker
+ * has no pending deletion.
+ */
 export function confirmRemoval(image: MetadataImage, brokerId: NodeId, topicIds: readonly TopicId[]): Decision<void> {
   const records: MetadataRecord[] = [];
   for (const topicId of new Set(topicIds)) {

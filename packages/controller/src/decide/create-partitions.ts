@@ -11,23 +11,24 @@ import { place, placementOrder, upCount } from "./placement.ts";
 
 export interface CreatePartitionsRequest {
   readonly topicName: string;
-  /** The new total. */
+  /** The number of partitions that the topic should have in total. */
   readonly partitionCount: number;
   readonly validateOnly: boolean;
   readonly assignments?: ReplicaAssignments | undefined;
 }
 
 /**
- * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION; INVALID_PARTITIONS when the total is not above
- * the present one, or too high; INVALID_REPLICATION_FACTOR when there are fewer brokers than
- * replicas; INVALID_REPLICA_ASSIGNMENT; POLICY_VIOLATION.
+ * Adds partitions to a topic that is not mirrored.
+ * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION; INVALID_PARTITIONS when the total is not above the present
+ * one, or too high; INVALID_REPLICATION_FACTOR when there are fewer brokers than replicas;
+ * INVALID_REPLICA_ASSIGNMENT; POLICY_VIOLATION.
  */
 export function createPartitions(image: MetadataImage, request: CreatePartitionsRequest): Decision<void> {
   rejectMirrored(findTopic(image, { name: request.topicName }));
   return addPartitions(image, request);
 }
 
-/** As `createPartitions`, also for a mirrored topic. */
+/** Adds partitions to a topic, as `createPartitions` does, but also to a mirrored one. */
 export function addPartitions(image: MetadataImage, request: CreatePartitionsRequest): Decision<void> {
   const { partitionCount, validateOnly, assignments } = request;
   const topic = findTopic(image, { name: request.topicName });

@@ -20,10 +20,13 @@ import { place, placementOrder, upCount } from "./placement.ts";
 import { checkTieredConfig } from "./tiered-config.ts";
 import { checkConfigGates, checkTopicConfig } from "./topic-config.ts";
 
-/** From the controller's settings file. Used for values that neither the request nor the cluster's settings give. */
+/**
+ * The defaults for new topics from the controller's settings file. They apply where neither the request nor the
+ * cluster's settings give a value.
+ */
 export interface TopicDefaults {
   readonly partitionCount: number;
-  /** Capped at the number of nodes with an unfenced broker. */
+  /** The default replication factor, which is capped at the number of nodes with an unfenced broker. */
   readonly replicationFactor: number;
 }
 
@@ -34,9 +37,9 @@ export interface CreateTopicsRequest {
   /** A fresh id for each of `topics`. */
   readonly topicIds: readonly TopicId[];
   readonly defaults: TopicDefaults;
-  /** See `checkConfigGates`. */
+  /** Names the nodes that hold the feature level back, for the error about a setting that needs a higher one. */
   readonly levelBlockers?: string;
-  /** A mirror creates them, as it may on a standby. */
+  /** Whether a mirror creates the topics, which it may even on a standby cluster. */
   readonly isMirrored?: boolean;
 }
 
@@ -46,13 +49,16 @@ export const noTopicId: TopicId = toTopicId("AAAAAAAAAAAAAAAAAAAAAA");
 /** Names and counts used by earlier topics of the same request. */
 interface Taken {
   readonly names: Set<string>;
-  /** By `unifiedName`. */
+  /** The names of the request's earlier topics, by `unifiedName`, to detect names that collide. */
   readonly collidingNames: Map<string, string>;
   partitionCount: number;
   replicaCount: number;
 }
 
-/** @throws {ClusterError} INVALID_REQUEST when there are more than `requestTopicsMax` topics. */
+/**
+ * Creates topics, with one outcome for each.
+ * @throws {ClusterError} INVALID_REQUEST when there are more than `requestTopicsMax` topics.
+ */
 export function createTopics(
   image: MetadataImage,
   request: CreateTopicsRequest,
@@ -148,7 +154,10 @@ function checkName(image: MetadataImage, taken: Taken, name: string): void {
   );
 }
 
-/** The source may create a topic of the same name. Groups and transactions have their own state here. */
+/**
+ * Rejects a new topic on a standby cluster, since its source may create one of the same name. The offsets and
+ * transaction topics are allowed, because groups and transactions have their own state here.
+ */
 function rejectOnStandby(image: MetadataImage, name: string): void {
   const standby = mirrorsOf(image).find(({ isStandby }) => isStandby);
   if (standby === undefined || name === offsetsTopicName || name === transactionTopicName) return;

@@ -14,7 +14,10 @@ export interface Decision<Response> {
   readonly response: Response;
 }
 
-/** An operation. One that can change every partition decides in steps, which all see the same image. */
+/**
+ * A controller operation: a pure function from the metadata image to a decision. One that can change every
+ * partition decides in steps, which all see the same image.
+ */
 export type Decide<Response> = (image: MetadataImage) => Decision<Response> | Steps<Decision<Response>>;
 
 export function* decideInSteps<Response>(decide: Decide<Response>, image: MetadataImage): Steps<Decision<Response>> {

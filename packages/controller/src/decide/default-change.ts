@@ -6,9 +6,9 @@ import { changedPartition, rulesFor } from "./partition-change.ts";
 const electionKeys: readonly string[] = ["min.insync.replicas", "unclean.leader.election.enable"];
 
 /**
- * Adds the partition changes that `records` cause. A lower min ISR can clear the ELR, and an unclean
- * election may now be allowed. Both belong in the same entry: under the new default a leader can
- * commit records that the ELR lacks.
+ * Adds the partition changes that follow from a changed topic default in `records`. A lower min ISR can clear the
+ * ELR, and an unclean election may now be allowed. Both belong in the same entry: under the new default a leader
+ * can commit records that the ELR lacks.
  */
 export function withPartitionChanges(
   image: MetadataImage,
@@ -32,7 +32,7 @@ export function withPartitionChanges(
   return all;
 }
 
-/** Neither rule affects a partition that has a leader and no ELR. */
+/** Whether a changed topic default can affect the partition. It cannot if the partition has a leader and no ELR. */
 function mayChange({ leader, eligibleReplicas }: PartitionImage): boolean {
   return leader === undefined || eligibleReplicas.length > 0;
 }

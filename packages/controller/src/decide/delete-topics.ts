@@ -9,7 +9,10 @@ import { requestTopicsMax } from "../limits.ts";
 import { type Decision, outcomeOf } from "./decision.ts";
 import { findTopic } from "./find-topic.ts";
 
-/** @throws {ClusterError} INVALID_REQUEST when there are more than `requestTopicsMax` topics. */
+/**
+ * Deletes topics, with one outcome for each.
+ * @throws {ClusterError} INVALID_REQUEST when there are more than `requestTopicsMax` topics.
+ */
 export function deleteTopics(
   image: MetadataImage,
   topics: readonly TopicReference[],

@@ -17,8 +17,9 @@ import type { Decision } from "./decision.ts";
 const byOperator: Demotion = { cause: "operator", evidence: "", quietMs: 0, isRecalled: false };
 
 /**
- * @param judged the brokers from which `changes` were derived. If one of the changed brokers has since
- * registered again, or an operator has demoted or readmitted it, nothing changes.
+ * Demotes and readmits brokers.
+ * @param judged the brokers from which `changes` were derived. If one of the changed brokers has since registered
+ * again, or an operator has demoted or readmitted it, nothing changes.
  * @param changes undefined readmits a broker.
  * @returns the brokers that changed.
  */
@@ -40,7 +41,10 @@ export function* changeDemotions(
   return { records: [...records, ...partitions], response: ids };
 }
 
-/** Idempotent. @throws {ClusterError} as `ControllerApi.setDemoted`. */
+/**
+ * Demotes or readmits a node's brokers at an operator's request. Idempotent.
+ * @throws {ClusterError} as `ControllerApi.setDemoted`.
+ */
 export function* setDemoted(image: MetadataImage, nodeId: NodeId, isDemoted: boolean): Steps<Decision<void>> {
   requireFeature("a demotion", featureLevels.demotions, image.featureLevel);
   const { named = [], others = [] } = Object.groupBy(image.brokers.values(), ({ id }) =>

@@ -10,13 +10,14 @@ import { changedPartition, type PartitionChange, type PartitionRules, rulesFor }
 
 export interface FoundPartition {
   readonly topic: TopicImage;
-  /** `<topic>-<partition>`, for messages. */
+  /** The partition's name for messages: `<topic>-<partition>`. */
   readonly name: string;
   readonly state: PartitionState;
   readonly rules: PartitionRules;
 }
 
 /**
+ * Decides a request about several partitions in order, with one outcome for each.
  * @param changeOf the change an item requests. A `ClusterError` fails only that item.
  * @param responseOf builds an item's response from the new state.
  * @throws {ClusterError} INVALID_REQUEST for more than `requestPartitionsMax` items.
@@ -50,7 +51,10 @@ export function decideEach<Item extends { readonly id: PartitionId }, Value>(
   return { records, response };
 }
 
-/** @throws {ClusterError} UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION. */
+/**
+ * Looks up a partition and its topic.
+ * @throws {ClusterError} UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION.
+ */
 function findPartition(image: MetadataImage, { topicId, partition }: PartitionId): FoundPartition {
   const topic = findTopic(image, { topicId });
   const state = topic.partitions.get(partition);

@@ -10,8 +10,8 @@ import { changedPartition, rulesFor } from "./partition-change.ts";
 export type ElectedLeader = Outcome<{ readonly id: PartitionId; readonly leader: NodeId }>;
 
 /**
- * Per-partition errors: ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE,
- * ELIGIBLE_LEADERS_NOT_AVAILABLE.
+ * Runs preferred or unclean leader elections. Per-partition errors: ELECTION_NOT_NEEDED,
+ * PREFERRED_LEADER_NOT_AVAILABLE, ELIGIBLE_LEADERS_NOT_AVAILABLE.
  * @param partitions empty means all; the response then lists only those whose leader changed.
  * @param electionsMax limits the elections when `partitions` is empty.
  * @throws {ClusterError} INVALID_REQUEST for too many partitions.

@@ -6,6 +6,7 @@ import { changeBrokerState } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
 
 /**
+ * Fences a broker: removes it from every ISR, and moves its leaderships.
  * @param brokerEpoch the registration to fence. A later one is unaffected.
  * @param demotion keeps the broker out of the ISRs for a while after it is unfenced.
  * @returns the number of partitions changed; undefined if no broker was fenced.

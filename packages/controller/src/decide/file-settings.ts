@@ -7,7 +7,10 @@ import { ClusterError, featureLevels, type NodeId, parseSetting, requireFeature,
 import type { Decision } from "./decision.ts";
 import { withPartitionChanges } from "./default-change.ts";
 
-/** @throws {ClusterError} as `ControllerApi.publishSettings`. */
+/**
+ * Stores the values of a broker's settings file in the metadata.
+ * @throws {ClusterError} as `ControllerApi.publishSettings`.
+ */
 export function publishSettings(
   image: MetadataImage,
   brokerId: NodeId,
@@ -47,7 +50,10 @@ function replace(
     .map((key) => ({ kind: "setting", resourceType, resourceName: String(brokerId), key, value: texts.get(key) }));
 }
 
-/** Fenced brokers count too, or one stale file would decide while the other brokers are down. */
+/**
+ * Adds the records that put into force the topic defaults on which all brokers' files agree. Fenced brokers count
+ * too, or one stale file would decide while the other brokers are down.
+ */
 function withAgreedDefaults(image: MetadataImage, records: readonly MetadataRecord[]): readonly MetadataRecord[] {
   const after = replayAll(image, records);
   const files = [...after.brokers.keys()].map((id) => settingsOf(after, "broker-file", id));

@@ -5,7 +5,10 @@ import type { MetadataImage, TopicImage } from "@varve/metadata";
 import { topicByName } from "@varve/metadata";
 import { ClusterError } from "@varve/model";
 
-/** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION for a name, UNKNOWN_TOPIC_ID for an id. */
+/**
+ * Looks up a topic by name or id.
+ * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION for a name, UNKNOWN_TOPIC_ID for an id.
+ */
 export function findTopic(image: MetadataImage, reference: TopicReference): TopicImage {
   const topic = "name" in reference ? topicByName(image, reference.name) : image.topics.get(reference.topicId);
   if (topic !== undefined) return topic;
@@ -17,7 +20,10 @@ export function findTopic(image: MetadataImage, reference: TopicReference): Topi
   );
 }
 
-/** @throws {ClusterError} POLICY_VIOLATION for a topic whose settings and partitions follow those of a source. */
+/**
+ * Rejects a change to a mirrored topic, whose settings and partitions follow those of its source.
+ * @throws {ClusterError} POLICY_VIOLATION
+ */
 export function rejectMirrored({ name, config }: TopicImage): void {
   const mirror = config["mirror.name"];
   if (mirror === "") return;

@@ -12,6 +12,7 @@ import { rejectIfRetired } from "./retired-brokers.ts";
 import { storedGeneration } from "./stale-directory.ts";
 
 /**
+ * Handles a broker's heartbeat, which may unfence or drain it.
  * @param isReachable a fenced broker stays fenced until the controller can reach it.
  * @throws {ClusterError} BROKER_ID_NOT_REGISTERED, STALE_BROKER_EPOCH, POLICY_VIOLATION.
  */
@@ -46,7 +47,10 @@ export function* heartbeat(
   };
 }
 
-/** Keeps the broker epoch, so no leader or ISR changes. */
+/**
+ * Returns the record that stores the listeners and generation which a broker's registration could not. It keeps
+ * the broker epoch, so no leader or ISR changes.
+ */
 function completeRecord(
   image: MetadataImage,
   { brokerId, listeners, generation }: BrokerHeartbeat,

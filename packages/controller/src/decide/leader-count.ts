@@ -3,10 +3,13 @@
 import type { MetadataImage, MetadataRecord } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
 
-/** Cached per version of the topic map. */
+/** The number of partitions by leader, cached per version of the topic map. */
 const counted = new WeakMap<MetadataImage["topics"], ReadonlyMap<NodeId | undefined, number>>();
 
-/** @param leader undefined counts the leaderless partitions. */
+/**
+ * Counts the partitions that a broker leads.
+ * @param leader undefined counts the leaderless partitions.
+ */
 export function leaderCount({ topics }: MetadataImage, leader: NodeId | undefined): number {
   let counts = counted.get(topics);
   if (counts === undefined) {
@@ -16,7 +19,10 @@ export function leaderCount({ topics }: MetadataImage, leader: NodeId | undefine
   return counts.get(leader) ?? 0;
 }
 
-/** The count once `records` are applied. They may change each partition at most once. */
+/**
+ * Counts the partitions that a broker will lead once `records` are applied. They may change each partition at most
+ * once.
+ */
 export function leaderCountAfter(image: MetadataImage, records: readonly MetadataRecord[], leader: NodeId): number {
   let led = leaderCount(image, leader);
   for (const record of records) {

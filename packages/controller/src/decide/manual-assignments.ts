@@ -5,6 +5,7 @@ import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, type NodeId, sharedNodeProblem } from "@varve/model";
 
 /**
+ * Validates the replicas that a client chose for new partitions.
  * @param partitionCount the number of new partitions.
  * @throws {ClusterError} INVALID_REPLICA_ASSIGNMENT
  */

@@ -27,10 +27,16 @@ import {
 import type { Draft } from "./mirrored-topics.ts";
 import { successorEpoch } from "./successor-epoch.ts";
 
-/** A pipeline can continue after this many promotions without a commit between them. */
+/**
+ * How many earlier promotions a topic remembers in `mirror.staged.since`. A stream pipeline can continue after
+ * this many without a commit between them.
+ */
 const stagedEpochsMax = 8;
 
-/** No leader of an earlier epoch can commit a copy afterwards. */
+/**
+ * Starts a mirror's promotion, and raises its topics' leader epochs, so that no earlier leader can commit a copied
+ * batch afterwards.
+ */
 export function beginPromotion(draft: Draft, { name }: MirrorConfig): void {
   draft.setMirrorKeys("mirror", name, [["promoting", "true"]]);
   for (const { topicId, name: topicName, config, partitions } of mirroredTopics(draft.image, name)) {
@@ -55,7 +61,10 @@ export function finishPromotion(draft: Draft, { name }: MirrorConfig): void {
   }
 }
 
-/** As `MirrorApi.changeMirror`. @throws {ClusterError} */
+/**
+ * Pauses, resumes, splits or removes a mirror, as `MirrorApi.changeMirror` describes.
+ * @throws {ClusterError}
+ */
 export function applyAction(draft: Draft, mirror: MirrorConfig, { kind, topics, newName }: MirrorAction): void {
   requireFeature(`the action ${kind} on a mirror`, featureLevels.mirrorActions, draft.image.featureLevel);
   // The topics of a promotion that was given up still count as this mirror's.
@@ -78,7 +87,7 @@ export function applyAction(draft: Draft, mirror: MirrorConfig, { kind, topics, 
   beginPromotion(draft, mirror);
 }
 
-/** The brokers restart a mirror when its revision changes. */
+/** Changes a mirror's definition and raises its revision, which makes the brokers restart the mirror. */
 function revise(draft: Draft, mirror: MirrorConfig, texts: readonly (readonly [string, string | undefined])[]): void {
   draft.setMirrorKeys("mirror", mirror.name, [...texts, ["revision", String(mirror.revision + 1)]]);
 }

@@ -29,11 +29,11 @@ import { addPartitions } from "./create-partitions.ts";
 import { createTopics, type TopicDefaults } from "./create-topics.ts";
 import { checkTopicConfig } from "./topic-config.ts";
 
-/** Leaves half of the epochs to later elections. */
+/** The highest leader epoch that a mirror accepts from its source. It leaves half of the epochs to later elections. */
 const sourceEpochMax = 2 ** 30;
 const promotedKey = "mirror.promoted.epoch";
 
-/** Collects records, and the image that they result in. */
+/** Collects the metadata records of one decision, and keeps the image that they result in. */
 export class Draft {
   readonly records: MetadataRecord[] = [];
   image: MetadataImage;
@@ -48,14 +48,14 @@ export class Draft {
     for (const record of added) this.records.push(record);
   }
 
-  /** Leaves out what is set already. Undefined removes a key. */
+  /** Sets keys of a topic's config, except those that have the value already. Undefined removes a key. */
   setTopicKeys(topicId: TopicId, texts: Readonly<Record<string, string | undefined>>): void {
     const stored = new Map<string, string>(this.image.topics.get(topicId)!.configTexts);
     const changed = Object.entries(texts).filter(([key, value]) => stored.get(key) !== value);
     this.add(changed.map(([key, value]) => ({ kind: "topic-config", topicId, key, value })));
   }
 
-  /** As `setTopicKeys`, for a mirror's definition or notes. */
+  /** Sets keys of a mirror's definition or notes, as `setTopicKeys` does for a topic. */
   setMirrorKeys(
     resourceType: "mirror" | "mirror-notes",
     resourceName: string,
@@ -66,7 +66,10 @@ export class Draft {
     this.add(changed.map(([key, value]) => ({ kind: "setting", resourceType, resourceName, key, value })));
   }
 
-  /** @param epochOf the partition's next leader epoch; one that is no higher changes nothing. */
+  /**
+   * Raises the leader epochs of a topic's partitions.
+   * @param epochOf returns a partition's next epoch; one that is no higher changes nothing.
+   */
   raiseEpochs(topicId: TopicId, epochOf: (partition: number, current: number) => number): void {
     for (const [partition, state] of this.image.topics.get(topicId)!.partitions) {
       const leaderEpoch = epochOf(partition, state.leaderEpoch);
@@ -81,7 +84,11 @@ export interface TopicPlacement {
   readonly defaults: TopicDefaults;
 }
 
-/** @throws {ClusterError} */
+/**
+ * Returns the records that create or adopt a mirrored topic, and give it its source's settings, partitions and
+ * epochs.
+ * @throws {ClusterError}
+ */
 export function followTopic(
   image: MetadataImage,
   mirror: MirrorConfig,
@@ -150,7 +157,11 @@ function newTopic(
   return records;
 }
 
-/** @throws {ClusterError} TOPIC_ALREADY_EXISTS unless the topic is the mirror's copy, or the source was promoted from it. */
+/**
+ * Checks that a mirror may copy into an existing topic.
+ * @throws {ClusterError} TOPIC_ALREADY_EXISTS unless the topic is the mirror's copy, or the source was promoted
+ * from it.
+ */
 function checkContinues(topic: TopicImage, mirror: MirrorConfig, spec: MirroredTopicSpec, promotedEpoch: number): void {
   const { name, config, topicId, partitions } = topic;
   const reject = (problem: string): never => {

@@ -4,8 +4,9 @@ import { type BrokerRecord, listenersProblem, type MetadataImage } from "@varve/
 import { ClusterError, featureLevels, type NamedListener, type NodeId } from "@varve/model";
 
 /**
- * Stores none at level 1: an older node would drop them from its snapshots, and images would
- * diverge. Heartbeats repeat the listeners, so they are stored once the level has risen.
+ * The named listeners to store in a broker's record. There are none at feature level 1: an older node would drop
+ * them from its snapshots, and images would diverge. Heartbeats repeat the listeners, so they are stored once the
+ * level has risen.
  * @throws {ClusterError} INVALID_REQUEST.
  */
 export function storedListeners(

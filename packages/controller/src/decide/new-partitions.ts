@@ -7,7 +7,7 @@ import { partitionsMax, replicasMax, requestPartitionsMax, requestReplicasMax, t
 import { changedPartition, rulesFor } from "./partition-change.ts";
 
 /**
- * If all replicas of a partition are fenced, the first to return leads.
+ * Returns the records that create partitions. If all replicas of one are fenced, the first to return leads.
  * @param from the first new partition number.
  * @param placed the replicas of each partition.
  */
@@ -28,8 +28,9 @@ export function newPartitions(
 }
 
 /**
- * In a promoted or restored topic, lower epochs mark the source's batches. The source may have had this partition too,
- * so it starts as high as the others. A restore leaves no other trace than those high epochs.
+ * The leader epoch at which a topic's new partition starts. In a promoted or restored topic, lower epochs mark the
+ * source's batches. The source may have had this partition too, so it starts as high as the others. A restore
+ * leaves no other trace than those high epochs.
  */
 function firstEpochOf({ config, partitions }: TopicImage): number {
   const siblingEpoch = config["mirror.name"] === "" ? (partitions.get(0)?.leaderEpoch ?? 0) : 0;
@@ -37,8 +38,8 @@ function firstEpochOf({ config, partitions }: TopicImage): number {
 }
 
 /**
- * @throws {ClusterError} INVALID_REPLICATION_FACTOR if too few nodes have a broker, or all are
- * fenced.
+ * Checks that the cluster can place this many replicas.
+ * @throws {ClusterError} INVALID_REPLICATION_FACTOR if too few nodes have a broker, or all are fenced.
  */
 export function checkReplicationFactor(
   { brokers }: MetadataImage,
@@ -57,7 +58,10 @@ export function checkReplicationFactor(
   throw new ClusterError("INVALID_REPLICATION_FACTOR", what);
 }
 
-/** @throws {ClusterError} INVALID_PARTITIONS when a topic cannot have `partitionCount` partitions. */
+/**
+ * Checks that a topic may have `partitionCount` partitions.
+ * @throws {ClusterError} INVALID_PARTITIONS
+ */
 export function checkPartitionCount(topicName: string, partitionCount: number): void {
   if (Number.isInteger(partitionCount) && partitionCount >= 1 && partitionCount <= topicPartitionsMax) return;
   throw new ClusterError(
@@ -69,8 +73,9 @@ export function checkPartitionCount(topicName: string, partitionCount: number): 
 export type PartitionCounts = Pick<MetadataImage, "partitionCount" | "replicaCount">;
 
 /**
+ * Checks new partitions and replicas against the limits of a request and of the cluster.
  * @param inRequest counts created earlier in this request, not yet in `image`.
- * @throws {ClusterError} POLICY_VIOLATION if `added` exceeds a request or cluster limit.
+ * @throws {ClusterError} POLICY_VIOLATION if `added` exceeds a limit.
  */
 export function checkPartitionLimits(
   image: MetadataImage,

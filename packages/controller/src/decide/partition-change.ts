@@ -13,7 +13,10 @@ import {
 } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
 
-/** "draining", which includes demoted, follows but leads only as a last resort. "down" is fenced or unregistered. */
+/**
+ * A broker's state for leader elections. A "draining" broker, which includes a demoted one, follows but leads only
+ * as a last resort. A "down" broker is fenced or unregistered.
+ */
 export type BrokerState = "up" | "draining" | "down";
 
 /** Broker states and topic config that affect a partition change. */
@@ -23,25 +26,25 @@ export interface PartitionRules {
   readonly demoted?: readonly NodeId[];
   /** Whether a broker is demoted because it was silent, and has no other reason not to lead. */
   readonly isOnlySilent?: (node: NodeId) => boolean;
-  /** The configured value, not capped at the replication factor. */
+  /** The topic's `min.insync.replicas` as configured, not capped at the replication factor. */
   readonly minInSyncReplicas: number;
   /** Whether unclean leader election is enabled. */
   readonly allowsUnclean: boolean;
 }
 
-/** A requested change. An empty one just reapplies the rules. */
+/** A requested change to one partition. An empty one just reapplies the rules for its leader and ISR. */
 export interface PartitionChange {
-  /** The lists and the throttle of a reassignment change together. */
+  /** The partition's new replicas and reassignment state. The lists and the throttle change together. */
   readonly assignment?: Required<Pick<PartitionState, "replicas" | "targetReplicas" | "addingReplicas">> &
     Pick<PartitionState, "throttleBytesPerSecond">;
   /**
-   * Bumps the partition epoch even if the ISR is unchanged. A leader uses that to fence an earlier
-   * request that may still be in flight.
+   * The ISR that the leader asks for. It bumps the partition epoch even if the ISR is unchanged, which a leader
+   * uses to fence an earlier request that may still be in flight.
    */
   readonly inSyncReplicas?: readonly NodeId[];
   /**
-   * A restarted broker leaves the ISR to catch up. If it is the only member, it leads in a new
-   * leader epoch.
+   * A broker that has restarted. It leaves the ISR to catch up, or if it is the only member, leads in a new leader
+   * epoch.
    */
   readonly restarted?: NodeId;
   /**
@@ -51,7 +54,7 @@ export interface PartitionChange {
   readonly staysInSync?: boolean;
   /** A broker that may have lost committed records. It leaves the ISR and the ELR. */
   readonly lossy?: NodeId;
-  /** The `lossy` broker lost its entire log. */
+  /** Whether the `lossy` broker has lost its entire log. */
   readonly isLogLost?: boolean;
   readonly election?: ElectionKind;
   /**
@@ -59,7 +62,7 @@ export interface PartitionChange {
    * reported.
    */
   readonly isNewEpoch?: true;
-  /** A target replica has verified its log, so a reassignment that drops replicas may end. */
+  /** Set once a target replica has verified its log, so that a reassignment that drops replicas may end. */
   readonly isVerified?: true;
 }
 
@@ -187,7 +190,10 @@ function completeReplicas(
   );
 }
 
-/** @param inSync the new ISR, in replica order. */
+/**
+ * Chooses the partition's leader.
+ * @param inSync the new ISR, in replica order.
+ */
 function leaderOf(
   inSync: readonly NodeId[],
   replicas: readonly NodeId[],

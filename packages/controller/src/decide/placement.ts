@@ -31,7 +31,7 @@ export function placementOrder(image: MetadataImage, replicationFactor: number):
   return interleave(racks);
 }
 
-/** A broker without a failure domain forms its own group. */
+/** Groups brokers by rack or host. A broker without that failure domain forms its own group. */
 function groupsBy(
   places: readonly BrokerLocation[],
   domainOf: (place: BrokerLocation) => string,
@@ -46,7 +46,7 @@ function groupsBy(
   return [...groups.values()];
 }
 
-/** The first of each group, then the second of each, … */
+/** Merges groups of brokers in turn: the first of each group, then the second of each, and so on. */
 function interleave(groups: readonly (readonly BrokerLocation[])[]): readonly BrokerLocation[] {
   const interleaved: BrokerLocation[] = [];
   const longest = Math.max(0, ...groups.map(({ length }) => length));
@@ -55,6 +55,7 @@ function interleave(groups: readonly (readonly BrokerLocation[])[]): readonly Br
 }
 
 /**
+ * Chooses the replicas of new partitions.
  * @param places from `placementOrder`; the brokers of at least `replicationFactor` nodes.
  * @param first index in `places` of partition 0's leader.
  * @returns the replicas of partitions `from` to `to - 1`, leader first.
@@ -82,7 +83,7 @@ export function place(
   });
 }
 
-/** Numbers each domain by its first occurrence. Every empty name is a domain of its own. */
+/** Numbers each rack or host by its first occurrence. Every empty name is a failure domain of its own. */
 function domainNumbers(names: readonly string[]): readonly number[] {
   const firsts = new Map<string, number>();
   return names.map((name, at) => {
@@ -98,7 +99,7 @@ class ChosenBrokers {
   private readonly nodes: readonly number[];
   private readonly hosts: readonly number[];
   private readonly racks: readonly number[];
-  /** By node number. */
+  /** Whether each node already has a replica of the partition, by node number. */
   private readonly isTaken: Uint8Array;
   private readonly inHost: Uint16Array;
   private readonly inRack: Uint16Array;

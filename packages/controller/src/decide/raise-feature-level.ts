@@ -5,14 +5,18 @@ import type { NodeId } from "@varve/model";
 import { listedProblemsMax } from "../limits.ts";
 import type { Decision } from "./decision.ts";
 
-/** What a node has just reported. */
+/** The feature levels that a node has just reported that it supports. */
 export interface LevelReport {
   readonly levelMax: number;
-  /** Absent for the controller's own node and for a node that predates feature levels. */
+  /**
+   * The incarnation that sent the report. Absent for the controller's own node and for a node that predates
+   * feature levels.
+   */
   readonly incarnation?: string;
 }
 
 /**
+ * Raises the feature level to the highest that every node supports.
  * @param reports lacks the nodes that did not respond.
  * @param quorumId a fresh UUID; only that of the first raise is kept.
  * @returns what holds the level back, for an operator; empty when the level is raised.

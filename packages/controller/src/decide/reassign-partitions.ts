@@ -10,9 +10,9 @@ import { decideEach, type FoundPartition } from "./each-partition.ts";
 import type { PartitionChange } from "./partition-change.ts";
 
 /**
- * Replaces any reassignment in progress, but keeps its complete copies until the new one ends.
- * Per-partition errors: INVALID_REPLICA_ASSIGNMENT, also if every complete replica would be dropped;
- * NO_REASSIGNMENT_IN_PROGRESS; POLICY_VIOLATION if the move would exceed the replica limit;
+ * Starts or cancels partition reassignments. A new one replaces any in progress, but keeps that one's complete
+ * copies until it ends. Per-partition errors: INVALID_REPLICA_ASSIGNMENT, also if every complete replica would be
+ * dropped; NO_REASSIGNMENT_IN_PROGRESS; POLICY_VIOLATION if the move would exceed the replica limit;
  * INVALID_REQUEST or UNSUPPORTED_VERSION for its throttle.
  * @throws {ClusterError} INVALID_REQUEST for too many partitions.
  */

@@ -5,7 +5,10 @@ import type { MetadataImage } from "@varve/metadata";
 import { featureLevels, requireFeature } from "@varve/model";
 import type { Decision } from "./decision.ts";
 
-/** @throws {ClusterError} UNSUPPORTED_VERSION */
+/**
+ * Stores when the cluster was last backed up.
+ * @throws {ClusterError} UNSUPPORTED_VERSION
+ */
 export function recordBackup(image: MetadataImage, { ageMs, isPartial }: BackupReport, nowMs: number): Decision<void> {
   requireFeature("recording a backup", featureLevels.backupTimes, image.featureLevel);
   const key = isPartial ? "partial" : "whole";

@@ -34,7 +34,8 @@ import { wasRelaxed } from "./unclean-recovery.ts";
 const brokerIdMax = 2 ** 31 - 1;
 
 /**
- * Idempotent: an identical registration gets its existing epoch, and a different one replaces it.
+ * Registers a broker. Idempotent: an identical registration gets its existing epoch, and a different one replaces
+ * it.
  * @param isAlive whether a broker is known to be running. For other brokers, false is always safe.
  * @param successors by partition key, replicas whose logs extend this broker's and lead instead.
  * @throws {ClusterError} INVALID_REQUEST, INCONSISTENT_CLUSTER_ID, DUPLICATE_BROKER_REGISTRATION,

@@ -6,8 +6,8 @@ import type { Decision } from "./decision.ts";
 import { removalRecords } from "./file-settings.ts";
 
 /**
- * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST if it is unfenced or has
- * replicas.
+ * Unregisters a broker.
+ * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST if it is unfenced or has replicas.
  */
 export function removeBroker(image: MetadataImage, brokerId: NodeId): Decision<void> {
   const broker = image.brokers.get(brokerId);

@@ -8,7 +8,10 @@ import type { Decision } from "./decision.ts";
 import { decideEach, type FoundPartition } from "./each-partition.ts";
 import type { PartitionChange } from "./partition-change.ts";
 
-/** As `ControllerApi.reportDamage`. @throws {ClusterError} STALE_BROKER_EPOCH. */
+/**
+ * Takes corrupt replicas out of the ISR where another replica is complete. See `ControllerApi.reportDamage`.
+ * @throws {ClusterError} STALE_BROKER_EPOCH.
+ */
 export function reportDamage(
   image: MetadataImage,
   brokerId: NodeId,

@@ -37,10 +37,17 @@ import { successorEpoch } from "./successor-epoch.ts";
 const originsKey = "restore.origins";
 const restoreKey = "restore.id";
 const promotedKey = "mirror.promoted.epoch";
-/** Leaves half of the epochs to later elections. */
+/**
+ * The highest leader epoch at which a restored partition may start. It leaves half of the epochs to later
+ * elections.
+ */
 const firstEpochMax = 2 ** 30;
 
-/** @param freshIds one for each topic. @throws {ClusterError} as `MetadataRestores.restoreMetadata`. */
+/**
+ * Adds a backup's topics, settings, users, ACLs and quotas.
+ * @param freshIds one for each topic.
+ * @throws {ClusterError} as `MetadataRestores.restoreMetadata`.
+ */
 export function restoreMetadata(
   before: MetadataImage,
   request: MetadataRestore,
@@ -89,7 +96,10 @@ function isBegun(image: MetadataImage, { name, restoreId }: RestoredTopicSpec): 
   return topicByName(image, name)?.config[restoreKey] === restoreId;
 }
 
-/** @param settings of one resource. */
+/**
+ * Returns the records that restore those of a backup's settings that the cluster lacks.
+ * @param settings all of one resource.
+ */
 function missingSettings(image: MetadataImage, settings: readonly SettingRecord[]): readonly MetadataRecord[] {
   const { resourceType: type, resourceName: name } = settings[0]!;
   if (type !== "cluster" && type !== "group") throw notInBackups(`the settings of a ${type}`);
@@ -153,8 +163,9 @@ function newTopics(image: MetadataImage, request: MetadataRestore, freshIds: rea
 }
 
 /**
- * A restored topic lacks its source's last writes, as a promoted one does. It starts above their epochs, so that a
- * reader can tell them from new records. The catalog also gets a promotion's mark, which makes the registry skip their ids.
+ * Raises the leader epochs at which a restored topic starts. The topic lacks its source's last writes, as a
+ * promoted one does. It starts above their epochs, so that a reader can tell them from new records. The catalog is
+ * also marked as promoted, which makes the schema registry skip their ids.
  */
 function raiseEpochs(image: MetadataImage, spec: RestoredTopicSpec): RestoredTopicSpec {
   const highest = spec.leaderEpochs.reduce((most, one) => Math.max(most, one), 0);
@@ -163,7 +174,10 @@ function raiseEpochs(image: MetadataImage, spec: RestoredTopicSpec): RestoredTop
   return { ...spec, config, leaderEpochs: spec.leaderEpochs.map(() => epoch) };
 }
 
-/** A topic that gets a new id names its old one, by which a pipeline recognizes the records that it has counted. */
+/**
+ * Records a restored topic's old id, if it gets a new one. A stream pipeline recognizes the records that it has
+ * counted by the old id.
+ */
 function withOrigins({ featureLevel }: MetadataImage, spec: RestoredTopicSpec, keepsId: boolean): RestoredTopicSpec {
   const config = new Map(spec.config);
   const origins = parseRestoreOrigins(config.get(originsKey));
@@ -173,7 +187,10 @@ function withOrigins({ featureLevel }: MetadataImage, spec: RestoredTopicSpec, k
   return { ...spec, config };
 }
 
-/** A default that this cluster does not share becomes an override. */
+/**
+ * The config overrides of a restored topic. A default of the backup's cluster that this one does not share becomes
+ * an override.
+ */
 function configOf({ topicDefaults }: MetadataImage, { config, inherited }: RestoredTopicSpec): Map<string, string> {
   const isShared = (key: string, text: string) =>
     Object.hasOwn(topicDefaults, key) && printValue(topicDefaults[key as TopicConfigKey]) === text;

@@ -4,6 +4,7 @@ import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, type NodeId } from "@varve/model";
 
 /**
+ * Rejects a request from the process of a decommissioned broker.
  * @param incarnation undefined for a heartbeat, which has none.
  * @throws {ClusterError} POLICY_VIOLATION, on which a broker does not register again.
  */

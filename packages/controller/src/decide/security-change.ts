@@ -7,9 +7,10 @@ import { requestSecurityChangesMax } from "../limits.ts";
 import { type Decision, outcomeOf } from "./decision.ts";
 
 /**
+ * Checks the feature level and size of a request that changes users, ACLs or quotas.
  * @param blockers names the nodes that hold the feature level back.
- * @throws {ClusterError} UNSUPPORTED_VERSION below the level that stores security records;
- * INVALID_REQUEST for more than `requestSecurityChangesMax` items.
+ * @throws {ClusterError} UNSUPPORTED_VERSION below the level that stores security records; INVALID_REQUEST for
+ * more than `requestSecurityChangesMax` items.
  */
 export function checkSecurityRequest({ featureLevel }: MetadataImage, itemCount: number, blockers: string): void {
   if (featureLevel < featureLevels.security) {

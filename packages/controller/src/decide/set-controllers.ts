@@ -3,7 +3,10 @@
 import type { ControllerEndpoint, MetadataImage } from "@varve/metadata";
 import type { Decision } from "./decision.ts";
 
-/** @param controllers an empty address keeps the one already published. */
+/**
+ * Stores the quorum's voters in the metadata, so that brokers can find them.
+ * @param controllers an empty address keeps the one already published.
+ */
 export function setControllers(image: MetadataImage, controllers: readonly ControllerEndpoint[]): Decision<void> {
   const known = new Map(image.controllers.map(({ nodeId, address }) => [nodeId, address]));
   const endpoints = controllers.map(({ nodeId, address }) => ({

@@ -5,7 +5,10 @@ import type { BrokerRegistration } from "@varve/api";
 import type { BrokerImage, BrokerRecord, MetadataImage } from "@varve/metadata";
 import { ClusterError, featureLevels, type Generation } from "@varve/model";
 
-/** Stores none below its feature level, for the same reason as `storedListeners`. Heartbeats repeat it. */
+/**
+ * The data directory's generation to store in a broker's record. There is none below its feature level, since an
+ * older node would drop it from its snapshots. Heartbeats repeat it, so it is stored later.
+ */
 export function storedGeneration(
   image: MetadataImage,
   generation: Generation | undefined,
@@ -14,10 +17,11 @@ export function storedGeneration(
 }
 
 /**
- * Whether the directory never went through the generation that last registered: it has not reached
- * that number, or reached it with another salt. A gap in its history proves nothing.
- * @throws {ClusterError} STALE_BROKER_EPOCH until the broker confirms. A delayed request from a dead
- * incarnation looks just as old, but only a running broker can send the confirmation.
+ * Whether a broker's data directory is an older copy, which never went through the start (generation) that last
+ * registered: it has not reached that number, or reached it with another salt. A gap in its history proves
+ * nothing.
+ * @throws {ClusterError} STALE_BROKER_EPOCH until the broker confirms. A delayed request from a dead incarnation
+ * looks just as old, but only a running broker can send the confirmation.
  */
 export function isStaleDirectory(before: BrokerImage | undefined, registration: BrokerRegistration): boolean {
   const { brokerId, directoryId, generations = [], confirmsStale = false } = registration;

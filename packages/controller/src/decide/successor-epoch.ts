@@ -3,12 +3,15 @@
 import type { MetadataImage } from "@varve/metadata";
 import { catalogTopicName, epochMargin, featureLevels, successorEpochMin } from "@varve/model";
 
-/** A topic skips up to this many spans of `epochMargin` epochs, which leaves epochs for about 1,000 promotions. */
+/**
+ * A promoted or restored topic skips up to this many spans of `epochMargin` leader epochs, which leaves epochs for
+ * about 1,000 promotions.
+ */
 const skippedSpansMax = 200;
 
 /**
- * Two standbys or restores of one cluster write different records at the same offsets. So that a cursor
- * can tell them apart, each starts at one of a million epochs.
+ * Chooses the first leader epoch of a promoted or restored topic, as one of a million. Two standbys or restores of
+ * one cluster write different records at the same offsets, and a cursor must be able to tell them apart.
  * @param highest the topic's highest leader epoch so far.
  */
 export function successorEpoch(image: MetadataImage, topicName: string, highest: number): number {

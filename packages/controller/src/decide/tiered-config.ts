@@ -6,6 +6,7 @@ import { ClusterError, internalTopicNames, parseTopicConfig, type TopicConfig } 
 type Texts = Iterable<readonly [string, string]>;
 
 /**
+ * Rejects the topic settings that tiered storage cannot honour.
  * @param before the valid overrides of an existing topic.
  * @param after those that a request would result in.
  * @throws {ClusterError} INVALID_CONFIG

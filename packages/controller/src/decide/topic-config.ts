@@ -14,6 +14,7 @@ import {
 import { listedProblemsMax } from "../limits.ts";
 
 /**
+ * Validates and normalizes a topic's config overrides.
  * @returns keys and the text of each value as `printValue` prints it ("64MiB" becomes "67108864").
  * @throws {ClusterError} INVALID_CONFIG with every problem of `texts`, after those in `problems`.
  */
@@ -35,6 +36,7 @@ export function checkTopicConfig(
 }
 
 /**
+ * Checks that the cluster's feature level allows a topic's config.
  * @param blockers names the nodes that hold the feature level back.
  * @throws {ClusterError} UNSUPPORTED_VERSION when `texts` need a higher level than the cluster has.
  */

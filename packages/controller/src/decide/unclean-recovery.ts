@@ -5,7 +5,10 @@ import type { BrokerRegistration, LogPosition } from "@varve/api";
 import type { BrokerImage, MetadataImage, TopicImage } from "@varve/metadata";
 import { type NodeId, type PartitionId, partitionKey } from "@varve/model";
 
-/** A partition of which another running replica may hold more than the registering broker. */
+/**
+ * A partition whose last complete replica returns from a crash, while another running replica (a rival) may hold
+ * more.
+ */
 export interface Contest {
   readonly id: PartitionId;
   readonly partitionEpoch: number;
@@ -41,7 +44,7 @@ export function contestsOf(
   return contests;
 }
 
-/** Changes whenever positions collected for these contests may be stale. */
+/** A summary of the contested partitions that changes whenever the log positions collected for them may be stale. */
 export function fingerprint(contests: readonly Contest[]): string {
   return contests
     .map(
@@ -51,8 +54,8 @@ export function fingerprint(contests: readonly Contest[]): string {
 }
 
 /**
- * The rival with the most complete log among those that extend `own`. A diverging log never wins,
- * even with a later epoch: `own` was in the ISR last, so the diverging records were not committed.
+ * Chooses the replica with the most complete log among those that extend `own`. A diverging log never wins, even
+ * with a later epoch: `own` was in the ISR last, so the diverging records were not committed.
  * @param rivals queried for `own.lastEpoch`.
  */
 export function mostComplete(own: LogPosition, rivals: ReadonlyMap<NodeId, LogPosition>): NodeId | undefined {

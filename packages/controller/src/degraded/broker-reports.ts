@@ -8,14 +8,17 @@ import { type Clock, PauseHistory, SilenceDetector, type Timer, tickWhileAwake }
 import { LinkHistory } from "./link-history.ts";
 import type { ObservedBroker } from "./observed-broker.ts";
 
-/** A report of silence lapses after this many silence timeouts, since its sender may hang too. */
+/** A broker's report that a peer is silent lapses after this many silence timeouts, since its sender may hang too. */
 const reportTimeouts = 2;
 
 export interface BrokerReportsOptions {
   readonly nodeId: NodeId;
-  /** Undefined on a single node. */
+  /** Opens a connection to another node. Undefined on a single node. */
   readonly connect: ConnectPeer | undefined;
-  /** `broker.silence.timeout.ms`. Reports of silence are ignored if it is 0 or absent. */
+  /**
+   * How long a broker may go unheard before it counts as silent (`broker.silence.timeout.ms`). Reports of silence
+   * are ignored if it is 0 or absent.
+   */
   readonly silenceTimeoutMs?: number;
   readonly sessionTimeoutMs: number;
 }
@@ -32,15 +35,19 @@ export class BrokerReports {
   readonly #options: BrokerReportsOptions;
   readonly #onProbed: () => void;
   readonly #timeoutMs: number;
-  /** Outlives the probes, so that one false alarm protects the other leaders. */
+  /**
+   * The recent pauses of probed brokers. The history outlives the probes, so that one false alarm protects the
+   * other leaders.
+   */
   readonly #pauses: PauseHistory;
   readonly #heartbeats = new Map<NodeId, { readonly heartbeat: BrokerHeartbeat; readonly receivedMs: number }>();
   readonly #links = new LinkHistory();
   readonly #probes = new Map<NodeId, Probe>();
-  /** Runs only while a broker is reported as overdue or silent. */
+  /** The timer that drives the probes. It runs only while a broker is reported as overdue or silent. */
   #ticking: Timer | undefined;
 
   /**
+   * Creates an empty store of heartbeats.
    * @param image returns the committed image.
    * @param onProbed called whenever the result of a probe may have changed.
    */
@@ -53,7 +60,7 @@ export class BrokerReports {
     this.#pauses = new PauseHistory(clock, this.#timeoutMs);
   }
 
-  /** Ignores a heartbeat that is not from the registered incarnation. */
+  /** Keeps a broker's latest heartbeat. Ignores one that is not from the registered incarnation. */
   add(heartbeat: BrokerHeartbeat): void {
     const { brokerId, brokerEpoch } = heartbeat;
     const { brokers } = this.#image();
@@ -73,7 +80,7 @@ export class BrokerReports {
     this.#tick(0);
   }
 
-  /** The registration's last heartbeat, unless it is older than `ageMsMax`. */
+  /** The last heartbeat of a broker's current registration, unless it is older than `ageMsMax`. */
   heartbeatOf(id: NodeId, ageMsMax: number = this.#options.sessionTimeoutMs): BrokerHeartbeat | undefined {
     const last = this.#heartbeats.get(id);
     if (last === undefined || this.#clock.monotonicMs() - last.receivedMs >= ageMsMax) return undefined;
@@ -94,12 +101,12 @@ export class BrokerReports {
     }));
   }
 
-  /** Whether a broker has reported this one, and the controller's own probe is overdue too. */
+  /** Whether another broker has reported this one as late to respond, and the controller's own probe is overdue too. */
   isOverdue(id: NodeId): boolean {
     return (this.#probes.get(id)?.detector.state ?? "responsive") !== "responsive";
   }
 
-  /** Call when this controller stops being active. */
+  /** Forgets all heartbeats and stops the probes. Call when this controller stops being active. */
   clear(): void {
     this.#heartbeats.clear();
     this.#links.forget(() => true);

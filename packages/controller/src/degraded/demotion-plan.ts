@@ -10,22 +10,25 @@ export interface PlanInput {
   /** Every registered broker. */
   readonly brokers: readonly Pick<BrokerImage, "id" | "isFenced" | "demotion">[];
   readonly suspects: readonly Suspect[];
-  /** Set if no broker may be demoted automatically. */
+  /** Why no broker may be demoted automatically, if so. */
   readonly obstacle: "disabled" | "feature-level" | undefined;
-  /** More than a minority of the nodes may be troubled, or was a moment ago. The fault is then not one node's. */
+  /**
+   * Whether more than a minority of the nodes may be troubled, or was a moment ago. The fault is then not one
+   * node's.
+   */
   readonly isWidespread: boolean;
   /** Whether a broker that is not demoted is about to stop. */
   readonly isAnyStopping: boolean;
-  /** Whether a demoted broker has been healthy for its whole quiet period. */
+  /** Whether a demoted broker has been healthy for long enough (its quiet period) to be readmitted. */
   readonly hasRecovered: (id: NodeId) => boolean;
-  /** The quiet period that a new demotion of the broker gets. */
+  /** Returns how long the broker would have to stay healthy to be readmitted after a new demotion. */
   readonly nextQuietMs: (id: NodeId) => number;
 }
 
 export interface DemotionPlan {
   /** The demotions that differ from those in force; undefined readmits the broker. */
   readonly changes: ReadonlyMap<NodeId, Demotion | undefined>;
-  /** The suspects, with an obstacle for each that is not demoted. */
+  /** The brokers that seem degraded, with the reason for each that is not demoted. */
   readonly suspects: readonly Suspect[];
 }
 

@@ -4,7 +4,7 @@ import type { NodeId } from "@varve/model";
 
 const namedNodesMax = 5;
 
-/** As in "node 2" or "nodes 1, 2". */
+/** Formats node ids for a message, as in "node 2" or "nodes 1, 2". */
 export function namedNodes(ids: readonly NodeId[]): string {
   const distinct = [...new Set(ids)].sort((one, other) => one - other);
   const rest = distinct.length > namedNodesMax ? ` and ${distinct.length - namedNodesMax} more` : "";

@@ -6,13 +6,19 @@ import { namedNodes } from "./evidence-text.ts";
 import { linkHistoryMs } from "./link-history.ts";
 import type { ObservedBroker } from "./observed-broker.ts";
 
-/** A single blocked link waits this much longer, since a second one would show which end is at fault. */
+/**
+ * How much longer a single blocked link must fail before a node is blamed. A second link would show which end is
+ * at fault.
+ */
 const loneLinkMs = 2_000;
 
-/** A node with unsteady links has at least this many times the outages of all other links together. */
+/**
+ * A node counts as having unsteady links if they have at least this many times the outages of all other links
+ * together.
+ */
 const unsteadyFactor = 5;
 
-/** Two nodes, of which the first probes the second. The brokers of a node share its network. */
+/** The two nodes of a network link, of which the first probes the second. The brokers of a node share its network. */
 interface Ends {
   readonly from: NodeId;
   readonly to: NodeId;
@@ -26,8 +32,8 @@ interface Link extends Ends {
 }
 
 /**
- * @returns the brokers without which no link among `brokers` fails, each with its evidence. The
- * evidence is undefined while the links have not failed for long enough.
+ * Finds the brokers to blame for failing links: without them no link among `brokers` fails.
+ * @returns each with its evidence, which is undefined while the links have not failed for long enough.
  */
 export function blameLinks(
   brokers: readonly ObservedBroker[],

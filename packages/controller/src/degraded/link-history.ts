@@ -5,7 +5,7 @@ import type { NodeId } from "@varve/model";
 import type { LinkOutage } from "./observed-broker.ts";
 
 export const linkHistoryMs = 60_000;
-/** Bounds what one broker's reports can add. */
+/** The most link outages that are remembered from one broker's reports. */
 const outagesMax = 64;
 
 interface Outage extends LinkOutage {
@@ -15,10 +15,13 @@ interface Outage extends LinkOutage {
 }
 
 export class LinkHistory {
-  /** By the broker that sent the probes, oldest first. */
+  /** The recent link outages, by the broker that sent the probes, oldest first. */
   readonly #outages = new Map<NodeId, Outage[]>();
 
-  /** Call with the failing links of each heartbeat. @param nowMs monotonic. */
+  /**
+   * Records the failing links that a broker's heartbeat reports.
+   * @param nowMs monotonic.
+   */
   add(reporter: NodeId, links: readonly FailingLink[], nowMs: number): void {
     const outages = this.#recent(reporter, nowMs);
     // A lower duration means that a probe has returned between two heartbeats.

@@ -20,16 +20,22 @@ import { type DemotionPlan, minorityOf, type PlanInput, planDemotions } from "./
 import { QuietPeriods } from "./quiet-periods.ts";
 import { judgeBrokers, stopsWrites } from "./verdict.ts";
 
-/** Nodes report the end of a common fault at different times, and the last of them is no suspect. */
+/**
+ * How long a fault still counts as widespread after it has ended. Nodes report the end at different times, and the
+ * last of them must not be blamed.
+ */
 const widespreadHoldMs = 3_000;
-/** The interval between attempts to hand over, each of which blocks metadata changes for a moment. */
+/**
+ * The interval between a degraded controller's attempts to hand over leadership, each of which blocks metadata
+ * changes for a moment.
+ */
 const handOverIntervalMs = 10_000;
-/** How often to look again for partitions that a blocking broker leads, such as those of a new topic. */
+/** How often to look again for partitions that are led by a broker which stops writes, such as those of a new topic. */
 const deposeIntervalMs = 1_000;
 
 export interface NodeJudgeOptions extends BrokerReportsOptions {
   readonly loop: DecisionLoop;
-  /** Returns the committed image. */
+  /** Returns the committed metadata image. */
   readonly image: () => MetadataImage;
   /** This node's `auto.demotion.enable`. A cluster-wide value overrides it. Default: true. */
   readonly autoDemotion?: boolean;
@@ -46,12 +52,12 @@ export class NodeJudge {
   readonly #quiet: QuietPeriods;
   readonly #silentMoves: Counter;
   readonly #demotions: Counter<"cause">;
-  /** Undefined unless this controller is active. */
+  /** Aborts when this controller stops being active. Undefined unless it is active. */
   #term: AbortController | undefined;
   #isActing = false;
   #widespreadUntilMs = 0;
   #nextHandOverMs = 0;
-  /** The blocking brokers that were last deposed, and when to repeat that. */
+  /** The write-stopping brokers whose leaderships were last taken away, and when to repeat that. */
   #deposed = { key: "", repeatMs: 0 };
 
   constructor(ports: JudgePorts, options: NodeJudgeOptions) {
@@ -77,19 +83,22 @@ export class NodeJudge {
     this.#quiet.interrupt();
   }
 
-  /** Call with each committed image. */
+  /** Follows the demotions in the metadata. Call with each committed image. */
   follow(image: MetadataImage): void {
     this.#quiet.follow(image);
   }
 
-  /** Call before the heartbeat is decided: a controller whose disk has stalled can hand over only until it writes. */
+  /**
+   * Judges the brokers again with a new heartbeat. Call before the heartbeat is decided: a controller whose disk
+   * has stalled can hand over only until it writes.
+   */
   observe(heartbeat: BrokerHeartbeat): void {
     if (this.#term === undefined) return;
     this.#reports.add(heartbeat);
     this.#review();
   }
 
-  /** See `BrokerReports.isOverdue`. */
+  /** Whether another broker has reported this one as late to respond, and the controller's own probe is overdue too. */
   isOverdue(id: NodeId): boolean {
     return this.#reports.isOverdue(id);
   }
@@ -115,7 +124,7 @@ export class NodeJudge {
     this.#ports.logger.warn("broker demoted", { broker: id, cause, evidence, quietMs });
   }
 
-  /** Empty unless this controller is active. */
+  /** Lists the brokers that seem degraded or are recovering. Empty unless this controller is active. */
   describe(): VerdictDescription {
     const { suspects } = this.#plan();
     const recovering = [...this.#options.image().brokers.keys()].flatMap((brokerId) => {
@@ -178,7 +187,10 @@ export class NodeJudge {
     });
   }
 
-  /** Hands over if this node is demoted, or is about to be. Its successor then reaches the same verdict. */
+  /**
+   * Hands the controller's leadership over if this node is demoted, or is about to be. Its successor then reaches
+   * the same verdict.
+   */
   #handOver({ changes, suspects }: DemotionPlan): Promise<void> | undefined {
     const { nodeId, image, handOver } = this.#options;
     const { brokers, controllers } = image();
@@ -200,8 +212,8 @@ export class NodeJudge {
   }
 
   /**
-   * Takes the leaderships that a demotion does not: those of a silent broker that cannot be demoted,
-   * and those where a blocking broker is alone in the ISR.
+   * Moves the leaderships that a demotion does not: those of a silent broker that cannot be demoted, and those
+   * where a broker that stops writes is alone in the ISR.
    */
   #depose({ suspects }: DemotionPlan, signal: AbortSignal): readonly Promise<void>[] {
     const { clock, logger } = this.#ports;

@@ -5,7 +5,10 @@ import type { MetadataImage } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
-/** The first quiet period. Each relapse doubles it. */
+/**
+ * How long a broker must stay healthy after its first demotion before it is readmitted. Each relapse doubles this
+ * quiet period.
+ */
 export const quietMsMin = 10_000;
 export const quietMsMax = 600_000;
 /** A broker that is demoted again this soon after its readmission has relapsed. */
@@ -23,7 +26,7 @@ export class QuietPeriods {
     this.#clock = clock;
   }
 
-  /** Call with each committed image. */
+  /** Notes the brokers' readmissions. Call with each committed image. */
   follow({ brokers }: MetadataImage): void {
     for (const change of brokers.changesSince(this.#brokers ?? brokers)) {
       if (brokers.get(change.key)?.demotion === undefined) this.#healthySinceMs.delete(change.key);
@@ -38,13 +41,13 @@ export class QuietPeriods {
     this.#brokers = brokers;
   }
 
-  /** Starts the quiet period of a demoted broker, or ends it. */
+  /** Notes whether a demoted broker is healthy, which starts or interrupts the wait for its readmission. */
   note(id: NodeId, isHealthy: boolean): void {
     if (!isHealthy) this.#healthySinceMs.delete(id);
     else if (!this.#healthySinceMs.has(id)) this.#healthySinceMs.set(id, this.#clock.monotonicMs());
   }
 
-  /** What is left of a demoted broker's quiet period; undefined while the broker is not healthy. */
+  /** How much longer a demoted broker must stay healthy to be readmitted; undefined while it is not healthy. */
   remainingMs(id: NodeId): number | undefined {
     const sinceMs = this.#healthySinceMs.get(id);
     const quietMs = this.#brokers?.get(id)?.demotion?.quietMs;
@@ -52,14 +55,17 @@ export class QuietPeriods {
     return Math.max(0, Math.ceil(sinceMs + quietMs - this.#clock.monotonicMs()));
   }
 
-  /** The quiet period that a new demotion of the broker gets. */
+  /** How long the broker would have to stay healthy to be readmitted after a new demotion. */
   nextQuietMs(id: NodeId): number {
     const last = this.#readmissions.get(id);
     if (last === undefined || this.#clock.monotonicMs() - last.atMs >= relapseMs) return quietMsMin;
     return Math.min(quietMsMax, Math.max(quietMsMin, 2 * last.quietMs));
   }
 
-  /** Call when this controller stops being active, and so stops seeing the evidence. */
+  /**
+   * Restarts all waits for readmission. Call when this controller stops being active, and so stops seeing the
+   * evidence.
+   */
   interrupt(): void {
     this.#healthySinceMs.clear();
   }

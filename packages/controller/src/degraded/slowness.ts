@@ -5,13 +5,19 @@ import type { NodeObservations, RecentLatency } from "@varve/api";
 import { type NodeId, nodeOfBroker, roundedDuration } from "@varve/model";
 import type { ObservedBroker } from "./observed-broker.ts";
 
-/** A slow broker takes at least this many times as long as its peers. */
+/** A broker counts as slow if its latency is at least this many times that of its peers. */
 const slowFactor = 5;
-/** A demoted broker stays slow down to this fraction of the limits, so that it does not flap at them. */
+/**
+ * A demoted broker still counts as slow down to this fraction of the latency limits, so that it does not flap at
+ * them.
+ */
 const recoveredFraction = 0.6;
-/** A broker has more work if it does this many times that of its peers, plus `Resource.workMargin`. */
+/**
+ * A broker's load explains its latency if it does this many times the work of its peers, plus
+ * `Resource.workMargin`.
+ */
 const workFactor = 1.5;
-/** A follower that confirms sooner is never named. */
+/** A follower that confirms records sooner than this never counts as slow. */
 const slowConfirmMsMin = 500;
 /** A broker with this latency gets a warning even if its peers are as slow, or its work explains it. */
 const notableDelayMs = 1_000;
@@ -20,11 +26,17 @@ const unevenDelayMs = 100;
 
 interface Resource {
   readonly latency: (observed: NodeObservations) => RecentLatency | undefined;
-  /** A lower latency is not worth a replica, however fast the peers are. */
+  /**
+   * The lowest latency for which a broker counts as slow. A lower one is not worth losing a replica, however fast
+   * the peers are.
+   */
   readonly slowMsMin: (observed: NodeObservations) => number;
   readonly work: (observed: NodeObservations) => number;
   readonly workMargin: number;
-  /** This much work excuses any latency. In a saturated cluster, all waiting can occur at one of several equal nodes. */
+  /**
+   * The amount of work that excuses any latency. In a saturated cluster, all waiting can occur at one of several
+   * equal nodes.
+   */
   readonly busyWork: number;
   readonly describe: (own: string) => string;
 }
@@ -49,7 +61,10 @@ const resources: Readonly<Record<"cpu" | "disk", Resource>> = {
   },
 };
 
-/** Undefined unless the broker's CPU or disk is slow beside those of most other nodes. */
+/**
+ * Describes how the broker's CPU or disk is slow compared with those of most other nodes, or returns undefined if
+ * it is not.
+ */
 export function slownessEvidence(
   cause: keyof typeof resources,
   { id, observations, demotedFor }: ObservedBroker,

@@ -15,11 +15,11 @@ import { blameLinks, unsteadyLinkEvidence } from "./link-blame.ts";
 import type { ObservedBroker } from "./observed-broker.ts";
 import { delayEvidence, slowFollowerEvidence, slownessEvidence } from "./slowness.ts";
 
-/** A disk with a commit this old may be about to report a stall. */
+/** A broker whose oldest running commit is this old may be about to report a disk stall. */
 const doubtfulCommitMs = 1_000;
 
 export interface Verdict {
-  /** At most one entry per broker. */
+  /** The brokers that seem degraded, each once, with the cause and the evidence. */
   readonly suspects: readonly Suspect[];
   /** Brokers with early signs of a stall or a blocked link. That demotes no broker, but delays a return. */
   readonly doubtful: readonly NodeId[];
@@ -29,7 +29,10 @@ export interface Verdict {
 
 export function judgeBrokers(brokers: readonly ObservedBroker[], controllerId: NodeId): Verdict {
   const suspects = new Map<NodeId, Suspect>();
-  /** A fault has several symptoms, so the first cause that fits a broker stands. */
+  /**
+   * Marks the brokers for which there is evidence of `cause` as suspects. A fault has several symptoms, so the
+   * first cause that fits a broker stands.
+   */
   const name = (cause: DemotionCause, evidenceOf: (broker: ObservedBroker) => string | undefined, more = {}) => {
     for (const broker of brokers) {
       const evidence = suspects.has(broker.id) ? undefined : evidenceOf(broker)?.slice(0, evidenceLengthMax);
@@ -63,14 +66,14 @@ export function judgeBrokers(brokers: readonly ObservedBroker[], controllerId: N
   return { suspects: [...suspects.values()], doubtful, troubled: [...troubled] };
 }
 
-/** Whether a write that waits for the suspect stops, rather than slows. */
+/** Whether a write that waits for this degraded broker stops, rather than slows. */
 export function stopsWrites({ cause, obstacle }: Suspect): boolean {
   return isBlockingCause(cause) && obstacle !== "inconclusive";
 }
 
 /**
- * Silence takes two witnesses: the controller's node and another broker. A broker on the
- * controller's node shares its links, so it is the second witness only if there is no other.
+ * The evidence that a broker is silent, if two witnesses agree: the controller's node and another broker. A broker
+ * on the controller's node shares its links, so it is the second witness only if there is no other.
  */
 function silenceEvidence(
   { id, isSilentToController }: ObservedBroker,

@@ -57,7 +57,10 @@ export function withChecksum(content: Uint8Array, compression: Checksums): Uint8
   return bytes;
 }
 
-/** @returns undefined on a checksum mismatch. */
+/**
+ * Verifies and strips a message's checksum.
+ * @returns undefined on a mismatch.
+ */
 export function withoutChecksum(bytes: Uint8Array, compression: Checksums): Uint8Array | undefined {
   if (bytes.length < checksumByteLength) return undefined;
   const content = bytes.subarray(checksumByteLength);

@@ -33,7 +33,7 @@ export class Delivery {
     if (this.deferred !== undefined) this.leadership(this.deferred);
   }
 
-  /** Resolves once all entries are delivered, or on close. */
+  /** Delivers committed entries to the listener. Resolves once all are delivered, or on close. */
   async commit(entries: Ready["committed"]): Promise<void> {
     let stepEndMs = this.clock.monotonicMs() + stepBudgetMs;
     for (let at = 0; at < entries.length && !this.isClosed; ) {

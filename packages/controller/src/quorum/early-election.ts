@@ -5,18 +5,27 @@
 import type { NodeId } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 
-/** Turn length as a fraction of the election timeout; enough for a healthy election. */
+/**
+ * The length of each voter's turn to campaign, as a fraction of the election timeout. It is enough for a healthy
+ * election.
+ */
 const turnFraction = 1 / 8;
-/** Initial delay as a fraction of a turn, so that the other voters notice the exit too. */
+/**
+ * The delay before the first voter campaigns, as a fraction of a turn, so that the other voters notice the
+ * leader's exit too.
+ */
 const initialDelayFraction = 0.1;
-/** Jitter as a fraction of a turn, so that nodes with different voter lists do not always collide. */
+/**
+ * The random delay of a campaign, as a fraction of a turn, so that nodes with different voter lists do not always
+ * collide.
+ */
 const jitterFraction = 0.1;
 const roundsMax = 5;
 
 export interface EarlyElectionOptions {
   readonly nodeId: NodeId;
   readonly electionTimeoutMs: number;
-  /** @returns a random number in [0, 1). */
+  /** Returns a random number in [0, 1). */
   readonly fraction: () => number;
   /**
    * Starts a pre-vote.
@@ -37,7 +46,10 @@ export class EarlyElection {
     this.options = options;
   }
 
-  /** @param candidates the voters that may be alive, including this node. */
+  /**
+   * Schedules this node's turn to campaign ahead of the election timeout.
+   * @param candidates the voters that may be alive, including this node.
+   */
   start(candidates: readonly NodeId[]): void {
     this.stop();
     const turnMs = this.options.electionTimeoutMs * turnFraction;
@@ -47,7 +59,7 @@ export class EarlyElection {
     this.schedule(delayMs, roundsMax);
   }
 
-  /** Waits a full round, because another up-to-date node is campaigning. */
+  /** Delays this node's campaign by a full round of turns, because another up-to-date node is campaigning. */
   postpone(): void {
     if (this.timer === undefined) return;
     this.timer.cancel();

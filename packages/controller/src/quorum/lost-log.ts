@@ -10,17 +10,16 @@ import { everyKey, type QuorumStoreOptions, type Recovered, recoveredBlank } fro
 import type { SlotPair } from "./slots.ts";
 import { decodeValue, encodeState, encodeValue, stateKey } from "./stored-values.ts";
 
-/** The facts about a store that are checked against the slots. */
+/** The facts about a Raft store that are checked against the two slot files, which record its last synced batch. */
 interface StoreSummary {
   readonly isEmpty: boolean;
   readonly lastBatch: number;
 }
 
 /**
- * Durably records the loss and computes the state to restart from.
+ * Durably records that the Raft log is lost, and computes the state to restart from.
  * @param corrupt undefined if the store cannot be opened.
- * @returns the state for a new store, and where to move the corrupt one first (undefined if it is
- * empty).
+ * @returns the state for a new store, and where to move the corrupt one first (undefined if it is empty).
  */
 export async function resetAfterCorruption(
   { disk, compression }: StorePorts,
@@ -39,7 +38,7 @@ export async function resetAfterCorruption(
   };
 }
 
-/** @returns an empty log with the slots' hard state; undefined if the slots may be out of date. */
+/** Builds an empty Raft log with the term and vote from the slot files. Undefined if those may be out of date. */
 function recoverFromSlots(
   { newest, isComplete }: SlotPair,
   { lastBatch }: StoreSummary,
@@ -70,7 +69,7 @@ function recoverFromSlots(
   };
 }
 
-/** @returns undefined when the store cannot be read to its end. */
+/** Reads a corrupt Raft store to summarize it. Undefined when it cannot be read to its end. */
 async function summarize(
   store: KeyValueStore,
   compression: Pick<Compression, "crc32c">,

@@ -16,17 +16,17 @@ import { ReadBarrier } from "./read-barrier.ts";
 import { StallReporter } from "./stall-reporter.ts";
 import type { QuorumStore } from "./store.ts";
 
-/** Bounds the input accepted during a stalled write; enough to notice a leader change. */
+/** The most Raft messages that are accepted while a write is stalled. They are enough to notice a leader change. */
 const messagesPerWriteMax = 10_000;
 const ticksPerWriteMax = 100;
-/** Election timeouts to wait for a leadership transfer. Raft abandons it after one. */
+/** How many election timeouts to wait for a leadership transfer. Raft abandons it after one. */
 const resignTimeouts = 1.5;
 
 export interface MemberPorts extends Pick<QuorumPorts, "clock" | "logger" | "compression"> {
   readonly store: QuorumStore;
   readonly raft: Raft;
   readonly tickMs: number;
-  /** @returns a random number in [0, 1). */
+  /** Returns a random number in [0, 1). */
   readonly fraction: () => number;
 }
 
@@ -49,9 +49,9 @@ export class QuorumMember implements Quorum {
   private delivery: Delivery | undefined;
   private lifecycle: Lifecycle = "opening";
   private proposal: Proposal | undefined;
-  /** The last seen value of `raft.isInquiring`. */
+  /** Whether this node, having started without Raft state, was still asking its peers for theirs when last checked. */
   private isInquiring: boolean;
-  /** The peers that were inquiring at the same time. */
+  /** The peers that were also without Raft state, and asking for it, at the same time as this node. */
   private readonly blankPeers = new Set<NodeId>();
   /** The leaderless term in which the early election started. */
   private earlyElectionTerm = 0;
@@ -255,7 +255,7 @@ export class QuorumMember implements Quorum {
     });
   }
 
-  /** Campaigns early after the inquiry, since a new cluster has no leader yet. */
+  /** Campaigns early once a node without state has heard from its peers, since a new cluster has no leader yet. */
   private onInquiryFinished(): void {
     this.isInquiring = false;
     const { term } = this.raft;
@@ -275,13 +275,19 @@ export class QuorumMember implements Quorum {
     this.startEarlyElection(this.membership.otherVoters.filter((other) => other !== peer));
   }
 
-  /** @param rivals the other voters that may campaign. */
+  /**
+   * Campaigns ahead of the election timeout, taking turns.
+   * @param rivals the other voters that may campaign.
+   */
   private startEarlyElection(rivals: readonly NodeId[]): void {
     this.earlyElectionTerm = this.raft.term;
     this.earlyElection.start([...rivals, this.options.nodeId]);
   }
 
-  /** @returns false if a leader exists or a new term has started. */
+  /**
+   * Starts a pre-vote.
+   * @returns false if a leader exists or a new term has started.
+   */
   private campaign(): boolean {
     const { status, term } = this.raft;
     const isUnnecessary = status.kind !== "follower" || status.leader !== undefined || term !== this.earlyElectionTerm;
@@ -327,7 +333,7 @@ export class QuorumMember implements Quorum {
     this.isWorking = false;
   }
 
-  /** Order matters: state must be durable before it is sent or delivered. */
+  /** Handles one batch of Raft's output. The order matters: state must be durable before it is sent or delivered. */
   private async processReady(ready: Ready): Promise<void> {
     const { raft, ports, peers } = this;
     const delivery = this.delivery!;
@@ -352,7 +358,10 @@ export class QuorumMember implements Quorum {
     this.notifyLeadership();
   }
 
-  /** A failed write leaves the disk state unknown, so the member stops sending and writing. */
+  /**
+   * Runs a write, and stops the member if it fails. A failed write leaves the disk state unknown, so nothing more
+   * may be sent or written.
+   */
   private async stopOnFailure<Value>(write: () => Promise<Value>): Promise<Value> {
     try {
       return await write();

@@ -8,8 +8,8 @@ import type { Peers } from "./peers.ts";
 import type { QuorumOptions, Voter } from "./quorum.ts";
 
 /**
- * Election timeouts to keep retrying: a stopped node may still look alive, and a new leader has yet
- * to hear from its peers.
+ * For how many election timeouts a membership change is retried. A stopped node may still look alive, and a new
+ * leader has yet to hear from its peers.
  */
 const changeTimeouts = 3;
 
@@ -19,29 +19,32 @@ export interface MembershipContext {
   readonly raft: Raft;
   readonly peers: Peers;
   readonly options: QuorumOptions;
-  /** Retry interval. */
+  /** The interval between attempts at a membership change. */
   readonly tickMs: number;
   /** Runs an action on the Raft core and handles its effects. */
   readonly drive: <Value>(act: () => Value) => Value;
-  /** @throws {ClusterError} NOT_CONTROLLER */
+  /**
+   * Throws unless this node leads the quorum.
+   * @throws {ClusterError} NOT_CONTROLLER
+   */
   readonly requireLeader: () => void;
 }
 
 /**
- * The change to propose, or "done".
+ * Returns the next membership change to propose, or "done".
  * @throws {ClusterError} if it is not allowed yet.
  */
 type NextChange = (members: readonly NodeId[]) => ConfigurationChange | "done";
 
 export class Membership {
-  /** The settings name no other voter, so none can be added before a restart. */
+  /** Whether the node's settings name no other voter, so that none can be added before a restart. */
   readonly isAlone: boolean;
   private readonly context: MembershipContext;
   /** Voter addresses from this node's settings. */
   private readonly configuredAddresses: ReadonlyMap<NodeId, string>;
   /** The configurations last passed to `peers`. */
   private syncedConfigurations: readonly Configuration[] = [];
-  /** The last change, until it is committed. */
+  /** The last membership change, until it is committed. */
   private pending: { readonly index: number; readonly outcome: PromiseWithResolvers<"committed" | "lost"> } | undefined;
 
   constructor(context: MembershipContext) {
@@ -56,13 +59,13 @@ export class Membership {
     return this.isAlone || this.configuredAddresses.has(this.context.options.nodeId);
   }
 
-  /** As `Quorum.voters`. */
+  /** The committed voter set; empty for a standalone controller. */
   get voters(): readonly Voter[] {
     const { log } = this.context.raft;
     return this.isAlone ? [] : this.endpointsOf(log.configurationAt(log.commitIndex).voters, log.configuration);
   }
 
-  /** As `Quorum.members`. */
+  /** The voters and learners, including those whose addition or removal is not committed yet. */
   get members(): readonly Voter[] {
     const { log } = this.context.raft;
     const endpoints = [log.configurationAt(log.commitIndex), log.configuration].flatMap((one) =>
@@ -103,7 +106,7 @@ export class Membership {
     if (node !== undefined) logger.info("controller caught up; promoting it to voter", { node });
   }
 
-  /** As `Quorum.addMember`. */
+  /** Adds a learner, and resolves once that commits. Implements `Quorum.addMember`. */
   async add({ nodeId, address }: Voter, signal: AbortSignal): Promise<void> {
     if (this.isAlone)
       throw invalidRequest(
@@ -131,7 +134,10 @@ export class Membership {
     );
   }
 
-  /** As `Quorum.removeMember`. */
+  /**
+   * Removes a stopped node from the quorum, and returns false if it was no member. Implements
+   * `Quorum.removeMember`.
+   */
   async remove(nodeId: NodeId, signal: AbortSignal): Promise<boolean> {
     const { peers, options } = this.context;
     let isRemoved = false;
@@ -145,12 +151,12 @@ export class Membership {
     return isRemoved;
   }
 
-  /** Entries up to `index` are committed, all by this leader. */
+  /** Completes the pending membership change if it is at or below `index`, up to which this leader has committed. */
   committed(index: number): void {
     if (this.pending !== undefined && this.pending.index <= index) this.settle("committed");
   }
 
-  /** Call on losing leadership. */
+  /** Fails the pending membership change. Call on losing leadership. */
   lost(): void {
     this.settle("lost");
   }
@@ -177,7 +183,10 @@ export class Membership {
     await this.whenCommitted(signal);
   }
 
-  /** @throws {ClusterError} if the change is rejected. */
+  /**
+   * Proposes the next membership change to Raft.
+   * @throws {ClusterError} if the change is rejected.
+   */
   private propose(next: NextChange): void {
     const { raft, drive } = this.context;
     const change = next(membersOf(raft.log.configuration));
@@ -197,8 +206,8 @@ export class Membership {
   }
 
   /**
-   * Takes each address from the log, else the settings, else the peer's own advertisement. Empty if
-   * unknown.
+   * Pairs nodes with their addresses, taken from the log, else the settings, else the peer's own advertisement. An
+   * unknown address is empty.
    */
   private endpointsOf(nodes: readonly NodeId[], { addresses }: Configuration): readonly Voter[] {
     const { peers } = this.context;

@@ -20,7 +20,7 @@ export const raftLimits: Omit<RaftOptions, "id" | "keptEntries" | "random"> = {
   keptBytesMax: 4_194_304,
 };
 
-/** Entries kept in memory below a snapshot, for slightly lagging followers. */
+/** How many Raft entries below a snapshot are kept in memory, for slightly lagging followers. */
 const keptEntriesMax = 1_000;
 
 const adviceWithoutPeers =
@@ -29,10 +29,9 @@ const adviceWithoutPeers =
 const adviceWithPeers = "The other controllers hold copies of the metadata";
 
 /**
- * Opens and recovers the log. Nothing is delivered before `start`.
- * @throws {CorruptionError} if acknowledged state is missing and there are no peers; {DiskError};
- * {ClusterError} UNSUPPORTED_VERSION, or INVALID_CONFIG if the configured voters contradict the
- * log.
+ * Opens and recovers a controller's Raft log. Nothing is delivered before `start`.
+ * @throws {CorruptionError} if acknowledged state is missing and there are no peers; {DiskError}; {ClusterError}
+ * UNSUPPORTED_VERSION, or INVALID_CONFIG if the configured voters contradict the log.
  */
 export async function openQuorum(ports: QuorumPorts, options: QuorumOptions): Promise<Quorum> {
   const { nodeId, folder, connect, electionTimeoutMs } = options;
@@ -71,7 +70,10 @@ export async function openQuorum(ports: QuorumPorts, options: QuorumOptions): Pr
   }
 }
 
-/** With such settings, a node with an empty disk would bootstrap a second quorum. */
+/**
+ * The error for configured voters that contradict the log. With such settings, a node with an empty disk would
+ * bootstrap a second quorum.
+ */
 function voterMismatch(recorded: readonly NodeId[], configured: readonly NodeId[], folder: string): ClusterError {
   const what = `${folder} belongs to a quorum of the controllers ${recorded.join(", ")}, the configuration names ${configured.join(", ")}`;
   return new ClusterError("INVALID_CONFIG", `${what}: list every controller in controller.quorum.voters`);

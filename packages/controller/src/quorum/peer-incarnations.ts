@@ -6,13 +6,13 @@ import type { PeerIdentity } from "@varve/api";
 import type { NodeId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
-/** Incarnations remembered per peer. */
+/** The most incarnations that are remembered per peer. */
 const incarnationsMax = 100;
 /** How long the newest incarnation must be disconnected before an older one is accepted. */
 const replacedMsMin = 10_000;
 
 interface PeerHistory {
-  /** In order of first contact. */
+  /** The peer's incarnations, in order of first contact. */
   readonly incarnations: string[];
   /** When the newest incarnation disconnected; undefined while it is connected. */
   disconnectedMs: number | undefined;
@@ -41,7 +41,7 @@ export class PeerIncarnations {
     if (known.incarnations.at(-1) === incarnation) known.disconnectedMs = undefined;
   }
 
-  /** Call when the peer's last stream closes. */
+  /** Notes when a peer's incarnation disconnected. Call when its last stream closes. */
   disconnected({ nodeId, incarnation }: PeerIdentity): void {
     const known = this.known.get(nodeId);
     if (known?.incarnations.at(-1) === incarnation) known.disconnectedMs = this.clock.monotonicMs();

@@ -7,18 +7,21 @@ import type { MessageOf } from "@varve/raft";
 import type { Clock, Timer } from "@varve/runtime";
 import { type SnapshotTransfer, sendSnapshot } from "./snapshot-stream.ts";
 
-/** Send queue limit, including per-message overhead. A single message may exceed it. */
+/**
+ * The most bytes that may wait to be sent to a peer, including per-message overhead. A single message may exceed
+ * it.
+ */
 export const waitingBytesMax = 8_388_608;
 const messageOverheadBytes = 64;
 /** Reconnect backoff, doubled after each short-lived stream. */
 const backoffMsMin = 20;
 const backoffMsMax = 1_000;
-/** A stream that is this old has outlived the connect timeout. */
+/** A stream to a peer counts as connected once it is this old, since it has then outlived the connect timeout. */
 const recoveredMs = 10_000;
 
-/** Called asynchronously, or from within `send`. */
+/** The callbacks of a link to a peer. They are called asynchronously, or from within `send`. */
 export interface PeerLinkEvents {
-  /** A message may have been dropped. */
+  /** Called when a message to the peer may have been dropped. */
   lost(): void;
   snapshotFailed(): void;
 }
@@ -64,7 +67,7 @@ export class PeerLink {
     this.waitingBytes += bytes;
   }
 
-  /** Aborts any snapshot still in flight. */
+  /** Sends a Raft snapshot on a stream of its own, and aborts any that is still in flight. */
   sendSnapshot(message: MessageOf<"snapshot">): void {
     this.snapshot?.abandon();
     this.snapshot = sendSnapshot(this.connection, message, () => this.events.snapshotFailed());

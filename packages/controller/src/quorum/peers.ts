@@ -13,13 +13,16 @@ import type { Voter } from "./quorum.ts";
 import { receiveSnapshot } from "./snapshot-stream.ts";
 
 export interface PeersEvents {
-  /** @returns why the message is invalid, or undefined. */
+  /**
+   * Handles a Raft message from a peer.
+   * @returns why the message is invalid, or undefined.
+   */
   message(message: Message): string | undefined;
-  /** The peer connected with a new incarnation. */
+  /** Called when a peer has connected with a new incarnation. */
   restarted(peer: NodeId): void;
-  /** The peer's inbound stream closed, usually because it exited. */
+  /** Called when a peer's inbound stream has closed, usually because it exited. */
   disconnected(peer: NodeId): void;
-  /** A message to the peer may have been dropped. */
+  /** Called when a message to a peer may have been dropped. */
   unreachable(peer: NodeId): void;
   snapshotFailed(peer: NodeId): void;
 }
@@ -31,7 +34,7 @@ export interface PeersPorts {
   readonly connect: ConnectPeer | undefined;
 }
 
-/** Limit on connected controllers outside the known membership. */
+/** The most connected controllers that are outside the known membership. */
 const nonMembersMax = 16;
 
 /** How long after the probe's response a rejection of its stream may still arrive. */
@@ -73,7 +76,10 @@ export class Peers {
     for (const nodeId of this.links.keys()) this.closeUnusedLink(nodeId);
   }
 
-  /** @returns an error unless a controller that can join is listening at the address. */
+  /**
+   * Checks a node before it is added.
+   * @returns an error unless a controller that can join is listening at the address.
+   */
   async probe({ nodeId, address }: Voter, signal: AbortSignal): Promise<ClusterError | undefined> {
     const connection = this.ports.connect!(address, nodeId);
     let problem: ClusterError | undefined;
@@ -109,7 +115,7 @@ export class Peers {
     else link?.send(encodeMessage(message));
   }
 
-  /** A new stream replaces the peer's previous one. */
+  /** Accepts a peer's stream of Raft messages, which replaces its previous one. */
   acceptQuorum(from: PeerIdentity, stream: PeerStream<never>): PeerStreamEvents<Uint8Array> {
     const { nodeId, incarnation, address = "" } = from;
     this.requireCurrentIncarnation(from);
@@ -178,7 +184,7 @@ export class Peers {
     return this.incoming.has(peer);
   }
 
-  /** No events fire after this call. */
+  /** Closes all streams to and from peers. No events fire after this call. */
   async close(): Promise<void> {
     for (const stream of this.incoming.values()) stream.close();
     this.incomingSnapshot?.close(new ClusterError("NOT_CONTROLLER", "this controller is shutting down"));
@@ -239,7 +245,10 @@ export class Peers {
     );
   }
 
-  /** While a member is connected from its own address, no process elsewhere can take its place. */
+  /**
+   * Rejects a second process with a member's id. While a member is connected from its own address, no process
+   * elsewhere can take its place.
+   */
   private rejectDuplicate({ nodeId, incarnation, address = "" }: PeerIdentity): void {
     if (!this.members.has(nodeId) || !this.incoming.has(nodeId) || this.incarnations.get(nodeId) === incarnation)
       return;
@@ -264,7 +273,7 @@ export class Peers {
   }
 }
 
-/** @returns the message, or the decoding error's text. */
+/** Decodes a Raft message, or returns the decoding error's text. */
 function decoded(bytes: Uint8Array): Message | string {
   try {
     return decodeMessage(bytes);

@@ -9,7 +9,7 @@ import type { QuorumStoreOptions } from "./recovery.ts";
 /** After this many corruptions without a full recovery, the controller does not start. */
 const quarantinedStoresMax = 10;
 
-/** @returns the quarantine directories, unordered. */
+/** Lists the directories of quarantined Raft stores, unordered. */
 export async function quarantinedStores(disk: Disk, directory: string): Promise<readonly string[]> {
   const names = await disk.list(directory);
   return names.filter((name) => /^damaged-[0-9]+$/.test(name)).map((name) => `${directory}/${name}`);
@@ -36,13 +36,13 @@ export async function createQuarantine(disk: Disk, { directory, advice }: Quorum
   throw new CorruptionError(directory, 0, `${what}. ${advice}`);
 }
 
-/** The store must be closed. */
+/** Moves a corrupt Raft store, which must be closed, to its quarantine directory. */
 export async function moveStore(disk: Disk, directory: string, target: string): Promise<void> {
   await disk.rename(`${directory}/store`, `${target}/store`);
   await Promise.all([disk.syncDirectory(target), disk.syncDirectory(directory)]);
 }
 
-/** Deletes all quarantined stores. Call only after catching up. */
+/** Deletes all quarantined Raft stores. Call only after this node has caught up. */
 export async function removeQuarantined(disk: Disk, directory: string): Promise<void> {
   for (const path of await quarantinedStores(disk, directory)) {
     await removeStore(disk, `${path}/store`);

@@ -7,24 +7,24 @@ import type { MetadataLog } from "../metadata-log.ts";
 
 export interface Voter {
   readonly nodeId: NodeId;
-  /** `host:port` of its inter-node listener. */
+  /** The `host:port` of the voter's inter-node listener. */
   readonly address: string;
 }
 
 export interface QuorumOptions {
   readonly nodeId: NodeId;
-  /** A direct child of the data directory, created if missing. */
+  /** The directory of the Raft log: a direct child of the data directory, created if missing. */
   readonly folder: string;
   /**
    * Bootstrap voters, identical on all nodes; the log's configuration overrides them. Empty or just
    * this node means a quorum of one. An unlisted node waits to be added.
    */
   readonly voters: readonly Voter[];
-  /** The node is not listed in `voters` and serves as a broker, so it need never be added. */
+  /** Whether the node is not listed in `voters` and serves as a broker, so that it need never be added. */
   readonly isSpare?: boolean;
   /** Minimum election timeout. The actual one is random, up to twice this. */
   readonly electionTimeoutMs: number;
-  /** Undefined for a quorum of one. */
+  /** Opens a connection to another node. Undefined for a quorum of one. */
   readonly connect: ConnectPeer | undefined;
 }
 
@@ -37,7 +37,10 @@ export interface Quorum extends MetadataLog {
    * DUPLICATE_BROKER_REGISTRATION for a second process with a member's id; NOT_CONTROLLER unless running.
    */
   acceptQuorum(from: PeerIdentity, stream: PeerStream<never>): PeerStreamEvents<Uint8Array>;
-  /** @throws {ClusterError} as `acceptQuorum`. */
+  /**
+   * Accepts a peer's stream with one Raft snapshot.
+   * @throws {ClusterError} as `acceptQuorum`.
+   */
   acceptSnapshot(from: PeerIdentity, stream: PeerStream<never>): PeerStreamEvents<Uint8Array>;
   /**
    * The read index: a reader that has applied it sees everything committed before this call.
@@ -45,7 +48,10 @@ export interface Quorum extends MetadataLog {
    * reason.
    */
   committedIndex(signal: AbortSignal): Promise<number>;
-  /** @throws {ClusterError} NOT_CONTROLLER unless this node leads. */
+  /**
+   * Describes the quorum's members and their progress.
+   * @throws {ClusterError} NOT_CONTROLLER unless this node leads.
+   */
   describe(): QuorumDescription;
   /** The committed voter set; empty for a standalone controller. */
   readonly voters: readonly Voter[];
@@ -58,9 +64,9 @@ export interface Quorum extends MetadataLog {
    */
   addMember(member: Voter, signal: AbortSignal): Promise<void>;
   /**
+   * Removes a node from the quorum.
    * @returns false if the node was not a member.
-   * @throws as `addMember`, and while the node is running: its broker would be left with stale
-   * metadata.
+   * @throws as `addMember`, and while the node is running: its broker would be left with stale metadata.
    */
   removeMember(nodeId: NodeId, signal: AbortSignal): Promise<boolean>;
   /**

@@ -9,14 +9,14 @@ export class ReadBarrier {
   private next: Round | undefined;
 
   /**
-   * @param sendRequest starts a round, to be ended by `complete` with the same context, or by
-   * `fail`.
+   * Creates a batcher of Raft ReadIndex requests.
+   * @param sendRequest starts a round, to be ended by `complete` with the same context, or by `fail`.
    */
   constructor(sendRequest: (context: number) => void) {
     this.sendRequest = sendRequest;
   }
 
-  /** @returns the index that a reader must have applied. */
+  /** Resolves to the index that a reader must have applied to see every commit from before the call. */
   readIndex(): Promise<number> {
     if (this.current !== undefined) {
       this.next ??= Promise.withResolvers();
@@ -38,7 +38,10 @@ export class ReadBarrier {
     round.resolve(index);
   }
 
-  /** @param reason lazy, because a follower calls this for every message. */
+  /**
+   * Rejects all pending reads.
+   * @param reason is a function, because a follower calls this for every message.
+   */
   fail(reason: () => Error): void {
     const { current, next } = this;
     if (current === undefined) return;

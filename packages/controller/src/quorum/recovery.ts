@@ -20,7 +20,7 @@ import {
 } from "./stored-values.ts";
 
 export interface Recovered extends Persisted {
-  /** Number of the store's last batch; 0 if it was never written. */
+  /** The number of the Raft store's last write batch; 0 if it was never written. */
   readonly batch: number;
   /** Keys yet to be deleted: those that the snapshot supersedes, and the parts of an unfinished one. */
   readonly stale: readonly string[];
@@ -29,7 +29,7 @@ export interface Recovered extends Persisted {
 }
 
 export interface QuorumStoreOptions {
-  /** Holds the slot files and the `store` subdirectory. */
+  /** The directory that holds the slot files and the `store` subdirectory. */
   readonly directory: string;
   /** The configuration of a new log. */
   readonly bootstrap: Configuration;
@@ -50,6 +50,7 @@ type FoundValue = StoredValue & { readonly value: Uint8Array };
 export const everyKey = ["", "\u007f"] as const;
 
 /**
+ * Reads and verifies the Raft state in the store.
  * @throws {CorruptionError} if acknowledged state is missing or corrupt.
  * @throws {ClusterError} UNSUPPORTED_VERSION for an unknown format.
  */
@@ -156,8 +157,8 @@ export function recoveredBlank(bootstrap: Configuration): Recovered {
 }
 
 /**
- * A batch is synced before its slot, and the slot before the next batch: the store is level with
- * the slots or one batch ahead.
+ * Checks the store's last batch against the newest slot file. A batch is synced before its slot, and the slot
+ * before the next batch, so the store must be level with the slots or one batch ahead.
  */
 function compareWithSlot(
   batch: number,

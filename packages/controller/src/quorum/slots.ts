@@ -24,7 +24,7 @@ export const slotByteLength = 64;
 const magic = 0x56534c54;
 const version = 2;
 
-/** The Raft state as of one synced batch. */
+/** The content of a slot file: the Raft state as of one synced batch of the store. */
 export interface Slot {
   readonly batch: number;
   readonly term: number;
@@ -50,9 +50,9 @@ export function encodeSlot(slot: Slot, compression: Pick<Compression, "crc32c">)
 }
 
 /**
+ * Decodes a slot file.
  * @returns undefined for a torn, unwritten or corrupt slot.
- * @throws {ClusterError} UNSUPPORTED_VERSION for an unknown format, which may hold a vote and
- * cannot be ignored.
+ * @throws {ClusterError} UNSUPPORTED_VERSION for an unknown format, which may hold a vote and cannot be ignored.
  */
 export function decodeSlot(bytes: Uint8Array, compression: Pick<Compression, "crc32c">): Slot | undefined {
   if (bytes.length !== slotByteLength) return undefined;
@@ -75,7 +75,7 @@ export function decodeSlot(bytes: Uint8Array, compression: Pick<Compression, "cr
 
 export type SlotPorts = Pick<Ports, "disk" | "compression">;
 
-/** The two open slot files. */
+/** The two open slot files, which take turns recording the Raft store's last synced batch. */
 export class SlotPair {
   /** The newest valid slot, if any. */
   readonly newest: Slot | undefined;
@@ -142,7 +142,7 @@ export class SlotPair {
   }
 
   /**
-   * Durable when it resolves.
+   * Writes the slot for a batch, durably.
    * @throws {DiskError} after which the member must stop.
    */
   async write(slot: Slot): Promise<void> {

@@ -16,11 +16,14 @@ export const snapshotBytesMax = 268_435_456;
 
 /** A snapshot that is being sent. */
 export interface SnapshotTransfer {
-  /** Aborts without calling `failed`. Idempotent, and a no-op once sent. */
+  /** Aborts the transfer without calling `failed`. Idempotent, and a no-op once the snapshot is sent. */
   abandon(): void;
 }
 
-/** @param failed called once, asynchronously, if the transfer fails. */
+/**
+ * Sends a Raft snapshot to a peer, in chunks.
+ * @param failed called once, asynchronously, if the transfer fails.
+ */
 export function sendSnapshot(
   connection: PeerConnection,
   message: MessageOf<"snapshot">,
@@ -131,7 +134,10 @@ export function receiveSnapshot(
   };
 }
 
-/** @throws {ClusterError} INVALID_REQUEST unless it is a snapshot message from this peer. */
+/**
+ * Decodes the first chunk of a snapshot stream.
+ * @throws {ClusterError} INVALID_REQUEST unless it is a snapshot message from this peer.
+ */
 function headerOf(chunk: Uint8Array, { nodeId }: PeerIdentity): MessageOf<"snapshot"> {
   const message = decodeMessage(chunk);
   if (message.kind === "snapshot" && message.from === nodeId) return message;

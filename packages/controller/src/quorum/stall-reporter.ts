@@ -5,7 +5,7 @@ import { type Message, membersOf, type Raft } from "@varve/raft";
 import type { Logger } from "@varve/runtime";
 import type { Peers } from "./peers.ts";
 
-/** Leaderless ticks before each warning: twenty election timeouts. */
+/** How many Raft ticks without a leader pass before each warning: twenty election timeouts. */
 const leaderlessTicks = 200;
 
 const metadataLostWarning =
@@ -15,7 +15,10 @@ const metadataLostWarning =
   "If this is a new controller, it only needs `varve controller add`";
 const awaitingPeersWarning =
   "This controller has no metadata yet and is waiting for all other controllers to confirm whether the cluster is new";
-/** Also logged by an added member that lost its disk and has only the bootstrap settings. */
+/**
+ * The warning of a controller that waits to be added. An added member that lost its disk, and has only the
+ * bootstrap settings, logs it too.
+ */
 const nonMemberWarning =
   "This controller is not a known quorum member: unless it is a member that lost its metadata, it waits until it is added";
 const spareNotice =
@@ -27,7 +30,7 @@ export class StallReporter {
   private readonly logger: Logger;
   private readonly isSpare: boolean;
   private ticks = 0;
-  /** A leader has listed the members without this node, whatever the settings say. */
+  /** Whether a leader has listed the members without this node, whatever the settings say. */
   private isUnlisted = false;
 
   constructor(raft: Raft, peers: Peers, logger: Logger, isSpare: boolean) {
@@ -37,7 +40,7 @@ export class StallReporter {
     this.isSpare = isSpare;
   }
 
-  /** To be called before the first tick. */
+  /** Logs that this node is no quorum member, if so. Call before the first tick. */
   start(): void {
     if (this.isNonMember && this.isSpare) this.logger.info(spareNotice, { add: this.addCommand });
     else if (this.isNonMember) this.warn();

@@ -22,7 +22,7 @@ import {
   stateKey,
 } from "./stored-values.ts";
 
-/** Compacted keys deleted per batch; enough to outpace new entries. */
+/** The most compacted keys that one write batch deletes, which is enough to outpace new entries. */
 const staleKeysPerBatchMax = 1000;
 
 type Put = readonly [key: string, payload: Uint8Array];
@@ -114,7 +114,7 @@ export class QuorumStore {
   }
 
   /**
-   * Durable when it resolves.
+   * Stores Raft's hard state, entries and any snapshot, durably.
    * @param termBefore term of the entry preceding `entries`; ignored if there are none.
    * @throws {DiskError} after which the member must stop; also if `snapshot` does not read back.
    */
@@ -149,7 +149,7 @@ export class QuorumStore {
   }
 
   /**
-   * Durable when it resolves. Skips a superseded snapshot.
+   * Stores a snapshot, durably, unless a newer one has superseded it.
    * @returns false if it does not read back. The log and the previous snapshot then remain.
    * @throws {DiskError} as `write`.
    */
@@ -173,7 +173,7 @@ export class QuorumStore {
     return isIntact;
   }
 
-  /** Waits for pending writes. */
+  /** Closes the store once the pending writes have ended. */
   async close(): Promise<void> {
     await this.writing.catch(() => {});
     await this.slots.close();
@@ -212,7 +212,7 @@ export class QuorumStore {
     return found?.length === payload.length && compression.crc32c(found) === compression.crc32c(payload);
   }
 
-  /** Writes one batch, then its slot. */
+  /** Writes one batch to the store, and then the slot file that records it. */
   private async commit(
     puts: readonly Put[],
     truncated: readonly string[],
@@ -288,7 +288,10 @@ function withAdvice(error: unknown, { advice }: QuorumStoreOptions): unknown {
   return new CorruptionError(error.file, error.position, `the store cannot be opened. ${advice}`, { cause: error });
 }
 
-/** Lost entries still count as acknowledged, so `lostEnd` takes precedence. */
+/**
+ * Builds the slot file's content for a batch. Lost entries still count as acknowledged, so `lostEnd` takes
+ * precedence.
+ */
 function slotOf(batch: number, { term, vote, commitIndex, lostEnd }: HardState, end: LogEnd): Slot {
   return { batch, term, vote, commitIndex, end: lostEnd ?? end };
 }

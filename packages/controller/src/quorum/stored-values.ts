@@ -24,7 +24,10 @@ export interface StoredState {
   readonly snapshot: StoredSnapshot;
 }
 
-/** Before the first snapshot: index and term 0, no parts, and the bootstrap configuration. */
+/**
+ * What the Raft store records of its snapshot. Before the first snapshot, that is index and term 0, no parts, and
+ * the bootstrap configuration.
+ */
 export interface StoredSnapshot extends LogEnd {
   readonly configuration: Configuration;
   readonly partCount: number;
@@ -41,7 +44,7 @@ const stateVersion = 2;
 const stateByteLength = 72;
 const entryHeaderByteLength = 16;
 
-/** Padded to 16 digits, so that all indexes below 2^53 sort numerically. */
+/** The store's key for a Raft entry. The index is padded to 16 digits, so that all below 2^53 sort numerically. */
 export function entryKey(index: number): string {
   return `entry/${String(index).padStart(16, "0")}`;
 }
@@ -54,7 +57,7 @@ export function snapshotKey(index: number, part: number): string {
   return `${snapshotPrefix(index)}${String(part).padStart(6, "0")}`;
 }
 
-/** @returns undefined unless it is an entry or snapshot key. */
+/** Parses a key of the Raft store. Undefined unless it is an entry or snapshot key. */
 export function parseKey(
   key: string,
 ):
@@ -84,7 +87,10 @@ export function encodeValue(
   return value;
 }
 
-/** @returns undefined on a checksum or key mismatch. The payload is a view into `value`. */
+/**
+ * Verifies and decodes a stored value, whose payload is a view into `value`. Undefined on a checksum or key
+ * mismatch.
+ */
 export function decodeValue(
   key: string,
   value: Uint8Array,
@@ -99,8 +105,8 @@ export function decodeValue(
 }
 
 /**
- * @param termBefore the previous entry's term, which lets recovery detect a mix of two leaders'
- * logs.
+ * Encodes a Raft entry for the store.
+ * @param termBefore the previous entry's term, which lets recovery detect a mix of two leaders' logs.
  */
 export function encodeEntry({ term, content }: Entry, termBefore: number): Uint8Array {
   const encoded = encodeContent(content);
@@ -112,6 +118,7 @@ export function encodeEntry({ term, content }: Entry, termBefore: number): Uint8
 }
 
 /**
+ * Decodes a stored Raft entry.
  * @returns undefined if truncated.
  * @throws {ClusterError} INVALID_REQUEST if malformed.
  */
@@ -144,6 +151,7 @@ export function encodeState({ hardState, lastIndex, snapshot }: StoredState): Ui
 }
 
 /**
+ * Decodes the store's `state` value.
  * @returns `unknownVersion` for another format; undefined if truncated or without a configuration.
  * @throws {ClusterError} INVALID_REQUEST if a field is malformed.
  */
