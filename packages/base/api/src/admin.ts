@@ -30,9 +30,9 @@ export interface BrokerHealth extends BrokerDescription {
    * configured.
    */
   readonly host: string;
-  /** The controller lost contact with the broker, which now leads nothing and is in no ISR. */
+  /** Whether the controller has lost contact with the broker, which then leads nothing and is in no ISR. */
   readonly isFenced: boolean;
-  /** The broker gives up its leaderships so that it can stop. */
+  /** Whether the broker is giving up its leaderships so that it can stop. */
   readonly isDraining: boolean;
   /**
    * Why the broker leads no partition and holds no ISR seat that another broker could take. Absent
@@ -124,11 +124,11 @@ export interface BrokerTraffic {
 }
 
 export interface ReplicaSize {
-  /** Of the log's segments. */
+  /** The total size of the replica's local segments. */
   readonly bytes: number;
-  /** The offsets from the log's start to the high watermark that this replica knows. */
+  /** The number of offsets from the log's start to the high watermark that this replica knows. */
   readonly records: number;
-  /** Only from the leader of a tiered partition. */
+  /** The sizes of the partition's local and remote parts. Only the leader of a tiered partition reports them. */
   readonly tier?: TierSizes | undefined;
 }
 
@@ -147,9 +147,12 @@ export interface TierSizes {
 /** An offset range of one replica. */
 export interface ReplicaRange {
   readonly id: PartitionId;
-  /** The range starts with the batch that contains this offset. */
+  /** The offset at which the range starts. The range includes the whole batch that contains it. */
   readonly from: Offset;
-  /** Excludes batches that extend past it. Must be committed, or healthy replicas may differ. */
+  /**
+   * The offset at which the range ends, excluding any batch that extends past it. It must be committed, or healthy
+   * replicas may differ.
+   */
   readonly below: Offset;
 }
 
@@ -205,9 +208,12 @@ export interface TopicDescription {
   readonly pipeline?: PipelineTopic | undefined;
 }
 
-/** Says how new a broker's response about topics is. Topic ids have no order, so they cannot. */
+/**
+ * The version of the metadata from which a broker responded about topics. It tells which of two responses is
+ * newer, as topic ids cannot.
+ */
 export interface MetadataVersion {
-  /** Indexes of different quorums have no order. */
+  /** The id of the controller quorum that wrote the metadata. Indexes of different quorums cannot be compared. */
   readonly quorumId: string;
   /** The last entry of the metadata log that the broker had applied. */
   readonly index: number;
@@ -227,14 +233,14 @@ export type PartitionTarget = number | { readonly partitionCount: number; readon
 
 export interface NewTopic {
   readonly name: string;
-  /** Undefined takes the cluster's default. */
+  /** The number of partitions. Undefined takes the cluster's default. */
   readonly partitionCount: number | undefined;
   readonly replicationFactor: number | undefined;
   /** Topic config overrides, unparsed. */
   readonly config: ReadonlyMap<string, string>;
-  /** Replaces automatic placement, and the defaults of both counts. */
+  /** The replicas of each partition. They replace automatic placement, and the defaults of both counts. */
   readonly assignments?: ReplicaAssignments;
-  /** The caller, for the memory budget. The broker that receives the request sets it. */
+  /** The user who creates the topic, for the memory budget. The broker that receives the request sets it. */
   readonly user?: string | undefined;
 }
 
@@ -265,7 +271,7 @@ export interface ConfigChange {
 
 export interface DeleteRecordsEntry {
   readonly id: PartitionId;
-  /** The new first offset; undefined is the high watermark. */
+  /** The partition's new first offset, below which records are deleted. Undefined stands for the high watermark. */
   readonly before: Offset | undefined;
 }
 
@@ -278,26 +284,32 @@ export interface ListOffsetsEntry {
   readonly id: PartitionId;
   readonly position: OffsetPosition;
   readonly leaderEpoch: number | undefined;
-  /** With "read-committed" the log ends at the last stable offset. Default "read-uncommitted". */
+  /**
+   * Where the log ends for this lookup: with "read-committed", at the last stable offset. Default
+   * "read-uncommitted".
+   */
   readonly isolation?: Isolation | undefined;
 }
 
 export interface ListedOffset {
-  /** Undefined if no record is that recent. If the match may lie in a corrupt range, its start. */
+  /**
+   * The offset that was found, or undefined if no record is as recent as the requested time. If the match may lie
+   * in a corrupt range, this is the range's start.
+   */
   readonly offset: Offset | undefined;
   readonly timestampMs: number | undefined;
   readonly leaderEpoch: number;
-  /** With "latest", if the log ends in transaction markers: the offset of the first of them. */
+  /** The offset of the first of the transaction markers that end the log, if it ends in any. Set only for "latest". */
   readonly recordsEnd?: Offset | undefined;
 }
 
 export interface QuorumReplica {
   readonly nodeId: NodeId;
-  /** `host:port` of its inter-node listener; empty on a single node. */
+  /** The `host:port` of the controller's inter-node listener; empty on a single node. */
   readonly address: string;
-  /** False for a learner. */
+  /** Whether the controller votes. False for a learner, which is still catching up. */
   readonly isVoter: boolean;
-  /** The last index that it is known to hold; 0 until it responds to this leader. */
+  /** The last metadata log index that this controller is known to hold; 0 until it responds to the current leader. */
   readonly matchIndex: number;
 }
 

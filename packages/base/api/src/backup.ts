@@ -7,12 +7,15 @@ import type { Outcome } from "./outcome.ts";
 export interface ExportedTopic {
   readonly topicId: TopicId;
   readonly name: string;
-  /** Its overrides. */
+  /** The settings that the topic overrides. */
   readonly config: ReadonlyMap<string, string>;
-  /** The defaults in force, for each setting that it does not override and that a cluster has a default for. */
+  /**
+   * The cluster's defaults in force, for each setting that the topic does not override and that can have such a
+   * default.
+   */
   readonly inherited: ReadonlyMap<string, string>;
   readonly replicationFactor: number;
-  /** By partition; -1 if it has none. */
+  /** The leader of each partition, by partition number; -1 for one without a leader. */
   readonly leaders: readonly NodeId[];
   /** The setting `mirror.staged.since`. It is not in `config`, since an earlier release would fail to restore it. */
   readonly stagedSince?: string | undefined;
@@ -23,26 +26,29 @@ export function overridesOf({ config, stagedSince }: ExportedTopic): ReadonlyMap
   return stagedSince ? new Map(config).set("mirror.staged.since", stagedSince) : config;
 }
 
-/** A page of the metadata. Records are in their stored form, and include credentials. */
+/**
+ * One page of the cluster's metadata, for a backup or mirror. Records are in their stored form, and include
+ * credentials.
+ */
 export interface MetadataExport {
   readonly clusterId: string;
-  /** Tells apart two clusters that were given the same id. */
+  /** An id that tells apart two clusters which were given the same cluster id. */
   readonly installationId: string;
   readonly featureLevel: number;
   readonly nodeCount: number;
   readonly nextProducerId: number;
   /** The records of the cluster's settings. Every page has all of them. */
   readonly clusterSettings: readonly Uint8Array[];
-  /** Of the groups' settings, users, ACLs and quotas. */
+  /** The metadata records of the groups' settings, users, ACLs and quotas. */
   readonly records: readonly Uint8Array[];
   readonly topics: readonly ExportedTopic[];
   /** The ids of the most recently deleted topics. Only the last page has them. */
   readonly deletedTopicIds: readonly TopicId[];
-  /** Empty on the last page. */
+  /** The cursor to pass as `after` for the next page. Empty on the last page. */
   readonly next: string;
 }
 
-/** The cursor that skips the `records` of an export. */
+/** The page cursor at which a metadata export starts with the topics, skipping its `records`. */
 export const exportTopicsCursor = "t";
 
 export interface LogExtent {
@@ -56,9 +62,9 @@ export interface BatchQuery {
   readonly id: PartitionId;
   readonly leaderEpoch: number;
   readonly fromOffset: Offset;
-  /** No batch extends past it. */
+  /** The offset at which the read ends. No returned batch extends past it. */
   readonly belowOffset: Offset;
-  /** Only the first batch may exceed it. */
+  /** The most bytes to return. Only the first batch may exceed the limit. */
   readonly bytesMax: number;
   /**
    * Lets the leader send cached pages of its file without checking them again, as for a fetch. Inside
@@ -68,21 +74,30 @@ export interface BatchQuery {
 }
 
 export interface RestoredTopicSpec extends Omit<ExportedTopic, "leaders"> {
-  /** Stored as `restore.id` until the topic is finished. */
+  /** The id of the restore, which is stored as the topic's `restore.id` until the topic is finished. */
   readonly restoreId: string;
-  /** By partition. Each is above the epochs of its batches, and of any state that names one. */
+  /**
+   * The leader epoch at which each partition starts. Each is above the epochs of the partition's batches, and of
+   * any state that names one.
+   */
   readonly leaderEpochs: readonly number[];
 }
 
 export interface MetadataRestore {
-  /** Above 0 in the first request for a whole cluster, which must then be empty. */
+  /**
+   * The backed-up cluster's next producer id. It is above 0 in the first request that restores a whole cluster,
+   * which must then be empty.
+   */
   readonly nextProducerId: number;
-  /** As exported. A setting, password or quota that the cluster has already is kept. */
+  /**
+   * The exported records of settings, users, ACLs and quotas. A setting, password or quota that the cluster has
+   * already is kept.
+   */
   readonly records: readonly Uint8Array[];
-  /** Those that exist with their `restoreId` are skipped. */
+  /** The topics to create. One that exists with the same `restoreId` is skipped. */
   readonly topics: readonly RestoredTopicSpec[];
   readonly keepsTopicIds: boolean;
-  /** These topics are complete, and open to clients from now on. */
+  /** The topics whose restore is complete, and that are open to clients from now on. */
   readonly finishedTopicIds: readonly TopicId[];
   /** The size of all replicas that the restore will write, for which the brokers must have space. */
   readonly replicaBytes?: number | undefined;
@@ -92,27 +107,30 @@ export interface MetadataRestore {
 export interface BatchRestore {
   readonly id: PartitionId;
   readonly restoreId: string;
-  /** Whole batches that continue the log. Those that it has already are skipped. */
+  /** Whole batches that continue the log. Batches that the log has already are skipped. */
   readonly batches: Uint8Array;
   /**
-   * Set once the log has all its batches. The leader then aborts the transactions that are open in it,
-   * and deletes the records below this offset.
+   * The restored log's start offset, which is set once the log has all its batches. The leader then aborts the
+   * transactions that are open in it, and deletes the records below this offset.
    */
   readonly startOffset: Offset | undefined;
-  /** 1 and then 2 for the halves of a batch that is too large for one message; otherwise 0. */
+  /**
+   * Which half of a batch this request carries, 1 and then 2, if the batch is too large for one message; otherwise
+   * 0.
+   */
   readonly half: number;
   /**
-   * The result of the partition's previous request. The leader then waits only until the log is
+   * The log end that the partition's previous request returned. The leader then waits only until the log is
    * committed up to there, unless `startOffset` is set. Earlier releases ignore this.
    */
   readonly previousEndOffset?: Offset | undefined;
 }
 
-/** The longest that one hold delays the commits of transactions. */
+/** The longest that a backup may delay the commits of transactions with one `holdCommits` call. */
 export const commitHoldMsMax = 3_000;
 
 export interface BackupReport {
-  /** The time since its cut. An age does not depend on the caller's clock being right. */
+  /** The time since the moment that the backup captured. An age does not depend on the caller's clock being right. */
   readonly ageMs: number;
   readonly isPartial: boolean;
 }
@@ -124,20 +142,27 @@ export interface BackupReports {
 
 export interface MetadataRestores {
   /**
-   * Applies all of the request or nothing. Idempotent.
+   * Restores topics, settings, users, ACLs and quotas from a backup. Applies all of the request or nothing.
+   * Idempotent.
    * @throws {ClusterError} POLICY_VIOLATION if the cluster is not empty; as `createTopics` for a topic.
    */
   restoreMetadata(request: MetadataRestore, signal: AbortSignal): Promise<void>;
 }
 
-/** Every call needs feature level 6. Those about partitions go to their leader. */
+/**
+ * The calls that back up and restore a cluster. Each needs feature level 6, and those about partitions go to their
+ * leader.
+ */
 export interface BackupApi extends BackupReports, MetadataRestores {
-  /** Has every change that was committed before the call. @param after "", or the previous page's `next`. */
+  /**
+   * Returns one page of the cluster's metadata, with every change that was committed before the call.
+   * @param after "", or the previous page's `next`.
+   */
   exportMetadata(after: string, signal: AbortSignal): Promise<MetadataExport>;
   describeExtents(partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly Outcome<LogExtent>[]>;
   /**
-   * Committed batches as they are stored, also of internal topics. Empty if the first one would extend past the bound.
-   * They may be leased: a release lets their memory be reused.
+   * Reads committed batches as they are stored, also of internal topics. The result is empty if the first batch
+   * would extend past `belowOffset`. It may be pooled memory, which a release lets be reused.
    * @throws {ClusterError} OFFSET_OUT_OF_RANGE; CORRUPT_MESSAGE; FENCED_LEADER_EPOCH.
    */
   readBatches(query: BatchQuery, signal: AbortSignal): Promise<Uint8Array>;
@@ -148,10 +173,13 @@ export interface BackupApi extends BackupReports, MetadataRestores {
    * @param partitions of the transaction topic.
    */
   holdCommits(holdId: string, partitions: readonly PartitionId[], signal: AbortSignal): Promise<void>;
-  /** @returns whether no broker can have decided a commit in the hold's partitions since `holdCommits` resolved. */
+  /**
+   * Ends a hold that `holdCommits` began.
+   * @returns whether no broker can have decided a commit in the hold's partitions since `holdCommits` resolved.
+   */
   releaseCommits(holdId: string, signal: AbortSignal): Promise<boolean>;
   /**
-   * Appends batches, which it borrows, with their offsets and epochs.
+   * Appends a backup's batches to a partition, with their offsets and epochs. The batches are only borrowed.
    * @returns the log's end, once all below it, or below `previousEndOffset`, is committed.
    * @throws {ClusterError} OFFSET_OUT_OF_RANGE if the log ends before `previousEndOffset`, as after a crash.
    */

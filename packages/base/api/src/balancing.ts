@@ -8,9 +8,12 @@ export interface BalanceRequest {
    * Empty evens out the whole cluster.
    */
   readonly decommission: readonly NodeId[];
-  /** Only computes the plan. */
+  /** Whether to only compute the plan, without starting it. */
   readonly validateOnly: boolean;
-  /** As in `Reassignment`; 0 for no limit. Undefined keeps the rate of a running plan. */
+  /**
+   * The limit on what each broker sends, and on what it receives, for the plan's moves; 0 for no limit. Undefined
+   * keeps the rate of a running plan.
+   */
   readonly throttleBytesPerSecond: number | undefined;
   /** Lets a decommission leave a partition in fewer racks or hosts. */
   readonly allowsSharedDomains: boolean;
@@ -71,37 +74,43 @@ export interface BalanceStatus {
 }
 
 export interface BalanceDescription {
-  /** The running plan, or else the last. Undefined if there never was one. */
+  /** The status of the running balancing plan, or else of the last. Undefined if there never was one. */
   readonly status: BalanceStatus | undefined;
   /** Why an automatic plan that is due cannot start, as in "too few racks". */
   readonly autoBalanceObstacle: string | undefined;
 }
 
 export interface BalanceChange {
-  /** Ends the plan. Running moves are reverted, and finished ones stay. */
+  /** Whether to end the plan. Running moves are reverted, and finished ones stay. */
   readonly cancel: boolean;
-  /** The new rate, also for running moves; 0 for no limit. */
+  /** The plan's new throttle rate, which also applies to running moves; 0 for no limit. */
   readonly throttleBytesPerSecond: number | undefined;
 }
 
-/** Any broker forwards these to the active controller. They need `featureLevels.balancing`. */
+/**
+ * The calls that balance a cluster and decommission brokers. Any broker forwards them to the active controller.
+ * They need `featureLevels.balancing`.
+ */
 export interface BalancingApi {
   /**
-   * Plans, and resolves once the plan has started. Repeating a request plans the rest again. A
+   * Computes a balancing plan, and resolves once it has started. Repeating a request plans the rest again. A
    * decommission replaces a running balance, and extends a running decommission.
-   * @throws {ClusterError} INVALID_REPLICA_ASSIGNMENT if the plan is impossible;
-   * BROKER_ID_NOT_REGISTERED; INVALID_REQUEST for a balance during a decommission.
+   * @throws {ClusterError} INVALID_REPLICA_ASSIGNMENT if the plan is impossible; BROKER_ID_NOT_REGISTERED;
+   * INVALID_REQUEST for a balance during a decommission.
    */
   balanceCluster(request: BalanceRequest, signal: AbortSignal): Promise<BalancePreview>;
   describeBalance(signal: AbortSignal): Promise<BalanceDescription>;
-  /** @throws {ClusterError} NO_REASSIGNMENT_IN_PROGRESS if no plan is running. */
+  /**
+   * Cancels the running plan, or changes its throttle.
+   * @throws {ClusterError} NO_REASSIGNMENT_IN_PROGRESS if no plan is running.
+   */
   alterBalance(change: BalanceChange, signal: AbortSignal): Promise<BalanceStatus>;
 }
 
-/** One broker's response to `NodeApi.logSizes`. */
+/** The sizes of one broker's logs and its spare disk space, as `NodeApi.logSizes` returns them. */
 export interface LogSizes {
-  /** How much more it can store before it gets close to `disk.free.bytes`. */
+  /** How many more bytes the broker can store before it gets close to `disk.free.bytes`. */
   readonly spareBytes: number;
-  /** In request order; 0 for a log that it lacks. */
+  /** The size of each requested log, in request order; 0 for a log that the broker lacks. */
   readonly sizes: readonly number[];
 }

@@ -15,20 +15,26 @@ import type { InspectionApi } from "./inspection-api.ts";
 import type { Outcome } from "./outcome.ts";
 
 export interface OffsetLookup extends Omit<ListOffsetsEntry, "position"> {
-  /** "max-timestamp" finds the first record with the highest timestamp. "earliest-local" skips the remote tier. */
+  /**
+   * Which offset to look up. "max-timestamp" finds the first record with the highest timestamp, and
+   * "earliest-local" skips the remote tier.
+   */
   readonly position: OffsetPosition | { readonly kind: "max-timestamp" | "earliest-local" };
 }
 
 export interface ClusterLayout extends ClusterDescription {
-  /** `rack` is empty if not set. */
+  /** The cluster's brokers, each with its `rack`, which is empty if not set. */
   readonly brokers: readonly (BrokerDescription & { readonly rack: string })[];
 }
 
 export interface BrokerApi extends ClusterApi, InspectionApi {
   describeCluster(signal: AbortSignal): Promise<ClusterLayout>;
   listOffsets(entries: readonly OffsetLookup[], signal: AbortSignal): Promise<readonly Outcome<ListedOffset>[]>;
-  /** Reads this broker's metadata. Cheap enough for the data path. */
+  /** Looks up a topic in this broker's metadata. It is cheap enough for the data path. */
   findTopic(topic: TopicReference): TopicSummary | undefined;
-  /** Served by the leader. The value is undefined for a negative or future epoch. */
+  /**
+   * Finds where a leader epoch ends in a partition that this broker leads. The value is undefined for a negative
+   * or future epoch.
+   */
   endOfEpoch(lookup: EpochLookup): Outcome<EpochEndOffset | undefined>;
 }

@@ -11,9 +11,9 @@ export interface CatalogSelection {
 }
 
 export interface CatalogRead extends CatalogSelection {
-  /** Selects only the key that equals `prefix`. */
+  /** Whether to select only the key that equals `prefix`. */
   readonly isExact: boolean;
-  /** Empty for the first page. */
+  /** The last key of the previous page; empty for the first page. */
   readonly after: string;
   readonly limit: number;
 }
@@ -26,12 +26,12 @@ export interface CatalogShardPage extends CatalogPage {
 /** Identifies one attempt at a write, so that the write is applied at most once. */
 export interface CatalogAttempt {
   readonly nodeId: NodeId;
-  /** A broker runs one write at a time in each slot. */
+  /** The broker's slot in which the write runs. A broker runs one write at a time in each slot. */
   readonly slot: number;
   readonly brokerEpoch: number;
-  /** Increases with each attempt of the broker. */
+  /** The attempt's number, which increases with each attempt of the broker. */
   readonly sequence: number;
-  /** Of the write's first attempt with an unknown outcome, or else `sequence`. */
+  /** The sequence number of this write's first attempt with an unknown outcome, or else `sequence`. */
   readonly firstSequence: number;
 }
 
@@ -50,15 +50,21 @@ export interface CatalogPoll extends CatalogSelection {
 }
 
 export interface CatalogUpdates {
-  /** Of whole writes, oldest first. */
+  /** The updates of whole writes, oldest first. */
   readonly updates: readonly CatalogUpdate[];
-  /** Up to which the updates are complete. Undefined if the leader does not have those that follow `after`. */
+  /**
+   * The table's revision up to which the updates are complete. Undefined if the leader does not have those that
+   * follow `after`.
+   */
   readonly revision: number | undefined;
 }
 
 export interface CatalogPeerApi {
   readCatalog(read: CatalogRead, signal: AbortSignal): Promise<CatalogShardPage>;
-  /** @throws {ClusterError} also OUT_OF_ORDER_SEQUENCE_NUMBER if the slot has seen a later attempt. */
+  /**
+   * Applies one attempt at a catalog write, on the shard's leader.
+   * @throws {ClusterError} also OUT_OF_ORDER_SEQUENCE_NUMBER if the slot has seen a later attempt.
+   */
   writeCatalog(write: CatalogWrite, signal: AbortSignal): Promise<CatalogWriteResult>;
   pollCatalog(poll: CatalogPoll, signal: AbortSignal): Promise<CatalogUpdates>;
 }

@@ -2,33 +2,42 @@
 
 import type { NodeId } from "@varve/model";
 
-/** A feature declares its table as a constant. A table needs no creation; its name and `shardBy` are stored forms. */
+/**
+ * A table in the catalog, the cluster's internal key-value store. A feature declares its table as a constant. A
+ * table needs no creation, and its name and `shardBy` are stored forms.
+ */
 export interface CatalogTable {
-  /** 1 to 64 of `a-z`, `0-9`, `.` and `-`. Errors show it, so use a plural: "schedules". */
+  /** The table's name: 1 to 64 of `a-z`, `0-9`, `.` and `-`. Errors show it, so use a plural such as "schedules". */
   readonly name: string;
   /**
-   * "table" keeps all entries in one shard. "key" spreads them by the part of the key before its
-   * first `catalogKeySeparator`, or by the whole key if it has none.
+   * How entries are spread over shards. "table" keeps them all in one. "key" spreads them by the part of the key
+   * before its first `catalogKeySeparator`, or by the whole key if it has none.
    */
   readonly shardBy: "table" | "key";
-  /** Per shard, at most 250,000. A write that grows the table past this or `bytesMax` is rejected. */
+  /**
+   * The most entries per shard; at most 4,000,000. A write that grows the table past this or `bytesMax` is
+   * rejected.
+   */
   readonly entriesMax: number;
-  /** Of keys and values, per shard; at most 256 MiB. */
+  /** The most bytes of keys and values per shard; at most 4,000,000,000. */
   readonly bytesMax: number;
 }
 
 export const catalogKeySeparator = "\0";
 
 export const catalogLimits: {
-  /** As UTF-8. A key is not empty. */
+  /** The longest catalog key, in bytes of UTF-8. A key is never empty. */
   readonly keyBytesMax: number;
   readonly changesPerWriteMax: number;
-  /** Of all keys and values of one write. */
+  /** The most bytes of all keys and values in one catalog write. */
   readonly writeBytesMax: number;
   readonly pageEntriesMax: number;
 } = { keyBytesMax: 4_096, changesPerWriteMax: 1_000, writeBytesMax: 2_097_152, pageEntriesMax: 1_000 };
 
-/** A broker, from its registration or its return from fencing until the controller fences it. */
+/**
+ * A broker as the owner of catalog entries. The ownership lasts from its registration, or its return from fencing,
+ * until the controller fences it.
+ */
 export interface CatalogOwner {
   readonly nodeId: NodeId;
   readonly epoch: number;
@@ -41,18 +50,27 @@ export interface CatalogOwnership extends CatalogOwner {
 
 export interface CatalogEntry {
   readonly key: string;
-  /** Shared: do not modify it. */
+  /** The entry's value. The bytes are shared, so do not modify them. */
   readonly value: Uint8Array;
-  /** Of the write that stored it. Positive, and higher than that of any earlier write to its shard. */
+  /**
+   * The version of the write that stored the entry. It is positive, and higher than that of any earlier write to
+   * its shard.
+   */
   readonly version: number;
-  /** Unix ms. The shard's leader deletes the entry soon after; until then it is visible. */
+  /**
+   * When the entry expires, in Unix milliseconds. The shard's leader deletes it soon after; until then it is
+   * visible.
+   */
   readonly expiresAtMs?: number | undefined;
   readonly owner?: CatalogOwnership | undefined;
-  /** Unix ms at which the entry lost its owner. The next put clears it. */
+  /** When the entry lost its owner, in Unix milliseconds. The next put clears this. */
   readonly releasedAtMs?: number | undefined;
 }
 
-/** `ifVersion` is the version that the entry must have: 0 if it must be absent, undefined for any. */
+/**
+ * A put or deletion of one catalog key. `ifVersion` is the version that the entry must have: 0 if it must be
+ * absent, undefined for any.
+ */
 export type CatalogChange =
   /** Replaces the whole entry, including its expiry and owner. */
   | ({ readonly kind: "put"; readonly ifVersion?: number | undefined } & Omit<CatalogEntry, "version" | "releasedAtMs">)
@@ -60,7 +78,7 @@ export type CatalogChange =
   | { readonly kind: "check"; readonly key: string; readonly ifVersion: number };
 
 export type CatalogWriteResult =
-  /** Every entry that was put has this version. */
+  /** The write was applied, and every entry that it put has this version. */
   | { readonly kind: "written"; readonly version: number }
   /** Nothing was changed, nor will be. `key` is the first whose `ifVersion` did not match. */
   | { readonly kind: "conflict"; readonly key: string; readonly current: CatalogEntry | undefined };
@@ -69,12 +87,15 @@ export interface CatalogQuery {
   readonly prefix?: string | undefined;
   /** The last key of the previous page. */
   readonly after?: string | undefined;
-  /** At most, and by default, `catalogLimits.pageEntriesMax`. Large entries make a page shorter. */
+  /**
+   * The most entries in the page: by default, and at most, `catalogLimits.pageEntriesMax`. Large entries make a
+   * page shorter.
+   */
   readonly limit?: number | undefined;
 }
 
 export interface CatalogPage {
-  /** Ascending by key, as `<` compares strings. Not empty if `more` is set. */
+  /** The page's entries, ascending by key as `<` compares strings. Not empty if `more` is set. */
   readonly entries: readonly CatalogEntry[];
   readonly more: boolean;
 }
@@ -83,22 +104,26 @@ export interface CatalogPage {
 export interface CatalogUpdate {
   readonly key: string;
   readonly version: number;
-  /** Undefined if the key was deleted. */
+  /** The key's new entry, or undefined if the key was deleted. */
   readonly entry: CatalogEntry | undefined;
   readonly cause: "write" | "expiry" | "fencing";
 }
 
 export type CatalogWatchEvent =
-  /** The first event. It repeats if updates were lost. Discard all entries: a snapshot follows, as updates. */
+  /**
+   * Tells the reader to discard all entries, since a snapshot follows as updates. It is the first event, and
+   * repeats if updates were lost.
+   */
   | { readonly kind: "reset" }
-  /** In order for each shard. Before "synced", a deleted key may be one that the snapshot omitted. */
+  /** Changes of keys, in order for each shard. Before "synced", a deleted key may be one that the snapshot omitted. */
   | { readonly kind: "updates"; readonly updates: readonly CatalogUpdate[] }
   /** The snapshot is complete. From here to the next "reset" every update arrives, and a write is never split. */
   | { readonly kind: "synced" };
 
 /**
- * Works on any broker. `get`, `write` and each shard's part of a page are linearizable. Calls, including
- * a watch, retry through failovers for 20 s, then throw COORDINATOR_NOT_AVAILABLE with the cause.
+ * Reads, writes and watches the catalog, the cluster's internal key-value store, from any broker. `get`, `write`
+ * and each shard's part of a page are linearizable. Calls, including a watch, retry through failovers for 20 s,
+ * then throw COORDINATOR_NOT_AVAILABLE with the cause.
  */
 export interface CatalogApi {
   get(table: CatalogTable, key: string, signal: AbortSignal): Promise<CatalogEntry | undefined>;
@@ -118,14 +143,14 @@ export interface CatalogApi {
   watch(table: CatalogTable, prefix: string, signal: AbortSignal): AsyncIterable<CatalogWatchEvent>;
 }
 
-/** One table's part of a shard, on the shard's leader. */
+/** Direct access to one table's entries in a catalog shard, for code that runs on the shard's leader. */
 export interface HostedTable {
   readonly shard: number;
   readonly leaderEpoch: number;
   /** Aborts when the shard unloads. The service must then stop; another broker may already run it. */
   readonly signal: AbortSignal;
   readonly size: number;
-  /** Includes writes that are not yet committed, as does `list`. */
+  /** Returns a key's entry. Like `list`, it includes writes that are not yet committed. */
   get(key: string): CatalogEntry | undefined;
   list(query: CatalogQuery): CatalogPage;
   /**
@@ -156,12 +181,15 @@ export interface Catalog extends CatalogApi {
    */
   host(table: CatalogTable, start: (hosted: HostedTable) => CatalogService): void;
   /**
-   * This broker as an owner of entries; undefined while it is fenced. Once the epoch differs, the
-   * entries of the earlier one are lost. A broker without metadata learns of that late.
+   * This broker as an owner of catalog entries; undefined while it is fenced. Once the epoch differs, the entries
+   * of the earlier one are lost. A broker without metadata learns of that late.
    */
   readonly owner: CatalogOwner | undefined;
-  /** The cluster's, from this broker's metadata. It decides which forms of an entry may be stored. */
+  /** The cluster's feature level, from this broker's metadata. It decides which forms of an entry may be stored. */
   readonly featureLevel: number;
-  /** Rises whenever the cluster is promoted from a standby or restored, so that its catalog may lack the last writes. 0 before that. */
+  /**
+   * A number that rises whenever the cluster is promoted from a standby or restored, after which its catalog may
+   * lack the last writes. It is 0 before that.
+   */
   readonly promotedEpoch: number;
 }

@@ -33,9 +33,9 @@ import type { SettingsApi } from "./settings.ts";
 import type { ProducerIdentity } from "./transactions.ts";
 
 /**
- * A call that fails as a whole rejects with `ClusterError`. Batched calls return one result per
- * item, in request order. The signal aborts when the client stops waiting; work already started may
- * still take effect.
+ * The produce, fetch and admin calls that a broker serves to clients. A call that fails as a whole rejects with
+ * `ClusterError`. Batched calls return one result per item, in request order. The signal aborts when the client
+ * stops waiting; work already started may still take effect.
  */
 export interface ClusterApi extends BackupApi, BalancingApi, MirrorApi, RestoreApi, SettingsApi {
   /**
@@ -67,21 +67,31 @@ export interface ClusterApi extends BackupApi, BalancingApi, MirrorApi, RestoreA
   ): Promise<void>;
   describeConfigs(topicName: string, signal: AbortSignal): Promise<readonly ConfigEntry[]>;
   alterConfigs(change: ConfigChange, signal: AbortSignal): Promise<void>;
-  /** The receiving broker's logs. @throws {ClusterError} INVALID_REQUEST if `brokerId` is another broker. */
+  /**
+   * Reports the sizes of the receiving broker's logs.
+   * @throws {ClusterError} INVALID_REQUEST if `brokerId` is another broker.
+   */
   describeReplicas(
     brokerId: NodeId,
     partitions: readonly PartitionId[],
     signal: AbortSignal,
   ): Promise<readonly Outcome<ReplicaSize>[]>;
-  /** @returns the log start of each partition, once it is durable. */
+  /**
+   * Deletes the records below an offset in each partition.
+   * @returns the log start of each, once it is durable.
+   */
   deleteRecords(entries: readonly DeleteRecordsEntry[], signal: AbortSignal): Promise<readonly Outcome<Offset>[]>;
   listOffsets(entries: readonly ListOffsetsEntry[], signal: AbortSignal): Promise<readonly Outcome<ListedOffset>[]>;
   initProducerId(signal: AbortSignal): Promise<ProducerIdentity>;
 
   describeHealth(signal: AbortSignal): Promise<ClusterHealth>;
-  /** The receiving broker's counters. @throws {ClusterError} INVALID_REQUEST if `brokerId` is another broker. */
+  /**
+   * Reports the receiving broker's produce and fetch counters.
+   * @throws {ClusterError} INVALID_REQUEST if `brokerId` is another broker.
+   */
   describeTraffic(brokerId: NodeId, signal: AbortSignal): Promise<BrokerTraffic>;
   /**
+   * Runs preferred or unclean leader elections.
    * @param partitions empty for all partitions that need an election.
    * @returns each partition's leader.
    */
@@ -90,7 +100,10 @@ export interface ClusterApi extends BackupApi, BalancingApi, MirrorApi, RestoreA
     kind: ElectionKind,
     signal: AbortSignal,
   ): Promise<readonly Outcome<{ readonly id: PartitionId; readonly leader: NodeId }>[]>;
-  /** Resolves once the reassignments start. They complete when all target replicas are in the ISR. */
+  /**
+   * Moves partitions to other replicas, and resolves once the reassignments start. They complete when all target
+   * replicas are in the ISR.
+   */
   reassignPartitions(changes: readonly Reassignment[], signal: AbortSignal): Promise<readonly Outcome<void>[]>;
   /**
    * Makes the receiving broker give up its leaderships and accept none, until reversed or
@@ -106,9 +119,9 @@ export interface ClusterApi extends BackupApi, BalancingApi, MirrorApi, RestoreA
    * the node is up or has replicas.
    */
   removeBroker(brokerId: NodeId, signal: AbortSignal): Promise<void>;
-  /** Any broker forwards this to `ControllerApi.setDemoted`. */
+  /** Demotes a node's brokers, or ends their demotion. Any broker forwards this to `ControllerApi.setDemoted`. */
   setDemoted(nodeId: NodeId, isDemoted: boolean, signal: AbortSignal): Promise<void>;
-  /** Any broker forwards this to `ControllerApi.addController`. */
+  /** Adds a running controller to the quorum. Any broker forwards this to `ControllerApi.addController`. */
   addController(nodeId: NodeId, address: string, signal: AbortSignal): Promise<void>;
   /**
    * Checksums the receiving broker's replica, whether leader or follower.

@@ -6,21 +6,21 @@ export type ConnectionProtocol = "grpc" | "kafka" | "http" | ProtocolName;
 
 export const connectionProtocols: readonly ConnectionProtocol[] = ["grpc", "kafka", "http", ...protocolNames];
 
-/** In one page of a listing. */
+/** The most connections in one page of a listing. */
 export const listedConnectionsMax = 1_000;
-/** A listing truncates longer client ids. */
+/** The longest client id in a listing of connections. Longer ones are truncated. */
 export const listedClientIdLengthMax = 256;
 
 export interface ConnectionQuery {
-  /** Must be the receiving broker. */
+  /** The broker whose connections are listed, which must be the one that receives the request. */
   readonly brokerId: NodeId;
-  /** Each of these three selects all connections if it is empty. */
+  /** The protocol of the connections to list. If it is empty, as `user` and `clientIdPrefix` may be, it selects all. */
   readonly protocol: string;
   readonly user: string;
   readonly clientIdPrefix: string;
   /** The last id of the previous page, or 0. */
   readonly afterId: number;
-  /** 0 returns only the counts. */
+  /** The most connections to return. 0 returns only the counts. */
   readonly limit: number;
 }
 
@@ -61,14 +61,17 @@ export interface ProtocolCount {
 }
 
 export interface BrokerConnections {
-  /** Oldest first. */
+  /** One page of the selected connections, oldest first. */
   readonly connections: readonly ConnectionDescription[];
   readonly more: boolean;
-  /** Of all selected connections, whatever the page. Omits protocols without any. */
+  /** The number of selected connections per protocol, over all pages. Protocols without any are omitted. */
   readonly counts: readonly ProtocolCount[];
 }
 
 export interface ConnectionApi {
-  /** @throws {ClusterError} INVALID_REQUEST for another broker's id, or a limit out of range. */
+  /**
+   * Lists one page of a broker's client connections.
+   * @throws {ClusterError} INVALID_REQUEST for another broker's id, or a limit out of range.
+   */
   listConnections(query: ConnectionQuery, signal: AbortSignal): Promise<BrokerConnections>;
 }

@@ -29,7 +29,7 @@ export interface BrokerRegistration {
   readonly listeners?: readonly NamedListener[];
   /** `host:port` for other nodes; empty in a single-node cluster. */
   readonly clusterAddress: string;
-  /** Failure domains; empty if not configured. */
+  /** The broker's rack. Like `host`, it is a failure domain, and empty if not configured. */
   readonly rack: string;
   readonly host: string;
   /** The data directory's UUID. A change means the broker's logs are gone. */
@@ -41,11 +41,17 @@ export interface BrokerRegistration {
   readonly startedClean: boolean;
   /** Partitions whose logs have disappeared from the data directory. */
   readonly lostPartitions: readonly PartitionId[];
-  /** The directory's recent generations, oldest first, ending with this incarnation's. May have gaps. */
+  /**
+   * The data directory's recent starts (generations), oldest first, ending with this incarnation's. The list may
+   * have gaps.
+   */
   readonly generations?: readonly Generation[];
-  /** Set when repeating a registration that was rejected with STALE_BROKER_EPOCH. */
+  /**
+   * Set when the broker repeats a registration that was rejected with STALE_BROKER_EPOCH, to confirm that it runs
+   * on an older copy of its data.
+   */
   readonly confirmsStale?: boolean;
-  /** Absent from a broker that predates feature levels. */
+  /** The feature levels that the broker supports. Absent from a broker that predates feature levels. */
   readonly featureLevels?: FeatureLevelRange;
 }
 
@@ -57,22 +63,22 @@ export interface BrokerHeartbeat {
   readonly isDraining: boolean;
   /** Why the broker should not lead, such as a slow or full disk; undefined if healthy. */
   readonly problem: string | undefined;
-  /** Repeats those of the registration, which are not stored at feature level 1. */
+  /** The named listeners of the broker's registration, repeated because they are not stored at feature level 1. */
   readonly listeners?: readonly NamedListener[];
-  /** Repeats the last of the registration's `generations`, for the same reason. */
+  /** The last of the registration's `generations`, repeated because it is not stored below its feature level. */
   readonly generation?: Generation;
   /** Brokers that are late to respond to this one. The controller starts to probe them. */
   readonly overdueBrokers?: readonly NodeId[];
   /** Brokers that have not responded to this one for `broker.silence.timeout.ms`. */
   readonly silentBrokers?: readonly NodeId[];
-  /** Older releases omit the observations. */
+  /** The broker's measurements of its disk, CPU and links. Older releases omit them. */
   readonly observations?: NodeObservations;
-  /** The broker is about to stop, so min ISR may soon need the demoted brokers. */
+  /** Whether the broker is about to stop, so that min ISR may soon need the demoted brokers. */
   readonly isStopping?: boolean;
 }
 
 export interface BrokerHeartbeatResult {
-  /** A fenced broker leads nothing until its heartbeats arrive on time again. */
+  /** Whether the broker is fenced. It then leads nothing until its heartbeats arrive on time again. */
   readonly isFenced: boolean;
   /** The number of partitions the broker still leads. */
   readonly leaderCount: number;
@@ -83,7 +89,7 @@ export interface BrokerHeartbeatResult {
 /** A replica with missing or corrupt records. */
 export interface CorruptReplica {
   readonly id: PartitionId;
-  /** Must match the current leader epoch. */
+  /** The partition's leader epoch as the reporter knows it, which must be the current one. */
   readonly leaderEpoch: number;
 }
 
@@ -91,11 +97,11 @@ export interface CorruptReplica {
 export interface InSyncChange {
   readonly id: PartitionId;
   readonly leaderEpoch: number;
-  /** Must match the current partition epoch. */
+  /** The partition epoch on which the change is based, which must be the current one. */
   readonly partitionEpoch: number;
   /**
-   * Includes the leader. Names the incarnations the leader saw, since later ones may have lost
-   * data.
+   * The new ISR, including the leader. It names the incarnations that the leader saw, since later ones may have
+   * lost data.
    */
   readonly inSyncReplicas: readonly { readonly nodeId: NodeId; readonly incarnation: string }[];
 }
@@ -108,7 +114,7 @@ export type ElectionKind =
 
 export interface Reassignment {
   readonly id: PartitionId;
-  /** Preferred leader first. Empty cancels a reassignment in progress. */
+  /** The partition's target replicas, preferred leader first. Empty cancels a reassignment in progress. */
   readonly replicas: readonly NodeId[];
   /**
    * Limits what each broker sends, and what each receives, for all moves with this rate. It ends
@@ -131,9 +137,9 @@ export const lostLeadershipMessage =
   "this controller lost leadership before it could respond; whether the request took effect is unknown";
 
 /**
- * Each call resolves once its result is committed.
- * @throws {ClusterError} NOT_CONTROLLER if this node is not the quorum leader (nothing was
- * written); REQUEST_TIMED_OUT if it lost leadership during the call (the outcome is unknown).
+ * The calls that brokers make to the active controller. Each resolves once its result is committed.
+ * @throws {ClusterError} NOT_CONTROLLER if this node is not the quorum leader (nothing was written);
+ * REQUEST_TIMED_OUT if it lost leadership during the call (the outcome is unknown).
  */
 export interface ControllerApi
   extends BackupReports,
@@ -143,13 +149,16 @@ export interface ControllerApi
     SecurityChanges,
     SettingsChanges {
   /**
-   * Bumps the broker epoch, and the leader epoch of every partition the broker leads. Idempotent.
-   * @throws {ClusterError} INCONSISTENT_CLUSTER_ID; DUPLICATE_BROKER_REGISTRATION while another
-   * incarnation is alive; UNSUPPORTED_VERSION if the broker cannot run at the cluster's feature
-   * level; STALE_BROKER_EPOCH if its data directory is an older copy, unless it `confirmsStale`.
+   * Registers a broker. That bumps its broker epoch, and the leader epoch of every partition it leads. Idempotent.
+   * @throws {ClusterError} INCONSISTENT_CLUSTER_ID; DUPLICATE_BROKER_REGISTRATION while another incarnation is
+   * alive; UNSUPPORTED_VERSION if the broker cannot run at the cluster's feature level; STALE_BROKER_EPOCH if its
+   * data directory is an older copy, unless it `confirmsStale`.
    */
   registerBroker(registration: BrokerRegistration, signal: AbortSignal): Promise<{ readonly epoch: number }>;
-  /** @throws {ClusterError} STALE_BROKER_EPOCH, BROKER_ID_NOT_REGISTERED: it has to register again. */
+  /**
+   * Keeps a broker's session alive, and reports its state.
+   * @throws {ClusterError} STALE_BROKER_EPOCH, BROKER_ID_NOT_REGISTERED: the broker has to register again.
+   */
   heartbeat(heartbeat: BrokerHeartbeat, signal: AbortSignal): Promise<BrokerHeartbeatResult>;
   /**
    * Unregisters a broker.
@@ -162,7 +171,10 @@ export interface ControllerApi
    * over; UNSUPPORTED_VERSION below `featureLevels.demotions`.
    */
   setDemoted(nodeId: NodeId, isDemoted: boolean, signal: AbortSignal): Promise<void>;
-  /** @throws {ClusterError} UNSUPPORTED_VERSION from an older release. */
+  /**
+   * Lists the brokers that seem degraded or are recovering.
+   * @throws {ClusterError} UNSUPPORTED_VERSION from an older release.
+   */
   describeVerdict(signal: AbortSignal): Promise<VerdictDescription>;
 
   /**
@@ -207,11 +219,11 @@ export interface ControllerApi
   allocateProducerIds(signal: AbortSignal): Promise<ProducerIdBlock>;
 
   /**
-   * Returns the new partition epoch for each change. The epoch is bumped even for an unchanged ISR,
-   * which fences earlier requests. The leader must adopt the ISR from the metadata and not from
-   * this response, so that it applies earlier config changes first.
-   * A change fails with FENCED_LEADER_EPOCH, INVALID_UPDATE_VERSION (stale partition epoch) or
-   * INELIGIBLE_REPLICA (a member is fenced or has re-registered).
+   * Changes the ISRs of a leader's partitions, and returns the new partition epoch for each. The epoch is bumped
+   * even for an unchanged ISR, which fences earlier requests. The leader must adopt the ISR from the metadata and
+   * not from this response, so that it applies earlier config changes first. A change fails with
+   * FENCED_LEADER_EPOCH, INVALID_UPDATE_VERSION (stale partition epoch) or INELIGIBLE_REPLICA (a member is fenced
+   * or has re-registered).
    * @throws {ClusterError} STALE_BROKER_EPOCH.
    */
   alterInSync(
@@ -235,6 +247,7 @@ export interface ControllerApi
     signal: AbortSignal,
   ): Promise<readonly Outcome<{ readonly leaderEpoch: number }>[]>;
   /**
+   * Runs preferred or unclean leader elections.
    * @param partitions empty for all partitions that need an election.
    * @returns each partition's leader.
    */
@@ -246,10 +259,13 @@ export interface ControllerApi
   reassignPartitions(changes: readonly Reassignment[], signal: AbortSignal): Promise<readonly Outcome<void>[]>;
 
   /**
-   * A read barrier: a reader that has applied this index sees every change acknowledged before the
-   * call.
+   * Returns the committed metadata index, as a read barrier: a reader that has applied it sees every change
+   * acknowledged before the call.
    */
   committedIndex(signal: AbortSignal): Promise<number>;
-  /** @throws {ClusterError} UNSUPPORTED_VERSION from a controller that predates feature levels. */
+  /**
+   * Describes the controllers' Raft state.
+   * @throws {ClusterError} UNSUPPORTED_VERSION from a controller that predates feature levels.
+   */
   describeQuorum(signal: AbortSignal): Promise<QuorumDescription>;
 }

@@ -12,9 +12,9 @@ export interface ClientIdentity {
 }
 
 export interface MemberIdentity {
-  /** Empty if the sender has none. */
+  /** The sender's member id; empty if it has none yet. */
   readonly memberId: string;
-  /** Set for a static member (KIP-345). */
+  /** The instance id of a static member (KIP-345); undefined for a dynamic one. */
   readonly instanceId: string | undefined;
 }
 
@@ -33,14 +33,14 @@ export interface JoinGroupRequest extends MemberIdentity, ClientIdentity {
   readonly groupId: string;
   readonly sessionTimeoutMs: number;
   readonly rebalanceTimeoutMs: number;
-  /** Such as "consumer" or "connect". */
+  /** The kind of group that the member joins, such as "consumer" or "connect". */
   readonly protocolType: string;
-  /** In order of preference. */
+  /** The assignment protocols that the member supports, in order of preference. */
   readonly protocols: readonly GroupProtocol[];
   readonly reason: string | undefined;
-  /** The client can fetch a member id first and then join with it (KIP-394). */
+  /** Whether the client can fetch a member id first and then join with it (KIP-394). */
   readonly requiresMemberId: boolean;
-  /** The client understands `skipAssignment` (KIP-814). */
+  /** Whether the client understands `skipAssignment` (KIP-814). */
   readonly canSkipAssignment: boolean;
 }
 
@@ -50,21 +50,27 @@ export interface JoinedGroup {
   readonly generation: number;
   readonly protocolName: string;
   readonly leaderId: string;
-  /** A static leader has restarted, and the group keeps its assignment. */
+  /**
+   * Whether the group's leader should compute no assignment, because it is a static member that has restarted and
+   * the group keeps its assignment.
+   */
   readonly skipAssignment: boolean;
-  /** Empty except for the leader. */
+  /** The group's members with their subscriptions. Only the group's leader gets them; the list is empty for others. */
   readonly members: readonly (MemberIdentity & { readonly metadata: Uint8Array })[];
 }
 
 export type JoinGroupResponse = JoinedGroup | { readonly kind: "member-id-required"; readonly memberId: string };
 
 export interface SyncGroupRequest extends MemberGeneration {
-  /** Checked against the group's if set, as is `protocolName`. */
+  /** The group's protocol type as the member knows it. If set, it must match the group's, as must `protocolName`. */
   readonly protocolType: string | undefined;
   readonly protocolName: string | undefined;
-  /** Ignored unless the leader sends them. */
+  /** Each member's assignment. They are ignored unless the group's leader sends them. */
   readonly assignments: readonly { readonly memberId: string; readonly assignment: Uint8Array }[];
-  /** If the coordinator assigns, as in a mixed group, it withholds the topics that fail this check. */
+  /**
+   * Whether the member may see a topic. If the coordinator assigns, as in a group of both protocols, it withholds
+   * the topics that fail this check.
+   */
   readonly isTopicVisible?: (topicName: string) => boolean;
 }
 
@@ -78,14 +84,17 @@ export interface LeavingMember extends MemberIdentity {
   readonly reason: string | undefined;
 }
 
-/** An undefined field is unchanged since the member's last heartbeat. */
+/**
+ * A heartbeat of Kafka's consumer protocol (KIP-848). An undefined field is unchanged since the member's last
+ * heartbeat.
+ */
 export interface ConsumerHeartbeatRequest extends MemberIdentity, ClientIdentity {
   readonly groupId: string;
   readonly memberEpoch: number;
   readonly rackId: string | undefined;
   readonly rebalanceTimeoutMs: number | undefined;
   readonly topicNames: readonly string[] | undefined;
-  /** Empty removes the pattern. */
+  /** The pattern of the topics to which the member subscribes. Empty removes the pattern. */
   readonly topicPattern: string | undefined;
   readonly assignor: string | undefined;
   readonly owned: readonly TopicPartitions[] | undefined;
@@ -95,7 +104,7 @@ export interface ConsumerHeartbeatResponse {
   readonly memberId: string;
   readonly memberEpoch: number;
   readonly heartbeatIntervalMs: number;
-  /** Undefined if unchanged. */
+  /** The partitions assigned to the member, or undefined if they are unchanged. */
   readonly assignment: readonly TopicPartitions[] | undefined;
 }
 
@@ -105,7 +114,7 @@ export interface NamedPartition {
 }
 
 export interface NamedOffset extends NamedPartition {
-  /** Kafka clients reset a position by committing a negative offset, which `GroupApi` hides. */
+  /** The committed offset. Kafka clients reset a position by committing a negative one, which `GroupApi` hides. */
   readonly offset: number;
   readonly leaderEpoch: number | undefined;
   readonly metadata: string;
@@ -116,7 +125,10 @@ export interface FetchedOffset extends NamedOffset {
   readonly isPending?: true | undefined;
 }
 
-/** As in Kafka, a group that only ever had offsets is classic, with an empty protocol type. */
+/**
+ * A consumer group in a listing. As in Kafka, a group that only ever had offsets is classic, with an empty
+ * protocol type.
+ */
 export type GroupListing = { readonly groupId: string; readonly protocolType: string } & (
   | { readonly type: "classic"; readonly state: ClassicGroupState }
   | { readonly type: "consumer"; readonly state: GroupState }
@@ -125,31 +137,42 @@ export type GroupListing = { readonly groupId: string; readonly protocolType: st
 export interface ClassicGroupDescription {
   readonly state: ClassicGroupState;
   readonly protocolType: string;
-  /** Empty while a classic group rebalances, as are the members' metadata and assignments. */
+  /**
+   * The group's selected assignment protocol. It is empty while a classic group rebalances, as are the members'
+   * metadata and assignments.
+   */
   readonly protocolName: string;
   readonly members: readonly (MemberIdentity &
     ClientIdentity & { readonly metadata: Uint8Array; readonly assignment: Uint8Array })[];
 }
 
 /**
- * Fails over as `GroupApi` does. A request from a classic member can also reject with
- * UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION or REBALANCE_IN_PROGRESS.
+ * The consumer group calls that only Kafka clients use. They fail over as those of `GroupApi` do. A request from a
+ * classic member can also reject with UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION or
+ * REBALANCE_IN_PROGRESS.
  */
 export interface CoordinatorApi extends GroupApi {
   /**
-   * Resolves when the next generation has formed, which can take a whole rebalance timeout.
+   * Joins a classic group. Resolves when the next generation has formed, which can take a whole rebalance timeout.
    * @throws {ClusterError} INCONSISTENT_GROUP_PROTOCOL, INVALID_SESSION_TIMEOUT, GROUP_MAX_SIZE_REACHED.
    */
   joinGroup(request: JoinGroupRequest, signal: AbortSignal): Promise<JoinGroupResponse>;
-  /** Resolves when the leader's assignment is committed. @throws {ClusterError} MESSAGE_TOO_LARGE. */
+  /**
+   * Returns a classic member's assignment, once the group leader's is committed.
+   * @throws {ClusterError} MESSAGE_TOO_LARGE.
+   */
   syncGroup(request: SyncGroupRequest, signal: AbortSignal): Promise<SyncGroupResponse>;
   classicHeartbeat(sender: MemberGeneration): Promise<void>;
   /** Removes members of either protocol, by member id or instance id. One outcome per member. */
   leaveGroup(groupId: string, members: readonly LeavingMember[]): Promise<readonly Outcome<void>[]>;
-  /** As `heartbeat`, but never held. A join without a member id is given one. */
+  /**
+   * Handles a Kafka consumer's heartbeat as `heartbeat` does, but never holds the response back. A join without a
+   * member id is given one.
+   */
   consumerHeartbeat(request: ConsumerHeartbeatRequest, connection: AbortSignal): Promise<ConsumerHeartbeatResponse>;
   /**
-   * One outcome per offset. A negative generation commits to a group without members.
+   * Commits offsets by topic name, with one outcome per offset. A negative generation commits to a group without
+   * members.
    * @param onOrdered Called once no later call can overtake this one, before it is replicated.
    */
   commitNamedOffsets(
@@ -161,7 +184,8 @@ export interface CoordinatorApi extends GroupApi {
   /** All offsets of the group. An unknown group has none. A partition with only a pending offset has offset -1. */
   fetchNamedOffsets(groupId: string, signal: AbortSignal): Promise<readonly FetchedOffset[]>;
   /**
-   * One outcome per partition: UNKNOWN_TOPIC_OR_PARTITION, GROUP_SUBSCRIBED_TO_TOPIC.
+   * Deletes a group's offsets, with one outcome per partition: UNKNOWN_TOPIC_OR_PARTITION,
+   * GROUP_SUBSCRIBED_TO_TOPIC.
    * @throws {ClusterError} GROUP_ID_NOT_FOUND; NON_EMPTY_GROUP if the members are not consumers.
    */
   deleteNamedOffsets(
@@ -171,6 +195,9 @@ export interface CoordinatorApi extends GroupApi {
   ): Promise<readonly Outcome<void>[]>;
   /** The groups that this broker coordinates. */
   listLocalGroups(): Promise<readonly GroupListing[]>;
-  /** A group of either protocol, in classic terms. @throws {ClusterError} GROUP_ID_NOT_FOUND. */
+  /**
+   * Describes a group of either protocol in the terms of Kafka's classic protocol.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND.
+   */
   describeAsClassic(groupId: string, signal: AbortSignal): Promise<ClassicGroupDescription>;
 }

@@ -10,9 +10,9 @@ export interface ProduceRequest {
   readonly acks: Acks;
   /** Entries still pending after this long fail with REQUEST_TIMED_OUT. */
   readonly timeoutMs: number;
-  /** At most one entry for each partition. */
+  /** The batches to append, with at most one entry for each partition. */
   readonly entries: readonly ProduceEntry[];
-  /** Required for transactional batches, which also need acks "all". */
+  /** The transaction to which the batches belong. Transactional batches require it, and also need acks "all". */
   readonly transaction?: TransactionalWrite | undefined;
 }
 
@@ -22,7 +22,10 @@ export interface ProduceEntry {
   readonly leaderEpoch: number | undefined;
   /** One record batch with base offset 0. The broker takes ownership and modifies it in place. */
   readonly batch: Uint8Array;
-  /** The producer's first batch was rejected, so this one fails unless the log has that by now. Never sent over gRPC. */
+  /**
+   * Whether the producer's first batch was rejected, so that this one must fail unless the log has that batch by
+   * now. Never sent over gRPC.
+   */
   readonly awaitsFirstBatch?: boolean;
 }
 
@@ -36,30 +39,33 @@ export type ProduceResult =
     }
   | { readonly kind: "failed"; readonly failure: Failure };
 
-/** "read-committed" stops at the last stable offset: the first offset of the oldest open transaction. */
+/**
+ * How far a consumer may read. "read-committed" stops at the last stable offset: the first offset of the oldest
+ * open transaction.
+ */
 export type Isolation = "read-uncommitted" | "read-committed";
 
-/** The producer's batches from `firstOffset` to its next marker were aborted. */
+/** An aborted transaction in a fetch result: the producer's batches from `firstOffset` to its next marker. */
 export interface AbortedTransaction {
   readonly producerId: number;
   readonly firstOffset: Offset;
 }
 
 export interface FetchRequest {
-  /** Default "read-uncommitted". */
+  /** Whether the fetch stops at the last stable offset ("read-committed"). Default "read-uncommitted". */
   readonly isolation?: Isolation | undefined;
   readonly maxWaitMs: number;
   readonly minBytes: number;
   readonly maxBytes: number;
-  /** The transport's current capacity, which may lower `maxBytes`. Called on each read attempt. */
+  /** Returns the transport's current capacity, which may lower `maxBytes`. It is called on each read attempt. */
   readonly bytesMaxNow?: () => number;
-  /** Set by a transport that releases the chunks of the results. Default "owned". */
+  /** Who owns the memory of the fetched chunks. A transport that releases the chunks sets it. Default "owned". */
   readonly memory?: ReadMemory;
   /** The client's rack, never empty. A follower in it may serve the fetch (KIP-392). */
   readonly rack?: string | undefined;
-  /** The client may keep a preferred replica that has failed. Not sent over the network. */
+  /** Whether the client may keep using a preferred replica that has failed. Not sent over the network. */
   readonly isOldClient?: boolean | undefined;
-  /** Reads no batches, and returns only each partition's offsets. Not sent over the network. */
+  /** Whether to read no batches, and return only each partition's offsets. Not sent over the network. */
   readonly isOffsetsOnly?: boolean;
   readonly entries: readonly FetchEntry[];
 }
@@ -70,7 +76,7 @@ export interface FetchEntry {
   readonly from: Offset;
   readonly maxBytes: number;
   readonly leaderEpoch: number | undefined;
-  /** Ignores `FetchRequest.rack` for this partition. */
+  /** Whether only the leader may serve this partition, whatever `FetchRequest.rack` says. */
   readonly isLeaderOnly?: boolean;
 }
 
@@ -85,24 +91,27 @@ export type FetchResult =
        */
       readonly chunks: readonly Uint8Array[];
       readonly byteLength: number;
-      /** Absent when it equals the high watermark. */
+      /** The partition's last stable offset. Absent when it equals the high watermark. */
       readonly lastStableOffset?: Offset | undefined;
-      /** With "read-committed": those that overlap `chunks`, by first offset. The reader must drop their batches. */
+      /**
+       * The aborted transactions that overlap `chunks`, by first offset, for a "read-committed" fetch. The reader
+       * must drop their batches.
+       */
       readonly aborted?: readonly AbortedTransaction[] | undefined;
       /** The follower to read from instead of the leader. There are no chunks then. */
       readonly preferredReplica?: NodeId | undefined;
-      /** Not sent over the network. */
+      /** Whether a follower served this result. Not sent over the network. */
       readonly isFromFollower?: boolean;
     }
   | {
       readonly kind: "failed";
       readonly failure: Failure;
-      /** With OFFSET_OUT_OF_RANGE: the log's bounds. */
+      /** The partition's high watermark. It and `logStart` are set with OFFSET_OUT_OF_RANGE. */
       readonly highWatermark?: Offset;
       readonly logStart?: Offset;
       /** With CORRUPT_MESSAGE: the first offset after the corrupt range. */
       readonly resumeAt?: Offset;
-      /** With `FetchRequest.rack`: the leader, if that is another broker. Not sent over the network. */
+      /** The partition's leader, if that is another broker and the fetch named a rack. Not sent over the network. */
       readonly leader?: NodeId;
     };
 

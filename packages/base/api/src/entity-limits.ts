@@ -1,6 +1,9 @@
 // The limits on the parts of one entity in the catalog. A gateway enforces each, and the table's leader reports its use.
 
-/** The limits are properties, so that tests can scale them down. */
+/**
+ * The limits on the parts of single entities in the catalog, such as the versions of a subject. They are
+ * properties, so that tests can scale them down.
+ */
 export const catalogEntityLimits = {
   temporaryQueuesPerUser: 1_000,
   policiesPerHost: 2_000,

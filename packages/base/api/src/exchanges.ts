@@ -11,12 +11,12 @@ export const exchangesTable: CatalogTable = {
   bytesMax: 268_435_456,
 };
 
-/** In one page of a listing. */
+/** The most exchanges, queues and bindings in one page of a listing. */
 export const listedDeclarationsMax = 500;
 export const listedVirtualHostsMax = 1_000;
-/** Of each kind, in one call. */
+/** The most exchanges, the most queues and the most bindings that one call may declare. */
 export const declarationsPerCallMax = 100;
-/** In the order of a listing. */
+/** The kinds of AMQP declaration, in the order in which a listing returns them. */
 export const declarationKinds = ["exchange", "queue", "binding"] as const;
 export type DeclarationKind = (typeof declarationKinds)[number];
 
@@ -53,7 +53,10 @@ interface Binding extends Declaration {
 }
 
 export interface BindingDeclaration extends Binding {
-  /** With `validateOnly`: the caller will declare that end first, so it may be missing now. */
+  /**
+   * Whether the caller will declare the binding's source first, so that it may be missing in a `validateOnly`
+   * request.
+   */
   readonly isSourcePlanned: boolean;
   readonly isDestinationPlanned: boolean;
 }
@@ -62,7 +65,7 @@ export interface DeclareRequest {
   readonly exchanges: readonly ExchangeDeclaration[];
   readonly queues: readonly QueueDeclaration[];
   readonly bindings: readonly BindingDeclaration[];
-  /** Changes nothing. Limits on the number of declarations are not checked. */
+  /** Whether to only check the declarations, and change nothing. Limits on their number are then not checked. */
   readonly validateOnly: boolean;
 }
 
@@ -82,15 +85,15 @@ export interface DeclareOutcome {
 }
 
 export interface DeclarationQuery {
-  /** Each of these four is empty to select everything. */
+  /** The virtual host to list. If it is empty, as `kind`, `search` and `after` may be, it selects everything. */
   readonly virtualHost: string;
-  /** A `DeclarationKind`. */
+  /** The kind of declaration to list: a `DeclarationKind`, or empty for all. */
   readonly kind: string;
-  /** Part of a name, or of a binding's source, destination or routing key. */
+  /** A text that the listed names, or a binding's source, destination or routing key, must contain. */
   readonly search: string;
-  /** The `next` of the previous page. */
+  /** The cursor at which this page starts: the `next` of the previous page. */
   readonly after: string;
-  /** For the three lists together. 0 returns only the counts. */
+  /** The most exchanges, queues and bindings to return, counted together. 0 returns only the counts. */
   readonly limit: number;
 }
 
@@ -138,10 +141,16 @@ export interface DeclarationPage {
   readonly next?: string | undefined;
 }
 
-/** Both throw INVALID_REQUEST for a malformed request, and COORDINATOR_NOT_AVAILABLE if a retry may help. */
+/**
+ * Lists and declares AMQP exchanges, queues and bindings. Both calls throw INVALID_REQUEST for a malformed
+ * request, and COORDINATOR_NOT_AVAILABLE if a retry may help.
+ */
 export interface ExchangeApi {
-  /** What the caller may describe. */
+  /** Lists one page of the exchanges, queues and bindings that the caller may describe. */
   listDeclarations(query: DeclarationQuery, signal: AbortSignal): Promise<DeclarationPage>;
-  /** Creates what is missing, and is safe to repeat. @returns the outcomes of the exchanges, queues and bindings. */
+  /**
+   * Creates the exchanges, queues and bindings that are missing, and is safe to repeat.
+   * @returns their outcomes, in that order.
+   */
   declare(request: DeclareRequest, signal: AbortSignal): Promise<readonly DeclareOutcome[]>;
 }

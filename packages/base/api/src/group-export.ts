@@ -3,7 +3,10 @@
 import { failureOf } from "@varve/model";
 import type { CommittedOffset, ExportedGroup, GroupApi, GroupHistory } from "./groups.ts";
 
-/** As `GroupApi.exportGroup`. From a release without that call, it returns only the offsets. */
+/**
+ * Exports a group's offsets and history with `GroupApi.exportGroup`. From a release without that call, it returns
+ * only the offsets.
+ */
 export async function exportGroupOfAnyRelease(
   groups: Pick<GroupApi, "exportGroup" | "fetchOffsets">,
   groupId: string,
@@ -18,8 +21,9 @@ export async function exportGroupOfAnyRelease(
 }
 
 /**
- * Stands in for a history that an older release cannot export. A member commits its start in every partition
- * that it is assigned, so a partition without an offset was added later. The pattern stays unknown.
+ * Guesses a group's subscription history from its offsets, for an older release that cannot export one. A member
+ * commits its start in every partition that it is assigned, so a partition without an offset was added later. The
+ * pattern stays unknown.
  */
 export function inferHistory(offsets: readonly CommittedOffset[]): GroupHistory {
   const names = new Map(offsets.map(({ id, topicName }) => [id.topicId, topicName]));

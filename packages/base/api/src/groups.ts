@@ -8,7 +8,10 @@ import type { PartitionRestore, PipelineStatus, PipelineSummary } from "./pipeli
 export const joinEpoch = 0;
 /** The `memberEpoch` of a heartbeat that leaves the group. */
 export const leaveEpoch = -1;
-/** A static member stops but keeps its partitions until its session times out. */
+/**
+ * The `memberEpoch` of a heartbeat with which a static member stops, but keeps its partitions until its session
+ * times out.
+ */
 export const staticLeaveEpoch = -2;
 
 /**
@@ -40,7 +43,7 @@ export interface MemberSettings {
    * "uniform" if none does.
    */
   readonly assignor: AssignorName | undefined;
-  /** Makes the member static (KIP-345). */
+  /** The instance id that makes the member static (KIP-345); undefined for a dynamic member. */
   readonly instanceId: string | undefined;
   readonly clientId: string;
   /** The member's host, as the broker sees it. Does not affect the assignment. */
@@ -77,15 +80,15 @@ export interface AssignedTopic extends TopicPartitions {
 
 export interface GroupHeartbeatRequest {
   readonly groupId: string;
-  /** The caller, for the memory budget. The broker that receives the request sets it. */
+  /** The user who sends the heartbeat, for the memory budget. The broker that receives the request sets it. */
   readonly user?: string | undefined;
-  /** Chosen by the client. A retried join keeps its id; a rejoin after fencing takes a new one. */
+  /** The member's id, which the client chooses. A retried join keeps its id; a rejoin after fencing takes a new one. */
   readonly memberId: string;
   /** The latest epoch received, or `joinEpoch`, `leaveEpoch` or `staticLeaveEpoch`. */
   readonly memberEpoch: number;
   /** The highest `assignmentVersion` received; 0 before the first response. */
   readonly assignmentVersion: number;
-  /** Required to join; otherwise undefined means unchanged. */
+  /** The member's subscription and timeouts. They are required to join; otherwise undefined means unchanged. */
   readonly settings: MemberSettings | undefined;
   /**
    * Every partition that the member may still process or commit. Leaving out revoked partitions
@@ -93,8 +96,8 @@ export interface GroupHeartbeatRequest {
    */
   readonly owned: readonly TopicPartitions[] | undefined;
   /**
-   * Long poll: with nothing new for the member, the response is held this long, at most a third of
-   * the session timeout. A later heartbeat of the same member releases it.
+   * How long the coordinator may hold the response back while it has nothing new for the member, at most a third
+   * of the session timeout. A later heartbeat of the same member releases it.
    */
   readonly waitMs: number;
   /** Why the member leaves, for the rebalance history. */
@@ -110,7 +113,7 @@ export interface GroupHeartbeatRequest {
 
 export interface GroupHeartbeatResponse {
   readonly memberEpoch: number;
-  /** Rises with each change of the epoch or the assignment. Clients ignore older responses. */
+  /** A number that rises with each change of the member's epoch or assignment. Clients ignore older responses. */
   readonly assignmentVersion: number;
   /** All partitions that the member may own. Undefined if the request had the current version. */
   readonly assignment: readonly AssignedTopic[] | undefined;
@@ -118,21 +121,21 @@ export interface GroupHeartbeatResponse {
 
 export interface OffsetCommit {
   readonly id: PartitionId;
-  /** The next record to read. */
+  /** The offset of the next record to read. */
   readonly offset: Offset;
-  /** Of the last record read, if known. */
+  /** The leader epoch of the last record read, if known. */
   readonly leaderEpoch: number | undefined;
   readonly metadata: string;
 }
 
 export interface CommitOffsetsRequest {
   readonly groupId: string;
-  /** Undefined for an administrative commit, which creates the group if it is missing. */
+  /** The member that commits. Undefined for an administrative commit, which creates the group if it is missing. */
   readonly member: { readonly memberId: string; readonly memberEpoch: number } | undefined;
   readonly offsets: readonly OffsetCommit[];
   /**
-   * Rises with each commit of a member; a retry keeps it. A delayed request then succeeds without
-   * overwriting the member's later commits. If undefined, commits apply in order of arrival.
+   * A number that rises with each commit of a member, and that a retry keeps. A delayed request then succeeds
+   * without overwriting the member's later commits. If undefined, commits apply in order of arrival.
    */
   readonly sequence?: number | undefined;
   /**
@@ -142,7 +145,7 @@ export interface CommitOffsetsRequest {
   readonly redriveTargets?: readonly RedriveTarget[] | undefined;
   /** For an administrative commit that copies another group: that group's history, which is added to this one's. */
   readonly history?: GroupHistory | undefined;
-  /** The caller, for the memory budget. The broker that receives the request sets it. */
+  /** The user who commits, for the memory budget. The broker that receives the request sets it. */
   readonly user?: string | undefined;
 }
 
@@ -162,16 +165,22 @@ export interface CommittedOffset extends OffsetCommit {
 
 /** What a group has subscribed to, which decides where it starts in a partition without an offset. */
 export interface GroupHistory {
-  /** A deleted topic is listed too, so that its name identifies a recreated one. */
+  /**
+   * The topics to which the group has subscribed. A deleted topic is listed too, so that its name identifies a
+   * recreated one.
+   */
   readonly topics: readonly Omit<AssignedTopic, "partitions">[];
-  /** A topic that matches this pattern and is not listed is newer than the subscription. */
+  /**
+   * The pattern to which the group has subscribed. A topic that matches it and is not listed is newer than the
+   * subscription.
+   */
   readonly topicPattern: string | undefined;
 }
 
 /** Everything that decides which records a group reads next. */
 export interface ExportedGroup {
   readonly offsets: readonly CommittedOffset[];
-  /** Undefined if the coordinator's release cannot export it. */
+  /** What the group has subscribed to. Undefined if the coordinator's release cannot export that. */
   readonly history: GroupHistory | undefined;
 }
 
@@ -265,20 +274,21 @@ export interface GroupDescription {
 }
 
 /**
- * Calls that name a group go to its coordinator. They reject with NOT_COORDINATOR,
- * COORDINATOR_NOT_AVAILABLE, COORDINATOR_LOAD_IN_PROGRESS or REQUEST_TIMED_OUT when the caller
- * should find the coordinator again and retry; a write may have taken effect in that case.
- * Responses reflect only state that is committed to the offsets topic.
+ * The calls for consumer groups and their offsets. Those that name a group go to its coordinator. They reject with
+ * NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE, COORDINATOR_LOAD_IN_PROGRESS or REQUEST_TIMED_OUT when the caller
+ * should find the coordinator again and retry; a write may have taken effect in that case. Responses reflect only
+ * state that is committed to the offsets topic.
  */
 export interface GroupApi {
   /**
-   * Any broker responds. Creates the offsets topic on first use.
+   * Finds the broker that coordinates a group. Any broker responds, and creates the offsets topic on first use.
    * @throws {ClusterError} INVALID_GROUP_ID; UNSUPPORTED_VERSION until every node supports groups.
    */
   findCoordinator(groupId: string, signal: AbortSignal): Promise<CoordinatorAddress>;
   /**
-   * @param signal On the server, one signal for all heartbeats of a connection. It aborts when the
-   * connection closes, which starts the `disconnectTimeoutMs` of its members.
+   * Joins, stays in or leaves a group, and returns the member's assignment.
+   * @param signal On the server, one signal for all heartbeats of a connection. It aborts when the connection
+   * closes, which starts the `disconnectTimeoutMs` of its members.
    * @throws {ClusterError} UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH: drop all partitions and rejoin.
    * UNRELEASED_INSTANCE_ID: another member has the instance id and is not known to have stopped.
    * INCONSISTENT_GROUP_PROTOCOL: the group's classic members cannot share it, as those of Kafka Streams.
@@ -286,32 +296,42 @@ export interface GroupApi {
    */
   heartbeat(request: GroupHeartbeatRequest, signal: AbortSignal): Promise<GroupHeartbeatResponse>;
   /**
-   * One outcome per offset: STALE_MEMBER_EPOCH unless the member has owned the partition since the
-   * epoch in the request, UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION, OFFSET_METADATA_TOO_LARGE.
-   * An administrative commit is atomic: it throws the first such failure and stores nothing.
+   * Commits a group's offsets, with one outcome per offset: STALE_MEMBER_EPOCH unless the member has owned the
+   * partition since the epoch in the request, UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION,
+   * OFFSET_METADATA_TOO_LARGE. An administrative commit is atomic: it throws the first such failure and stores
+   * nothing.
    * @throws {ClusterError} UNKNOWN_MEMBER_ID; NON_EMPTY_GROUP for an administrative commit.
    */
   commitOffsets(request: CommitOffsetsRequest, signal: AbortSignal): Promise<readonly Outcome<void>[]>;
   /**
-   * The offsets that exist, of `topics` or of all topics. An unknown group has none.
-   * @throws {ClusterError} UNSTABLE_OFFSET_COMMIT if a transaction has pending offsets in `topics`, after a
-   * short wait for it to end. Without `topics`, pending offsets are ignored.
+   * Returns a group's committed offsets, in `topics` or in all topics. An unknown group has none.
+   * @throws {ClusterError} UNSTABLE_OFFSET_COMMIT if a transaction has pending offsets in `topics`, after a short
+   * wait for it to end. Without `topics`, pending offsets are ignored.
    */
   fetchOffsets(
     groupId: string,
     topics: readonly TopicPartitions[] | undefined,
     signal: AbortSignal,
   ): Promise<readonly CommittedOffset[]>;
-  /** What a copy of the group needs. It ignores pending offsets, and is empty for an unknown group. */
+  /**
+   * Returns a group's offsets and subscription history, for copying it. It ignores pending offsets, and is empty
+   * for an unknown group.
+   */
   exportGroup(groupId: string, signal: AbortSignal): Promise<ExportedGroup>;
-  /** @throws {ClusterError} GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC. */
+  /**
+   * Deletes a group's offsets in these partitions.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC.
+   */
   deleteOffsets(groupId: string, topics: readonly TopicPartitions[], signal: AbortSignal): Promise<void>;
   /**
    * Groups stored in one partition of the offsets topic, with ids after `after`, in order. Goes to
    * the leader of that partition, so a full listing can never silently miss a coordinator.
    */
   listGroups(partition: number, after: string, signal: AbortSignal): Promise<GroupPage>;
-  /** @throws {ClusterError} GROUP_ID_NOT_FOUND. */
+  /**
+   * Describes a group's members, assignment and recent rebalances.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND.
+   */
   describeGroup(groupId: string, signal: AbortSignal): Promise<GroupDescription>;
   /** Deletes the group and its offsets. @throws {ClusterError} GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP. */
   deleteGroup(groupId: string, signal: AbortSignal): Promise<void>;

@@ -11,7 +11,10 @@ export interface PartitionView extends Omit<PartitionDescription, "partition"> {
   readonly addingReplicas?: readonly NodeId[];
 }
 
-/** Immutable, and shared with the broker's metadata: taking one copies nothing. */
+/**
+ * A read-only view of a topic's metadata. It is immutable and shared with the broker's own, so taking one copies
+ * nothing.
+ */
 export interface TopicView {
   readonly name: string;
   readonly topicId: TopicId;
@@ -44,7 +47,7 @@ export interface InspectionApi {
   /** This node's settings. */
   readonly settings: ServerConfig;
   viewTopic(name: string): TopicView | undefined;
-  /** In name order, including internal topics. */
+  /** Lists the topics in name order, including internal ones. */
   viewTopics(): Iterable<TopicView>;
   /**
    * The cluster's defaults that a topic with this name and these overrides inherits, by precedence.
@@ -60,17 +63,17 @@ export interface InspectionApi {
    * @throws {ClusterError} NOT_CONTROLLER if no controller responds; the signal's reason.
    */
   syncMetadata(signal: AbortSignal): Promise<void>;
-  /** Asks the active controller. */
+  /** Asks the active controller for the quorum's Raft state. */
   describeQuorum(signal: AbortSignal): Promise<QuorumDescription>;
   /**
-   * Of the file system that holds the data directory.
+   * The total and free space of the file system that holds the data directory.
    * @throws {ClusterError} KAFKA_STORAGE_ERROR
    */
   diskSpace(): Promise<DiskSpace>;
   /** The size of the local replica's segments; undefined if this broker has no replica. */
   replicaBytes(id: PartitionId): number | undefined;
   /**
-   * Served by leaders and followers.
+   * Lists the producers that a local replica, leader or follower, remembers.
    * @throws {ClusterError} NOT_LEADER_OR_FOLLOWER if this broker has no replica.
    */
   activeProducers(id: PartitionId): readonly ActiveProducer[];

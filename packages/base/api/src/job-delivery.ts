@@ -22,7 +22,7 @@ export interface AcquireRequest {
   readonly maxRecords: number;
   /** The most bytes of records in the response. The first record may exceed the limit. */
   readonly maxBytes: number;
-  /** Lowers `maxBytes` to what the transport has memory for when the jobs are chosen. */
+  /** Returns what the transport has memory for when the jobs are chosen, which may lower `maxBytes`. */
   readonly bytesMaxNow?: () => number;
   /**
    * Whether a batch of the result may continue in the next chunk, which saves a copy. A transport sets this, since it

@@ -3,35 +3,38 @@
 import type { NodeId, PartitionId } from "@varve/model";
 
 export interface OwnedMemory {
-  /** Such as "groups". A newer broker may name owners that this one does not know. */
+  /**
+   * The kind of state that holds the memory, such as "groups". A newer broker may name kinds that this one does
+   * not know.
+   */
   readonly owner: string;
   readonly heapBytes: number;
   readonly bufferBytes: number;
 }
 
-/** State that the partition's next leader has to load. */
+/** The memory of one led partition's state, which the partition's next leader would have to load. */
 export interface LedMemory extends OwnedMemory {
   readonly id: PartitionId;
 }
 
-/** In one `MemoryReport`. */
+/** The most led partitions that one `MemoryReport` lists. */
 export const ledMemoryEntriesMax = 1_000;
 
 export interface MemoryReport {
   readonly nodeId: NodeId;
   readonly heapBudgetBytes: number;
-  /** For the heap and buffers together. */
+  /** The node's memory budget for the heap and buffers together. */
   readonly totalBudgetBytes: number;
-  /** The state that stays on this broker whatever it leads. */
+  /** The memory of the state that stays on this broker whatever it leads. */
   readonly resident: readonly OwnedMemory[];
   readonly led: readonly LedMemory[];
 }
 
-/** A broker's state, measured against the tighter of its two budgets: the heap's or the container's. */
+/** A broker's memory use, measured against the tighter of its two budgets: the heap's or the container's. */
 export interface MemorySummary {
   readonly budgetBytes: number;
-  /** The most that the broker would inherit from one failed peer. */
+  /** The most memory that the broker would need for the state of one failed peer. */
   readonly failoverBytes: number;
-  /** Largest first. */
+  /** The memory that each kind of state uses, largest first. */
   readonly owners: readonly { readonly owner: string; readonly usedBytes: number }[];
 }

@@ -15,38 +15,45 @@ export interface SourceLogin {
 export interface SourceTokenLogin {
   readonly mechanism: "OAUTHBEARER";
   readonly extensions: ReadonlyMap<string, string>;
-  /** Called for each login. @throws {ClusterError} */
+  /**
+   * Returns the OAuth token for a login to the source. It is called for each login.
+   * @throws {ClusterError}
+   */
   token(signal?: AbortSignal): Promise<string>;
 }
 
 export interface SourceAccess {
-  /** `host:port` of some of its brokers. */
+  /** The `host:port` of some of the source cluster's brokers. */
   readonly addresses: readonly string[];
-  /** PEM texts; undefined for plaintext. Without `ca`, Node's CAs are trusted. */
+  /** The PEM texts for TLS to the source; undefined for plaintext. Without `ca`, Node's CAs are trusted. */
   readonly tls:
     | { readonly ca?: string | undefined; readonly cert?: string | undefined; readonly key?: string | undefined }
     | undefined;
   /** The name that every broker's certificate must have, in place of the host that is dialled. */
   readonly serverName?: string | undefined;
   readonly login: SourceLogin | SourceTokenLogin | undefined;
-  /** For the ACLs of a Kafka source. */
+  /** How a Kafka source's principals map to this cluster's users, for copying its ACLs. */
   readonly principals?: PrincipalMap | undefined;
-  /** Called before every connection, also to an advertised address. @throws {ClusterError} if it is not allowed. */
+  /**
+   * Checks that the mirror may connect to an address. It is called before every connection, also to an advertised
+   * address.
+   * @throws {ClusterError} if that is not allowed.
+   */
   checkAddress(address: string): void;
 }
 
 export interface SourceTopic {
   readonly topicId: TopicId;
   readonly name: string;
-  /** By number. Empty while the source cannot describe the topic. */
+  /** The leader and leader epoch of each partition, by number. Empty while the source cannot describe the topic. */
   readonly partitions: readonly { readonly leader: NodeId | undefined; readonly leaderEpoch: number }[];
 }
 
 export interface SourceCluster {
   readonly clusterId: string;
-  /** Those that the login may describe. Of the internal ones, only those that a standby copies. */
+  /** The source's topics that the login may describe. Of the internal ones, it has only those that a standby copies. */
   readonly topics: readonly SourceTopic[];
-  /** Above every id that it has issued; undefined if it does not tell. */
+  /** A producer id above every id that the source has issued; undefined if the source does not tell. */
   readonly nextProducerId: number | undefined;
   /** The ids of recently deleted topics, if the source reports them. A topic that is only missing may have been lost. */
   readonly deletedTopicIds?: readonly TopicId[] | undefined;
@@ -56,7 +63,10 @@ export interface SourceCluster {
   readonly featureLevel?: number | undefined;
 }
 
-/** A call fails for the partition unless its leader is in `leaderEpoch`, and its topic has this id. */
+/**
+ * A partition of a mirror's source. A call fails for it unless its leader is in `leaderEpoch`, and its topic has
+ * this id.
+ */
 export interface SourcePartition {
   readonly id: PartitionId;
   readonly topicName: string;
@@ -65,7 +75,10 @@ export interface SourcePartition {
 
 export interface SourceRead extends SourcePartition {
   readonly from: Offset;
-  /** Set for an internal topic, and then for all reads of the call, which does not wait. Later batches are unused. */
+  /**
+   * The offset below which an internal topic is read; later batches are unused. If one read of a call has it, all
+   * must, and the call does not wait.
+   */
   readonly below?: Offset | undefined;
 }
 
@@ -91,9 +104,12 @@ export interface SourceOffset {
 
 export interface SourceGroup {
   readonly groupId: string;
-  /** Committed, so never those of an open transaction. Empty only if the group has a history. */
+  /**
+   * The source group's committed offsets, never those of an open transaction. Empty only if the group has a
+   * history.
+   */
   readonly offsets: readonly SourceOffset[];
-  /** Absent for a Kafka source, whose groups have none. */
+  /** What the source's group has subscribed to. Absent for a Kafka source, whose groups keep no such history. */
   readonly history?: GroupHistory | undefined;
   /** Whether the source's release cannot export histories, so that `history` comes from `inferHistory`. */
   readonly isHistoryInferred?: boolean | undefined;
@@ -102,18 +118,21 @@ export interface SourceGroup {
 /** A source's ACLs in Varve's terms. They never allow more than the source does. */
 export interface SourceAcls {
   readonly acls: readonly Acl[];
-  /** Allow rules of principals that would merge. Those that were copied earlier may stay, but none may be added. */
+  /**
+   * The allow rules of source principals that would merge into one user here. Those that were copied earlier may
+   * stay, but none may be added.
+   */
   readonly held: readonly Acl[];
-  /** Their resources have a rule in the source that is not in `acls`. */
+  /** ACLs that name the resources for which the source has a rule that is not in `acls`. */
   readonly leftOut: readonly Acl[];
-  /** One for each rule that is left out, and for each principal that gets another name. */
+  /** One warning for each rule that is left out, and for each principal that gets another name. */
   readonly warnings: readonly string[];
   /** Why rights are withheld until an operator acts. */
   readonly problems: readonly string[];
 }
 
 export interface SourceSchemas {
-  /** Soft-deleted ones too. A schema comes after those that it references. */
+  /** The source's schema versions, including soft-deleted ones. A schema comes after those that it references. */
   readonly versions: readonly VersionedSchema[];
   /** The highest schema id that the source is known to have issued, even to a schema that is not in `versions`. */
   readonly highestId: number;
@@ -122,11 +141,15 @@ export interface SourceSchemas {
 }
 
 /**
- * Calls make one attempt, end within a timeout, and may overlap. They throw `ClusterError`, with a message for
- * an operator. A result is complete or the call throws. Lists of outcomes are in request order.
+ * A mirror's client of its source cluster. Calls make one attempt, end within a timeout, and may overlap. They
+ * throw `ClusterError`, with a message for an operator. A result is complete or the call throws. Lists of outcomes
+ * are in request order.
  */
 export interface MirrorSource {
-  /** Also refreshes the addresses of the brokers that other calls name. */
+  /**
+   * Describes the source cluster and its topics. It also refreshes the addresses of the brokers that other calls
+   * name.
+   */
   describe(signal: AbortSignal): Promise<SourceCluster>;
   /** Each topic's overrides, and the defaults in force that decide which records it keeps and accepts. */
   describeConfigs(
@@ -138,7 +161,7 @@ export interface MirrorSource {
     partitions: readonly SourcePartition[],
     signal: AbortSignal,
   ): Promise<readonly Outcome<SourceBounds>[]>;
-  /** As `BrokerApi.endOfEpoch`. */
+  /** Finds where leader epochs end in the source's partitions, as `BrokerApi.endOfEpoch` does. */
   describeEpochEnds(
     leader: NodeId,
     partitions: readonly (SourcePartition & { readonly epoch: number })[],
@@ -163,7 +186,10 @@ export interface MirrorSource {
   describeGroups(signal: AbortSignal): Promise<readonly Outcome<SourceGroup>[]>;
   /** The active schedules that the login may see, if the source has schedules. */
   describeSchedules?(signal: AbortSignal): Promise<readonly { readonly name: string; readonly topicName: string }[]>;
-  /** `records` are those of a Varve cluster's settings, users and quotas, in their stored form. */
+  /**
+   * Reads the source's ACLs. For a Varve source, `records` also has its settings, users and quotas, in their
+   * stored form.
+   */
   describeAccess(signal: AbortSignal): Promise<SourceAcls & { readonly records: readonly Uint8Array[] }>;
   describeSchemas(signal: AbortSignal): Promise<SourceSchemas>;
   /** Whether a version that `describeSchemas` lacks was deleted or replaced, rather than lost or hidden from the login. */

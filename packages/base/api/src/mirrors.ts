@@ -8,7 +8,7 @@ import type { Outcome } from "./outcome.ts";
 
 export interface MirrorDefinition {
   readonly name: string;
-  /** By `MirrorKey`. It includes credentials. */
+  /** The mirror's settings, by `MirrorKey`. They include credentials. */
   readonly config: ReadonlyMap<string, string>;
   readonly validateOnly: boolean;
 }
@@ -50,7 +50,7 @@ export interface MirrorStatus {
   /** Whether the mirror copies a whole Varve cluster, including its queues, users and settings. */
   readonly isStandby: boolean;
   readonly isPromoting: boolean;
-  /** An operator has paused the whole mirror. */
+  /** Whether an operator has paused the whole mirror. */
   readonly isPaused: boolean;
   /** The number of offsets left to copy in all topics, as of the source's last response. */
   readonly lag: number;
@@ -80,18 +80,23 @@ export interface MirrorStatus {
 export const mirrorStatusTopicsMax = 200;
 export const mirrorStatusNotesMax = 200;
 
-/** Any broker passes these on to the one that supervises the mirrors. */
+/** The mirror calls that any broker passes on to the one that supervises the mirrors. */
 export interface MirrorSupervision {
   describeMirrors(signal: AbortSignal): Promise<readonly MirrorStatus[]>;
   /**
-   * Asks for a promotion. Unless it is forced or has begun, it is called off if the call is not repeated within 3 s.
-   * @returns what it waits for. @throws {ClusterError} RESOURCE_NOT_FOUND, also once it is complete.
+   * Asks for a mirror's promotion. Unless it is forced or has begun, it is called off if the call is not repeated
+   * within 3 s.
+   * @returns what the promotion waits for.
+   * @throws {ClusterError} RESOURCE_NOT_FOUND, also once it is complete.
    */
   promoteMirror(name: string, isForced: boolean, signal: AbortSignal): Promise<string>;
 }
 
 export interface MirrorAction {
-  /** "remove" deletes the copies, and ends as a promotion does. "split" moves some topics to a new mirror of the same source. */
+  /**
+   * What to do with the mirror. "remove" deletes the copies, and ends as a promotion does. "split" moves some
+   * topics to a new mirror of the same source.
+   */
   readonly kind: "pause" | "resume" | "remove" | "split";
   /** The pattern of the topics that a split moves, and the new mirror's name. Both are empty for other changes. */
   readonly topics: string;
@@ -103,50 +108,66 @@ export interface MirrorActionRequest extends MirrorAction {
   readonly validateOnly: boolean;
 }
 
-/** Every call needs feature level 6. */
+/** The calls that define, watch and promote mirrors of other clusters. Each needs feature level 6. */
 export interface MirrorApi extends MirrorSupervision {
   /**
    * Checks the source, and then creates the mirror. For an existing one it replaces the definition, and resumes
    * paused topics. @throws {ClusterError} before anything has changed.
    */
   saveMirror(definition: MirrorDefinition, signal: AbortSignal): Promise<MirrorPlan>;
-  /** Needs feature level 7, and may be repeated. @throws {ClusterError} RESOURCE_NOT_FOUND, also during a promotion. */
+  /**
+   * Pauses, resumes, splits or removes a mirror. It needs feature level 7, and may be repeated.
+   * @throws {ClusterError} RESOURCE_NOT_FOUND, also during a promotion.
+   */
   changeMirror(request: MirrorActionRequest, signal: AbortSignal): Promise<void>;
-  /** For a mirror of this cluster. Rises with every change of the metadata, and covers those before the call. */
+  /**
+   * Returns this cluster's metadata index, for another cluster that mirrors it. The index rises with every change
+   * of the metadata, and covers those before the call.
+   */
   describeMetadataIndex(signal: AbortSignal): Promise<number>;
-  /** For a mirror of this cluster. As `BrokerApi.endOfEpoch`, with epoch -1 for none. */
+  /**
+   * Finds where leader epochs end, for another cluster that mirrors this one. It works as `BrokerApi.endOfEpoch`,
+   * with epoch -1 for none.
+   */
   describeEpochEnds(lookups: readonly EpochLookup[], signal: AbortSignal): Promise<readonly Outcome<EpochEndOffset>[]>;
 }
 
 export interface MirroredTopicSpec {
-  /** Its id in the source. */
+  /** The topic's id in the source cluster. */
   readonly topicId: TopicId;
   readonly name: string;
-  /** All its overrides. */
+  /** All settings that the mirrored topic overrides. */
   readonly config: ReadonlyMap<string, string>;
-  /** The source's, by partition. */
+  /** The leader epoch of each partition in the source cluster. */
   readonly leaderEpochs: readonly number[];
 }
 
-/** Adds or replaces a user, ACL, quota or setting, or removes it. */
+/** A change that a standby copies from its source: it adds, replaces or removes a user, ACL, quota or setting. */
 export interface CopiedChange {
-  /** In its stored form. */
+  /** The metadata record of the user, ACL, quota or setting, in its stored form. */
   readonly record: Uint8Array;
   readonly isRemoval: boolean;
 }
 
-/** Its parts apply in this order. */
+/** A change to a mirror and its topics that the controller applies, part by part in the order of these fields. */
 export interface MirrorChange {
   readonly name: string;
-  /** Fences the brokers that run an earlier definition. 0 and any id for a definition. */
+  /**
+   * The mirror's id. With `revision`, it fences the brokers that run an earlier definition. A change that defines
+   * the mirror has revision 0 and any id.
+   */
   readonly mirrorId: string;
   readonly revision: number;
-  /** Not empty to define the mirror: the given keys, and `source.cluster.id`. Every topic must then succeed. */
+  /**
+   * The mirror's new definition: the given keys, and `source.cluster.id`. Empty for any other change. With a
+   * definition, every topic must succeed.
+   */
   readonly config: ReadonlyMap<string, string>;
-  /** Above 0 to issue only producer ids far above it from now on. */
+  /** The source's next producer id, or 0. From now on this cluster issues only ids far above it. */
   readonly sourceProducerId: number;
   /**
-   * Topics that the source has deleted. Only those of a standby go, and those of a returning one only with `discard`.
+   * The topics that the source has deleted. Only a standby deletes its copies, and a former source that returns as
+   * a standby does so only with `discard`.
    */
   readonly deletions: readonly TopicId[];
   readonly copied: readonly CopiedChange[];
@@ -155,7 +176,7 @@ export interface MirrorChange {
   /** The partitions that get a new leader epoch, also during a promotion. */
   readonly renewals: readonly PartitionId[];
   readonly movedGroups: readonly string[];
-  /** Each replaces the `TornRange` of a partition, which must still be in `leaderEpoch`. */
+  /** New values for the `TornRange` of partitions, each of which must still be in `leaderEpoch`. */
   readonly tornRanges: readonly {
     readonly id: PartitionId;
     readonly leaderEpoch: number;
@@ -165,14 +186,18 @@ export interface MirrorChange {
   /** Keys to add to the mirror's notes. From feature level 7. */
   readonly notes: readonly string[];
   readonly action: MirrorAction | undefined;
-  /** "begin" stops the copying. "finish" opens the topics, and removes the mirror. */
+  /**
+   * The step of a promotion to take, if any. "begin" stops the copying. "finish" opens the topics, and removes the
+   * mirror.
+   */
   readonly promotion: "" | "begin" | "finish";
   readonly validateOnly: boolean;
 }
 
 export interface MirrorChanges {
   /**
-   * Idempotent. @returns one outcome for each topic.
+   * Applies a change to a mirror and its topics. Idempotent.
+   * @returns one outcome for each topic.
    * @throws {ClusterError} RESOURCE_NOT_FOUND if the mirror is gone, or has moved on.
    */
   alterMirror(change: MirrorChange, signal: AbortSignal): Promise<readonly Outcome<void>[]>;
@@ -181,7 +206,10 @@ export interface MirrorChanges {
 export interface MirrorPoll {
   readonly name: string;
   readonly mirrorId: string;
-  /** How far the topics that follow cuts may be copied. */
+  /**
+   * How far each partition may be copied, for the topics that must stay consistent with a snapshot (cut) of the
+   * source.
+   */
   readonly limits: readonly CopyLimit[];
 }
 
@@ -195,15 +223,18 @@ export interface CopyLimit {
 /** A mirrored partition, as its leader sees it. */
 export interface CopyReport {
   readonly id: PartitionId;
-  /** The high watermark. */
+  /** The high watermark of the partition's copy. */
   readonly endOffset: Offset;
-  /** The last stable offset. */
+  /** The last stable offset of the partition's copy. */
   readonly stableOffset: Offset;
-  /** The log is known to be a prefix of the source's. */
+  /** Whether the copy's log is known to be a prefix of the source's. */
   readonly isVerified: boolean;
-  /** The promotion's work on it is committed. */
+  /** Whether a promotion's work on this partition is committed. */
   readonly isSealed: boolean;
-  /** The source has compacted or deleted records that the copy needs within its limit. */
+  /**
+   * Whether the source has compacted or deleted records that the copy needs within its limit, so that the limit
+   * must rise.
+   */
   readonly needsLaterCut: boolean;
   readonly problem: string;
 }
@@ -211,20 +242,20 @@ export interface CopyReport {
 export interface MirroredOffsets {
   readonly name: string;
   readonly supervisor: NodeId;
-  /** Rises with each request of one incarnation of the supervisor. */
+  /** A number that rises with each request of one incarnation of the mirrors' supervisor. */
   readonly sequence: number;
   readonly groups: readonly SourceGroup[];
-  /** Stores only the offsets of partitions in which the group has none. */
+  /** Whether to store only the offsets of partitions in which the group has none yet. */
   readonly isProvisional: boolean;
-  /** Deletes the offsets of these partitions, and a group that has no others. */
+  /** Whether to delete the offsets of these partitions instead, and with them a group that has no others. */
   readonly isDeletion: boolean;
 }
 
 export interface GroupRewind {
-  /** The copy, whose leader sends the request in `leaderEpoch`. */
+  /** The mirrored partition that is being truncated. Its leader sends the request in `leaderEpoch`. */
   readonly id: PartitionId;
   readonly leaderEpoch: number;
-  /** Where the copy ends, before it gets its source's records. */
+  /** The offset at which the mirrored partition ends, before it gets its source's records. */
   readonly endOffset: Offset;
   /** The partitions of the offsets topic that the receiver leads. */
   readonly shards: readonly number[];
@@ -238,11 +269,17 @@ export interface GroupRewind {
   readonly abortedWriters: readonly { readonly producerId: number; readonly producerEpoch: number }[];
 }
 
-/** Between brokers. */
+/** The calls between brokers that mirrors need. */
 export interface MirrorPeerApi extends MirrorSupervision {
-  /** @returns the partitions that the broker leads. */
+  /**
+   * Gives a broker a mirror's copy limits.
+   * @returns a report on each of the mirror's partitions that the broker leads.
+   */
   pollMirror(poll: MirrorPoll, signal: AbortSignal): Promise<readonly CopyReport[]>;
-  /** Goes to the groups' coordinator. @returns the groups that it left alone, because they have members. */
+  /**
+   * Stores the offsets of a source's groups, at their coordinator.
+   * @returns the groups that it left alone, because they have members.
+   */
   storeMirroredOffsets(request: MirroredOffsets, signal: AbortSignal): Promise<readonly string[]>;
   /**
    * Takes back the progress of groups on discarded records, and removes those groups' members. From feature level 7.

@@ -3,13 +3,13 @@
 import type { DemotionCause, NodeId } from "@varve/model";
 
 /**
- * Sums up the last ten seconds in which something was measured. One node's `sustainedMs` is compared
- * with the others' `peakMs`, so that a slowdown of all nodes does not single out the first to report.
+ * A latency over the last ten seconds in which it was measured. One node's `sustainedMs` is compared with the
+ * others' `peakMs`, so that a slowdown of all nodes does not single out the first to report.
  */
 export interface RecentLatency {
-  /** Seven of the ten seconds were at least this slow. */
+  /** The latency that was reached in at least seven of the ten seconds. */
   readonly sustainedMs: number;
-  /** Three of the ten seconds were at least this slow. */
+  /** The latency that was reached in at least three of the ten seconds. */
   readonly peakMs: number;
 }
 
@@ -29,31 +29,31 @@ export interface FollowerLatency extends RecentLatency {
 
 /** The part of a heartbeat by which the controller compares the brokers. */
 export interface NodeObservations {
-  /** The duration of a group commit. Absent if there were too few. */
+  /** The recent duration of the journal's group commits. Absent if there were too few. */
   readonly commit?: RecentLatency | undefined;
   /** The age of the oldest group commit in progress. */
   readonly pendingCommitMs: number;
   /** Describes the disk operation that makes no progress right now. */
   readonly stall?: string | undefined;
-  /** How late timers fire. */
+  /** How late the event loop's timers have recently fired. */
   readonly loopDelay?: RecentLatency | undefined;
   /** The recent use of the CPU, in percent of one core. */
   readonly cpuPercent: number;
   /** The recent reads and writes of the disk. */
   readonly diskBytesPerSecond: number;
   readonly failingLinks: readonly FailingLink[];
-  /** Empty while every follower is quick. */
+  /** How long each follower takes to confirm this broker's records. Empty while every follower is quick. */
   readonly followers: readonly FollowerLatency[];
   /** The node's wall clock minus the majority's. Absent while it is within tolerance, or unknown. */
   readonly clockErrorMs?: number | undefined;
 }
 
-/** Why a suspect is not demoted. */
+/** Why a broker that seems degraded is not demoted. */
 export type DemotionObstacle =
   /** `auto.demotion.enable` is false. */
   | "disabled"
   | "feature-level"
-  /** With this broker, the troubled nodes are no minority. */
+  /** Counting this broker, the troubled nodes would be no minority. */
   | "no-minority"
   /** Load, distance or a common cause may explain the evidence, so an operator decides. */
   | "inconclusive";
@@ -64,13 +64,13 @@ export interface Suspect {
   readonly cause: DemotionCause;
   /** The observations, as text for an operator. */
   readonly evidence: string;
-  /** Absent if the broker is demoted, or is about to be. */
+  /** Why the broker is not demoted. Absent if it is, or is about to be. */
   readonly obstacle?: DemotionObstacle | undefined;
 }
 
 /** The active controller's current judgement of the brokers. */
 export interface VerdictDescription {
   readonly suspects: readonly Suspect[];
-  /** The demoted brokers that are healthy again, each with what is left of its quiet period. */
+  /** The demoted brokers that are healthy again, each with how much longer it must stay so to be readmitted. */
   readonly recovering: readonly { readonly brokerId: NodeId; readonly remainingMs: number }[];
 }

@@ -13,7 +13,10 @@ import type { QueuePeerApi } from "./queue-peers.ts";
 import type { FollowerMessage, LeaderMessage } from "./replication.ts";
 import type { TransactionPeerApi } from "./transactions.ts";
 
-/** Sent at the start of every stream, to detect a node of another cluster or incarnation. */
+/**
+ * Identifies the sender at the start of every stream between nodes, to detect a node of another cluster or
+ * incarnation.
+ */
 export interface PeerIdentity {
   readonly clusterId: string;
   readonly nodeId: NodeId;
@@ -40,7 +43,7 @@ export interface PeerStream<Sent> {
 /** Stream callbacks. They never nest, and never fire during a call on the `PeerStream`. */
 export interface PeerStreamEvents<Received> {
   message(message: Received): void;
-  /** The buffer has drained after `send` returned false. */
+  /** Called when the buffer has drained after `send` returned false. */
   drained(): void;
   /** The final callback, fired exactly once. `error` is undefined after a clean close. */
   closed(error: ClusterError | undefined): void;
@@ -53,14 +56,17 @@ export type MetadataUpdate =
   /** The next log entry; `records` is empty for a no-op. */
   | { readonly kind: "entry"; readonly index: number; readonly records: Uint8Array };
 
-/** After a stop signal a node is "waiting" until it is safe to stop, and then "leaving". */
+/**
+ * Where a node is in its lifecycle. After a stop signal it is "waiting" until it is safe to stop, and then
+ * "leaving".
+ */
 export type NodePhase = "starting" | "running" | "waiting" | "leaving";
 
 export interface NodeDescription {
   readonly incarnation: string;
-  /** Capped by the node's `feature.level.max`. */
+  /** The feature levels that the node supports, capped by its `feature.level.max`. */
   readonly featureLevels: FeatureLevelRange;
-  /** Older releases omit it. */
+  /** Whether the node is starting, running or stopping. Older releases omit this. */
   readonly phase?: NodePhase | undefined;
   /** The wall clock of the node's machine, without the node's correction. Older releases omit it. */
   readonly machineTimeMs?: number | undefined;
@@ -71,9 +77,9 @@ export interface NodeDescription {
 export interface LogBounds {
   readonly id: PartitionId;
   readonly logStart: Offset;
-  /** Without trailing transaction markers. */
+  /** The partition's high watermark, less any transaction markers just below it. */
   readonly highWatermark: Offset;
-  /** The same for read-committed consumers. Older brokers omit it. */
+  /** Where the log ends for read-committed consumers, without trailing markers. Older brokers omit it. */
   readonly stableEnd?: Offset | undefined;
 }
 
@@ -85,12 +91,12 @@ export interface LogPositionQuery {
 
 export interface LogPosition {
   readonly id: PartitionId;
-  /** Of the responding broker. */
+  /** The incarnation of the broker that responded. */
   readonly incarnation: string;
   readonly logStart: Offset;
   readonly logEnd: Offset;
   readonly durableEnd: Offset;
-  /** -1 for an empty log. */
+  /** The leader epoch of the log's last batch; -1 for an empty log. */
   readonly lastEpoch: number;
   /** Where the queried epoch ends; 0 if the log lacks it. */
   readonly epochEnd: Offset;
@@ -100,14 +106,14 @@ export interface NodeDetails {
   /** The release, such as "0.3.0". Empty if the node does not know it. */
   readonly version: string;
   readonly uptimeMs: number;
-  /** Of the file system that holds the data directory. */
+  /** The size of the file system that holds the data directory. */
   readonly diskTotalBytes: number;
   readonly diskFreeBytes: number;
-  /** The segments of all local replicas. */
+  /** The total size of the segments of all local replicas. */
   readonly logBytes: number;
-  /** Of the protocol gateways, as bound. */
+  /** The addresses on which the node's protocol gateways listen. */
   readonly protocolListeners: readonly { readonly protocol: string; readonly address: string }[];
-  /** Absent from a node that is no broker, and from an older release. */
+  /** The broker's memory budget and its use. Absent from a node that is no broker, and from an older release. */
   readonly memory?: MemorySummary;
 }
 
@@ -118,7 +124,7 @@ export interface Backlog {
   readonly size: number;
   /** For a queue, its recent deliveries per second that were accepted. Undefined if unknown. */
   readonly acceptedRate?: number | undefined;
-  /** The same for those that were released or rejected, or whose lock expired. */
+  /** For a queue, its recent deliveries per second that were released or rejected, or whose lock expired. */
   readonly failedRate?: number | undefined;
 }
 
@@ -140,7 +146,7 @@ export interface IntactBatchesQuery {
   readonly id: PartitionId;
   readonly fromOffset: Offset;
   readonly belowOffset: Offset;
-  /** Read the quarantined copies of the log instead of the log itself. */
+  /** Whether to read the quarantined copies of the log instead of the log itself. */
   readonly isQuarantined: boolean;
 }
 
@@ -153,9 +159,9 @@ export interface IntactCopies {
 }
 
 export interface DuplicateReport {
-  /** Of the exiting process's cluster listener. */
+  /** The address of the cluster listener of the process that exits because its node id is in use. */
   readonly address: string;
-  /** The partition logs in its data directory. */
+  /** The number of partition logs in the exiting process's data directory. */
   readonly logCount: number;
 }
 
@@ -165,26 +171,26 @@ export interface VerifyLogQuery {
 }
 
 export interface VerifiedRange {
-  /** Below this offset, no other replica has an intact batch that this one lacks. */
+  /** The offset up to which the log is verified. Below it, no other replica has an intact batch that this one lacks. */
   readonly nextOffset: Offset;
   readonly logEnd: number;
 }
 
-/** Of each kind in one `BrokerSample`. */
+/** The most group backlogs, and the most queue backlogs, in one `BrokerSample`. */
 export const sampledBacklogsMax = 500;
 
 /** A broker's totals since its start, and the largest backlogs of the groups and queues that it coordinates. */
 export interface BrokerSample {
   readonly incarnation: string;
-  /** By the monotonic clock. */
+  /** The time since the broker started, by the monotonic clock. */
   readonly uptimeMs: number;
   readonly producedRecords: number;
   readonly producedBytes: number;
   readonly fetchedBytes: number;
   readonly acceptedJobs: number;
-  /** Deliveries that were released, or whose lock expired. */
+  /** The number of deliveries that were released, or whose lock expired. */
   readonly failedJobs: number;
-  /** Also those that were dropped for lack of a dead-letter topic. */
+  /** The number of dead-lettered jobs, including those that were dropped for lack of a dead-letter topic. */
   readonly deadLetteredJobs: number;
   readonly groupLags: readonly Backlog[];
   readonly queueDepths: readonly Backlog[];
@@ -193,20 +199,33 @@ export interface BrokerSample {
 /** Calls that any node serves. A node that predates feature levels rejects them with UNSUPPORTED_VERSION. */
 export interface NodeApi extends MirrorPeerApi {
   describeNode(signal: AbortSignal): Promise<NodeDescription>;
-  /** Returns `padding`, on a connection that carries nothing else. An older release rejects the call. */
+  /**
+   * Tests the network link by echoing `padding`, on a connection that carries nothing else. An older release
+   * rejects the call.
+   */
   probeLink(padding: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
-  /** Omits partitions that the node does not lead. For monitoring only: a deposed leader may respond. */
+  /**
+   * Returns where logs start and end, and omits partitions that the node does not lead. For monitoring only: a
+   * deposed leader may respond.
+   */
   logBounds(partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly LogBounds[]>;
   /**
-   * Served even before the broker registers. Omits logs that are missing, offline or corrupt.
-   * Fsyncs the logs first, but responds without the fsyncs of a slow disk.
+   * Returns how far local logs reach, for an election. It is served even before the broker registers, and omits
+   * logs that are missing, offline or corrupt. It fsyncs the logs first, but responds without the fsyncs of a slow
+   * disk.
    */
   logPositions(queries: readonly LogPositionQuery[], signal: AbortSignal): Promise<readonly LogPosition[]>;
-  /** Served by brokers from `featureLevels.balancing`. */
+  /** Returns the sizes of local logs, and the spare disk space. Brokers serve it from `featureLevels.balancing`. */
   logSizes(partitions: readonly PartitionId[], signal: AbortSignal): Promise<LogSizes>;
-  /** Served by a partition's leader from `featureLevels.tieredStorage`. */
+  /**
+   * Returns the producer state at an offset, for a follower with an empty log. A partition's leader serves it from
+   * `featureLevels.tieredStorage`.
+   */
   producerState(query: ProducerStateQuery, signal: AbortSignal): Promise<ReplicaStart>;
-  /** Served by a replica in any role, committed or not. An older release rejects the call. */
+  /**
+   * Reads intact batches, committed or not, with which another replica repairs its log. A replica in any role
+   * serves it. An older release rejects the call.
+   */
   readIntactBatches(query: IntactBatchesQuery, signal: AbortSignal): Promise<IntactCopies>;
   /**
    * Checks the next few MiB of a replica on its disk, and makes them durable. Rejects with
@@ -216,32 +235,41 @@ export interface NodeApi extends MirrorPeerApi {
   verifyLog(query: VerifyLogQuery, signal: AbortSignal): Promise<VerifiedRange>;
   /** The cluster addresses that the metadata has for a node. An older release rejects the call. */
   locateNode(nodeId: NodeId, signal: AbortSignal): Promise<readonly string[]>;
-  /** Has a broker's health name a process that exits because it has the same id. An older release rejects the call. */
+  /**
+   * Tells a broker that a second process with its node id is exiting, so that its health can report that. An older
+   * release rejects the call.
+   */
   reportDuplicate(report: DuplicateReport, signal: AbortSignal): Promise<void>;
-  /** The broker's own findings. An older release rejects the call. */
+  /** Returns the broker's own health findings. An older release rejects the call. */
   healthFindings(signal: AbortSignal): Promise<readonly HealthFinding[]>;
-  /** Gives a node the caller's report, and returns its own. An older release rejects the call. */
+  /** Gives a node the caller's memory report, and returns its own. An older release rejects the call. */
   exchangeMemory(report: MemoryReport, signal: AbortSignal): Promise<MemoryReport>;
-  /** This and `brokerSample` are served from `featureLevels.nodeFigures`. */
+  /**
+   * Returns the node's release, disk use, listeners and memory. This and `brokerSample` are served from
+   * `featureLevels.nodeFigures`.
+   */
   nodeDetails(signal: AbortSignal): Promise<NodeDetails>;
   brokerSample(signal: AbortSignal): Promise<BrokerSample>;
-  /** Served by brokers from feature level 4, as is `queues`. */
+  /**
+   * The calls between brokers that transactions need. They are served from feature level 4, as are those of
+   * `queues`.
+   */
   readonly transactions: TransactionPeerApi;
   readonly queues: QueuePeerApi;
-  /** Served by brokers from `featureLevels.catalog`. */
+  /** The calls to the catalog shards that a broker leads. They are served from `featureLevels.catalog`. */
   readonly catalog: CatalogPeerApi;
-  /** Served by brokers from `featureLevels.protocolGateways`. */
+  /** The call between two brokers' protocol gateways. It is served from `featureLevels.protocolGateways`. */
   readonly links: LinkPeerApi;
 }
 
 /** What a node serves to its peers. An `accept` method rejects a stream by throwing `ClusterError`. */
 export interface PeerApi {
-  /** Rejects with NOT_CONTROLLER unless this node leads the quorum. */
+  /** The node's controller. Its calls reject with NOT_CONTROLLER unless the node leads the quorum. */
   readonly controller: ControllerApi;
   readonly node: NodeApi;
-  /** A one-way stream of encoded Raft messages. */
+  /** Accepts a one-way stream of encoded Raft messages. */
   acceptQuorum(from: PeerIdentity, stream: PeerStream<never>): PeerStreamEvents<Uint8Array>;
-  /** One Raft snapshot, in chunks. A clean close marks it complete. */
+  /** Accepts one Raft snapshot, in chunks. A clean close marks it complete. */
   acceptSnapshot(from: PeerIdentity, stream: PeerStream<never>): PeerStreamEvents<Uint8Array>;
   /** Streams a metadata snapshot, then every committed entry. */
   acceptMetadata(from: PeerIdentity, stream: PeerStream<MetadataUpdate>): PeerStreamEvents<never>;
@@ -252,13 +280,16 @@ export interface PeerApi {
 /** A connection to a peer. Connects and reconnects lazily, but never retries a call or stream. */
 export interface PeerConnection {
   readonly address: string;
-  /** Rejects with NETWORK_EXCEPTION if no response arrives. */
+  /** The peer's controller. Its calls reject with NETWORK_EXCEPTION if no response arrives. */
   readonly controller: ControllerApi;
   readonly node: NodeApi;
   openQuorum(events: PeerStreamEvents<never>): PeerStream<Uint8Array>;
   openSnapshot(events: PeerStreamEvents<never>): PeerStream<Uint8Array>;
   openMetadata(events: PeerStreamEvents<MetadataUpdate>): PeerStream<never>;
-  /** The batches of a message are borrowed until its event returns. */
+  /**
+   * Opens a stream on which the peer replicates the partitions that it leads. The batches of a message are
+   * borrowed until its event returns.
+   */
   openReplication(events: PeerStreamEvents<LeaderMessage>): PeerStream<FollowerMessage>;
   /**
    * Opens a liveness stream, which carries no messages. It fails as soon as the peer exits or is
@@ -270,6 +301,7 @@ export interface PeerConnection {
 }
 
 /**
+ * Creates a connection to another node.
  * @param address `host:port` of a cluster listener.
  * @param nodeId the expected node; any other rejects the connection.
  * @param options `isFresh` opens new connections instead of sharing this process's open connections to the node.

@@ -77,7 +77,10 @@ export interface QueueStateWrite {
    * counts it as used until the partition's next write.
    */
   readonly unreadBytes?: number | undefined;
-  /** How many of those jobs will need a ledger entry. */
+  /**
+   * How many of the delayed jobs that the leader has accepted but not read will need the coordinator to track
+   * their id or outcome.
+   */
   readonly unreadEntries?: number | undefined;
 }
 

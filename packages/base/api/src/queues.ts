@@ -268,7 +268,10 @@ export interface QueueSummary {
 }
 
 export interface QueuePageEntry extends QueueSummary {
-  /** Empty if the queue has none. Undefined from an older node, or if the caller may not describe the queue. */
+  /**
+   * The queue's dead-letter topic; empty if it has none. Undefined from an older node, or if the caller may not
+   * describe the queue.
+   */
   readonly deadLetterTopic?: string | undefined;
 }
 

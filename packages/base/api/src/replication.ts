@@ -9,11 +9,14 @@
 
 import type { Failure, Offset, PartitionId } from "@varve/model";
 
-/** The header of every entry. */
+/** The header of every entry on a replication stream: the partition and leader epoch that it is about. */
 export interface ReplicationSubject {
   readonly id: PartitionId;
   readonly leaderEpoch: number;
-  /** Identifies the partition's latest position. One counter per stream, starting at 1. */
+  /**
+   * The number of the follower's latest "position" entry for this partition, by which outdated entries are
+   * recognized. Each stream has one counter, starting at 1.
+   */
   readonly generation: number;
 }
 
@@ -35,7 +38,7 @@ export type FollowerEntry =
       readonly durableEnd: Offset;
       /** The follower's durable log start offset, if it reports one. */
       readonly logStart?: Offset;
-      /** Its log is compacted below this offset; absent if it never was. */
+      /** The offset below which the follower's log is compacted; absent if it never was. */
       readonly cleanedOffset?: Offset;
     })
   /** Stops replicating the partition on this stream. */
@@ -51,7 +54,7 @@ export type LeaderEntry =
   /** Batches that continue the follower's log. An entry without batches updates the watermarks. */
   | (ReplicationSubject & {
       readonly kind: "batches";
-      /** Records below it are committed. */
+      /** The leader's high watermark, below which records are committed. */
       readonly highWatermark: Offset;
       readonly logStart: Offset;
       /** The highest and lowest compaction progress among all replicas; absent if none has begun. */

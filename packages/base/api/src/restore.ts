@@ -20,7 +20,7 @@ export interface ArchivedTopic extends ArchiveSource {
 
 export interface ArchivedTopicPage {
   readonly topics: readonly ArchivedTopic[];
-  /** Empty on the last page. */
+  /** The cursor to pass as `after` for the next page. Empty on the last page. */
   readonly next: string;
 }
 
@@ -58,12 +58,15 @@ export interface ArchiveDescription {
 }
 
 export interface RestoreRequest {
-  /** Must be the receiving broker. */
+  /** The broker that runs the copy, which must be the one that receives the request. */
   readonly brokerId: NodeId;
   readonly source: ArchiveSource;
-  /** Of a topic with `remote.storage.restore=true`. It gets the source's partition of that number. */
+  /**
+   * The partition to restore, of a topic with `remote.storage.restore=true`. It gets the source's partition of
+   * that number.
+   */
   readonly id: PartitionId;
-  /** Leaves out what is missing or corrupt, instead of failing. */
+  /** Whether to leave out segments that are missing or corrupt, instead of failing. */
   readonly allowGaps: boolean;
 }
 
@@ -76,16 +79,26 @@ export interface RestoreProgress {
 /** How long `restorePartition` waits for the copy. */
 export const restorePollMs = 5_000;
 
-/** Each call throws INVALID_CONFIG without `remote.storage.url`, and KAFKA_STORAGE_ERROR if the store fails. */
+/**
+ * The calls that restore tiered topics from the object store. Each throws INVALID_CONFIG without
+ * `remote.storage.url`, and KAFKA_STORAGE_ERROR if the store fails.
+ */
 export interface RestoreApi {
-  /** Of all clusters. @param after "", or the previous page's `next`. */
+  /**
+   * Lists one page of the topics that any cluster has in the object store.
+   * @param after "", or the previous page's `next`.
+   */
   listArchivedTopics(after: string, signal: AbortSignal): Promise<ArchivedTopicPage>;
-  /** @throws {ClusterError} UNKNOWN_TOPIC_ID if the source has no manifest. */
+  /**
+   * Describes a topic in the object store, with one page of its partitions.
+   * @throws {ClusterError} UNKNOWN_TOPIC_ID if the source has no manifest.
+   */
   describeArchivedTopic(source: ArchiveSource, fromPartition: number, signal: AbortSignal): Promise<ArchiveDescription>;
   /**
-   * Starts or continues a copy, which stops soon after the calls do. Any broker can take it over.
-   * @throws {ClusterError} CORRUPT_MESSAGE for a gap or a bad object; INVALID_REQUEST if the topic
-   * is not being restored, or from another source.
+   * Starts or continues copying a partition's archived segments. The copy stops soon after the calls do, and any
+   * broker can take it over.
+   * @throws {ClusterError} CORRUPT_MESSAGE for a gap or a bad object; INVALID_REQUEST if the topic is not being
+   * restored, or from another source.
    */
   restorePartition(request: RestoreRequest, signal: AbortSignal): Promise<RestoreProgress>;
 }

@@ -89,7 +89,7 @@ export interface ScheduleDescription {
 }
 
 export interface SchedulePage {
-  /** Ascending by name, each with its next tick. */
+  /** The page's schedules, ascending by name, each with its next tick. */
   readonly schedules: readonly ScheduleDescription[];
   readonly more: boolean;
 }
@@ -103,12 +103,13 @@ export interface ScheduledRecord {
 }
 
 /**
- * Any broker serves these calls. Those that name a schedule throw RESOURCE_NOT_FOUND if it must
- * exist, and CLUSTER_AUTHORIZATION_FAILED if it is another user's.
+ * The calls that manage schedules, which any broker serves. Those that name a schedule throw RESOURCE_NOT_FOUND if
+ * it must exist, and CLUSTER_AUTHORIZATION_FAILED if it is another user's.
  */
 export interface ScheduleApi {
   /**
-   * Safe to repeat. Keeps the counters and a pause, and the ticks too unless the timing changes.
+   * Creates or updates a schedule, and is safe to repeat. An update keeps the counters and a pause, and the ticks
+   * too unless the timing changes.
    * @param callId a random uint32, or 0 for none. A retry with the same one reports the change of the first.
    * @throws {ClusterError} INVALID_CONFIG, MESSAGE_TOO_LARGE, or why the topic cannot take the record.
    */
@@ -121,16 +122,16 @@ export interface ScheduleApi {
   describeSchedule(name: string, tickCount: number, signal: AbortSignal): Promise<ScheduleDescription>;
   /** The caller's schedules with names after `after`. Large records make a page shorter than `limit`. */
   listSchedules(after: string, limit: number, signal: AbortSignal): Promise<SchedulePage>;
-  /** A resumed schedule continues with its next tick from now. */
+  /** Pauses or resumes a schedule. A resumed one continues with its next tick from now. */
   pauseSchedule(name: string, isPaused: boolean, signal: AbortSignal): Promise<void>;
   deleteSchedule(name: string, signal: AbortSignal): Promise<void>;
-  /** Writes the record now, in any state, and changes no tick or counter. Not safe to repeat. */
+  /** Writes a schedule's record now, in any state, and changes no tick or counter. Not safe to repeat. */
   runSchedule(name: string, signal: AbortSignal): Promise<ScheduledRecord>;
   /** The next ticks of a timing. Stores nothing. @throws {ClusterError} INVALID_CONFIG */
   previewSchedule(timing: ScheduleTiming, tickCount: number, signal: AbortSignal): Promise<readonly number[]>;
 }
 
-/** As ACLs match a caller. */
+/** The user and client host with whose permissions a schedule writes, as ACLs match them. */
 export interface ScheduleOwner {
   readonly user: string;
   readonly host: string;
@@ -141,7 +142,7 @@ export interface ScheduleCaller extends ScheduleOwner {
   managesAll(): boolean;
 }
 
-/** Checks who owns a schedule, and no other permission of the caller. */
+/** A broker's store of schedules. It checks who owns a schedule, and no other permission of the caller. */
 export interface ScheduleStore {
   apiFor(caller: ScheduleCaller): ScheduleApi;
 }
@@ -150,7 +151,7 @@ export interface TickBatch {
   readonly id: PartitionId;
   /** One record batch. If it has a producer id, no other batch has that id and sequence in the partition. */
   readonly batch: Uint8Array;
-  /** Whether it may have been sent before. */
+  /** Whether this batch may have been sent before. */
   readonly isRetry: boolean;
 }
 
@@ -158,7 +159,7 @@ export interface TickQuery {
   readonly id: PartitionId;
   /** Ticks that were due before this time may be left out. */
   readonly sinceMs: number;
-  /** 0, or the `nextOffset` of the previous page. */
+  /** The offset from which to search: 0, or the `nextOffset` of the previous page. */
   readonly fromOffset: Offset;
 }
 
@@ -177,8 +178,11 @@ export interface TickPage {
 
 /** Appends batches with a producer id and sequence that the caller has stored. It checks no permissions. */
 export interface OnceAppender {
-  /** An id that no other producer has. @throws {ClusterError} if no controller responds. */
+  /**
+   * Returns a producer id that no other producer has.
+   * @throws {ClusterError} if no controller responds.
+   */
   producerId(signal: AbortSignal): Promise<number>;
-  /** One attempt, as `QueuePeerApi.appendTicks`. */
+  /** Makes one attempt to append a batch, unless its partition has it. See `QueuePeerApi.appendTicks`. */
   append(batch: TickBatch, signal: AbortSignal): Promise<Outcome<Offset>>;
 }

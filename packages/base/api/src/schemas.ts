@@ -16,7 +16,10 @@ export const compatibilityLevels = [
 ] as const;
 export type CompatibilityLevel = (typeof compatibilityLevels)[number];
 
-/** READONLY_OVERRIDE is global, and takes precedence over the mode of every subject. */
+/**
+ * The modes of the schema registry or a subject. READONLY_OVERRIDE is global, and takes precedence over the mode
+ * of every subject.
+ */
 export const registryModes = ["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"] as const;
 export type RegistryMode = (typeof registryModes)[number];
 
@@ -28,7 +31,10 @@ export const compatibilityPolicies = ["STRICT", "LENIENT"] as const;
  */
 export type CompatibilityPolicy = (typeof compatibilityPolicies)[number];
 
-/** Whether the message indexes of a Protobuf record count the entry messages of maps. */
+/**
+ * The values of the setting that says whether the message indexes of a Protobuf record count the entry messages of
+ * maps.
+ */
 export const mapEntryCountings = ["COUNTED", "SKIPPED"] as const;
 /** Whether the message indexes of a Protobuf record count the entry messages of maps. */
 export type MapEntryCounting = (typeof mapEntryCountings)[number];
@@ -39,7 +45,10 @@ export interface SubjectVersion {
 }
 
 export interface SchemaReference extends SubjectVersion {
-  /** An Avro type's full name, a Protobuf import's path, or the address in a JSON Schema's `$ref`. */
+  /**
+   * The name by which the schema refers to the other: an Avro type's full name, a Protobuf import's path, or the
+   * address in a JSON Schema's `$ref`.
+   */
   readonly name: string;
 }
 
@@ -91,7 +100,7 @@ export interface VersionedSchema extends RegisteredSchema, SubjectVersion {
 export interface VersionSummary extends SubjectVersion {
   readonly id: number;
   readonly format: SchemaFormat;
-  /** Soft-deleted: the version is hidden, and its schema stays readable by id. */
+  /** Whether the version is soft-deleted. It is then hidden, and its schema stays readable by id. */
   readonly isDeleted: boolean;
 }
 
@@ -151,11 +160,11 @@ export interface RegistrySettingsReport {
 }
 
 export interface RegistrySettingsChange {
-  /** Undefined for the global settings. */
+  /** The subject whose settings change; undefined for the global settings. */
   readonly subject?: string | undefined;
   readonly set: RegistrySettings;
   readonly clear?: readonly (keyof RegistrySettings)[] | undefined;
-  /** Allows IMPORT although schemas exist. */
+  /** Whether to allow the mode IMPORT although schemas exist. */
   readonly force?: boolean | undefined;
 }
 
@@ -172,7 +181,10 @@ export interface SubjectListQuery {
 export interface RegisterRequest {
   readonly subject: string;
   readonly schema: SchemaDefinition;
-  /** Mode IMPORT needs it. Other modes accept only the id that the subject already has for this schema. */
+  /**
+   * The id that the schema should get. Mode IMPORT needs it. Other modes accept only the id that the subject
+   * already has for this schema.
+   */
   readonly id?: number | undefined;
   readonly version?: number | undefined;
 }
@@ -185,34 +197,34 @@ export interface RegisterResult extends VersionedSchema {
 export interface CompatibilityRequest {
   readonly subject: string;
   readonly schema: SchemaDefinition;
-  /** Undefined checks as a registration would. */
+  /** The registered version to check against. Undefined checks as a registration would. */
   readonly version?: number | "latest" | undefined;
 }
 
 export interface DeleteSchemasRequest {
   readonly subject: string;
-  /** Undefined deletes the subject. */
+  /** The version to delete. Undefined deletes the whole subject. */
   readonly version?: number | "latest" | undefined;
-  /** Needs a soft delete first. */
+  /** Whether to delete permanently, which needs a soft delete first. */
   readonly permanent?: boolean | undefined;
 }
 
 /**
- * Works on any broker, and sees every change that has resolved on any other. Listings omit subjects that the caller
- * may not describe. Each method throws `SchemaError`, or a plain `ClusterError` for a missing permission or an
- * unavailable catalog.
+ * The schema registry. It works on any broker, and sees every change that has resolved on any other. Listings omit
+ * subjects that the caller may not describe. Each method throws `SchemaError`, or a plain `ClusterError` for a
+ * missing permission or an unavailable catalog.
  */
 export interface SchemaApi {
-  /** Ascending by subject. */
+  /** Lists subjects in ascending order. */
   listSubjects(query: SubjectListQuery, signal: AbortSignal): Promise<readonly SubjectSummary[]>;
-  /** Ascending by version, and never empty. */
+  /** Lists a subject's versions in ascending order. The result is never empty. */
   listVersions(query: SubjectQuery, signal: AbortSignal): Promise<readonly VersionSummary[]>;
   getSchema(id: number, signal: AbortSignal): Promise<ResolvedSchema>;
   getVersion(
     query: SubjectQuery & { readonly version: number | "latest" },
     signal: AbortSignal,
   ): Promise<VersionedSchema & ResolvedSchema>;
-  /** No schema has a higher id. 0 if none was ever registered. Needs no permission. */
+  /** Returns an id that no schema exceeds, or 0 if none was ever registered. Needs no permission. */
   getHighestId(signal: AbortSignal): Promise<number>;
   /** The versions that have this id, including soft-deleted ones. */
   listUses(id: number, signal: AbortSignal): Promise<readonly VersionSummary[]>;
@@ -223,19 +235,34 @@ export interface SchemaApi {
   ): Promise<readonly number[]>;
   /** Finds the subject's version that equals a schema. */
   lookUp(query: SubjectQuery & { readonly schema: SchemaDefinition }, signal: AbortSignal): Promise<VersionedSchema>;
-  /** Safe to repeat. Equal schemas get one id, in any subject. */
+  /** Registers a schema under a subject, and is safe to repeat. Equal schemas get one id, in any subject. */
   register(request: RegisterRequest, signal: AbortSignal): Promise<RegisterResult>;
-  /** @returns nothing if the schema is compatible at the subject's level. */
+  /**
+   * Lists a schema's incompatibilities with a subject. The list is empty if it is compatible at the subject's
+   * level.
+   */
   checkCompatibility(request: CompatibilityRequest, signal: AbortSignal): Promise<readonly VersionIncompatibility[]>;
-  /** @returns the deleted versions. */
+  /**
+   * Deletes a version or a whole subject.
+   * @returns the deleted versions.
+   */
   delete(request: DeleteSchemasRequest, signal: AbortSignal): Promise<readonly number[]>;
-  /** @param subject undefined for the global settings. */
+  /**
+   * Returns a subject's registry settings.
+   * @param subject undefined for the global settings.
+   */
   getSettings(subject: string | undefined, signal: AbortSignal): Promise<RegistrySettingsReport>;
-  /** @returns the settings before the change. */
+  /**
+   * Changes the registry settings of a subject, or the global ones.
+   * @returns the settings before the change.
+   */
   changeSettings(change: RegistrySettingsChange, signal: AbortSignal): Promise<RegistrySettingsReport>;
 }
 
-/** The ids that a promotion leaves to its source, which may have issued more than were seen, or goes on issuing them. */
+/**
+ * How many schema ids a promoted mirror skips. Its source may have issued more than were seen, or may go on
+ * issuing them.
+ */
 export const schemaIdMargin = 10_000;
 
 export interface ImportedVersion extends SubjectVersion {
@@ -245,9 +272,12 @@ export interface ImportedVersion extends SubjectVersion {
   readonly source?: string | undefined;
 }
 
-/** What a mirror needs besides. No protocol serves these calls, and each is safe to repeat. */
+/**
+ * The schema registry with the extra calls that a mirror needs. No protocol serves these, and each is safe to
+ * repeat.
+ */
 export interface SchemaImportApi extends SchemaApi {
-  /** Every version, with its source. */
+  /** Lists every schema version, each with the cluster that it was imported from. */
   listImported(signal: AbortSignal): Promise<readonly ImportedVersion[]>;
   /** Registers as in mode IMPORT, also in mode READWRITE. A new version gets `source` if the feature level allows. */
   importVersion(schema: VersionedSchema, source: string, signal: AbortSignal): Promise<void>;
@@ -257,14 +287,17 @@ export interface SchemaImportApi extends SchemaApi {
   markImported(versions: readonly ImportedVersion[], source: string, signal: AbortSignal): Promise<void>;
   /** Sets the global mode IMPORT. Unlike an operator's, it lapses in a restored or promoted copy of this cluster. */
   beginImport(signal: AbortSignal): Promise<void>;
-  /** New schemas get higher ids from now on. */
+  /** Makes new schemas get ids above `highestId` from now on. */
   reserveIds(highestId: number, signal: AbortSignal): Promise<void>;
 }
 
-/** What the gRPC service offers. Its errors keep their code and message, but are no `SchemaError`. */
+/**
+ * The schema registry calls that the gRPC service offers. Their errors keep their code and message, but are no
+ * `SchemaError`.
+ */
 export type SchemaServiceApi = Omit<SchemaApi, "listUses" | "listReferrers">;
 
-/** Each has Confluent's `error_code`, which starts with its HTTP status. */
+/** The schema registry's errors, each with Confluent's `error_code`, which starts with its HTTP status. */
 export const schemaErrorCodes = {
   subjectNotFound: 40401,
   versionNotFound: 40402,
@@ -286,10 +319,13 @@ export const schemaErrorCodes = {
 } as const;
 export type SchemaErrorReason = keyof typeof schemaErrorCodes;
 
-/** A rejection that a retry does not change. Its code is RESOURCE_NOT_FOUND, POLICY_VIOLATION or INVALID_REQUEST. */
+/**
+ * An error of the schema registry that a retry does not change. Its code is RESOURCE_NOT_FOUND, POLICY_VIOLATION
+ * or INVALID_REQUEST.
+ */
 export class SchemaError extends ClusterError {
   readonly reason: SchemaErrorReason;
-  /** Not empty if the reason is "incompatible". */
+  /** How the schema conflicts with registered versions. Not empty if the reason is "incompatible". */
   readonly incompatibilities: readonly VersionIncompatibility[];
 
   constructor(reason: SchemaErrorReason, message: string, incompatibilities: readonly VersionIncompatibility[] = []) {

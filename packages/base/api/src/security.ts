@@ -24,18 +24,30 @@ export interface AccessKeyDescription extends Omit<AccessKey, "secretHash"> {
   readonly user: string;
 }
 
-/** Applied atomically. A user whose last credential is removed no longer exists. */
+/**
+ * A change to one user's credentials and access keys, applied atomically. A user whose last credential is removed
+ * no longer exists.
+ */
 export interface UserChange {
   readonly name: string;
   /** Adds or replaces credentials. */
   readonly set: readonly ScramCredential[];
-  /** Fails with RESOURCE_NOT_FOUND if the user, or one of the listed credentials, does not exist. */
+  /**
+   * The credentials to remove. The change fails with RESOURCE_NOT_FOUND if the user, or one of the listed
+   * credentials, does not exist.
+   */
   readonly remove: readonly ScramMechanism[] | "all";
-  /** Fails with DUPLICATE_RESOURCE unless the user is absent, or RESOURCE_NOT_FOUND unless present. */
+  /**
+   * Whether the user must exist already. "absent" fails with DUPLICATE_RESOURCE if it does, and "present" with
+   * RESOURCE_NOT_FOUND if it does not.
+   */
   readonly requires: "absent" | "present" | undefined;
-  /** At most one change of a request may add a key. Fails with POLICY_VIOLATION at the limits. */
+  /**
+   * An access key to add. At most one change of a request may add one. It fails with POLICY_VIOLATION at the
+   * limits.
+   */
   readonly addAccessKey?: Omit<AccessKey, "createdAtMs"> | undefined;
-  /** An id. Fails with RESOURCE_NOT_FOUND unless the user has that key. */
+  /** The id of an access key to remove. The change fails with RESOURCE_NOT_FOUND unless the user has that key. */
   readonly removeAccessKey?: string | undefined;
 }
 
@@ -49,22 +61,29 @@ export interface QuotaChange extends QuotaEntity {
 }
 
 /**
- * Decided by the active controller. One outcome per item, in order.
+ * The calls that change users, ACLs and quotas. The active controller decides them, with one outcome per item, in
+ * order.
  * @throws {ClusterError} UNSUPPORTED_VERSION until every node supports security.
  */
 export interface SecurityChanges {
-  /** An item can also fail with UNACCEPTABLE_CREDENTIAL, or POLICY_VIOLATION above `usersMax`. */
+  /**
+   * Creates, changes and removes users. An item can also fail with UNACCEPTABLE_CREDENTIAL, or POLICY_VIOLATION
+   * above `usersMax`.
+   */
   alterUsers(changes: readonly UserChange[], signal: AbortSignal): Promise<readonly Outcome<void>[]>;
   /**
-   * Creating an existing ACL succeeds. An item fails with INVALID_REQUEST, POLICY_VIOLATION above `aclsMax`,
-   * or UNSUPPORTED_VERSION for a key prefix below its feature level.
+   * Creates ACLs; creating an existing one succeeds. An item fails with INVALID_REQUEST, POLICY_VIOLATION above
+   * `aclsMax`, or UNSUPPORTED_VERSION for a key prefix below its feature level.
    */
   createAcls(acls: readonly Acl[], signal: AbortSignal): Promise<readonly Outcome<void>[]>;
-  /** @returns the ACLs that each filter removed. An ACL is listed under the first filter that matches it. */
+  /**
+   * Deletes the ACLs that match the filters.
+   * @returns the ACLs that each filter removed. An ACL is listed under the first filter that matches it.
+   */
   deleteAcls(filters: readonly AclFilter[], signal: AbortSignal): Promise<readonly Outcome<readonly Acl[]>[]>;
   /**
-   * An item fails with INVALID_REQUEST, POLICY_VIOLATION above `quotasMax`, or UNSUPPORTED_VERSION for
-   * a client id below its feature level.
+   * Sets and removes quotas. An item fails with INVALID_REQUEST, POLICY_VIOLATION above `quotasMax`, or
+   * UNSUPPORTED_VERSION for a client id below its feature level.
    */
   alterQuotas(
     changes: readonly QuotaChange[],
@@ -73,10 +92,16 @@ export interface SecurityChanges {
   ): Promise<readonly Outcome<void>[]>;
 }
 
-/** What a broker implements. Listings are sorted, and include every change acknowledged before the call. */
+/**
+ * A broker's access to users, ACLs and quotas. Listings are sorted, and include every change acknowledged before
+ * the call.
+ */
 export interface SecurityStore extends SecurityChanges {
   listUsers(signal: AbortSignal): Promise<readonly UserDescription[]>;
-  /** @param user undefined for all users. */
+  /**
+   * Lists a user's access keys.
+   * @param user undefined for all users.
+   */
   listAccessKeys(user: string | undefined, signal: AbortSignal): Promise<readonly AccessKeyDescription[]>;
   listAcls(filter: AclFilter, signal: AbortSignal): Promise<readonly Acl[]>;
   listQuotas(signal: AbortSignal): Promise<readonly Quota[]>;
@@ -85,9 +110,9 @@ export interface SecurityStore extends SecurityChanges {
 }
 
 export interface AccessQuery {
-  /** Undefined for the caller. */
+  /** The user whose access is tested; undefined for the caller. */
   readonly user: string | undefined;
-  /** An IP address; undefined for the caller's. */
+  /** The IP address from which the user would connect; undefined for the caller's. */
   readonly host: string | undefined;
   readonly operation: AclOperation;
   readonly resource: AclResource;
@@ -112,9 +137,15 @@ export interface CallerDescription {
   readonly accessControl: "off" | "permissive" | "enforce";
 }
 
-/** What a client may call. Calls about users and ACLs throw SECURITY_DISABLED while `access.control` is off. */
+/**
+ * The calls with which clients manage users, ACLs and quotas. Those about users and ACLs throw SECURITY_DISABLED
+ * while `access.control` is off.
+ */
 export interface SecurityApi extends SecurityStore {
-  /** What the ACLs decide, even if they are not enforced yet. Users may always ask about themselves. */
+  /**
+   * Tells what the ACLs decide about an operation, even if they are not enforced yet. Users may always ask about
+   * themselves.
+   */
   testAccess(query: AccessQuery, signal: AbortSignal): Promise<AccessDecision>;
   describeCaller(signal: AbortSignal): Promise<CallerDescription>;
 }

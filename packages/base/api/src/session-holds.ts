@@ -16,7 +16,7 @@ export type HeldOffsets = ReadonlyMap<string, readonly number[]>;
 
 export interface SessionHold {
   readonly nodeId: NodeId;
-  /** The nodes over which the absent sessions were spread, ascending. The hold covers the share of `nodeId`. */
+  /** The nodes over which the absent MQTT sessions were spread, ascending. This hold covers the share of `nodeId`. */
   readonly nodes: readonly NodeId[];
   readonly offsets: HeldOffsets;
 }
@@ -29,7 +29,10 @@ export function encodeSessionHold({ nodeId, nodes, offsets }: SessionHold): Pick
   return { key: `${nodeId}/${nodes.join(",")}`, value: new TextEncoder().encode(JSON.stringify([...offsets])) };
 }
 
-/** @throws as `CatalogApi.list` */
+/**
+ * Reads from the catalog which offsets each node keeps from retention for absent MQTT sessions.
+ * @throws as `CatalogApi.list`
+ */
 export async function listSessionHolds(catalog: CatalogApi, signal: AbortSignal): Promise<StoredSessionHold[]> {
   const holds: StoredSessionHold[] = [];
   for (;;) {

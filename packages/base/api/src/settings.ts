@@ -45,10 +45,11 @@ export interface SettingsChange {
 
 export interface SettingsChanges {
   /**
-   * Applies all changes or none, and leaves other keys unchanged.
+   * Changes the settings of the cluster, a broker or a group. Applies all changes or none, and leaves other keys
+   * unchanged.
    * @throws {ClusterError} INVALID_CONFIG with every problem; INVALID_REQUEST for a bad resource;
-   * BROKER_ID_NOT_REGISTERED; POLICY_VIOLATION at the limit of groups with settings;
-   * UNSUPPORTED_VERSION below `featureLevels.settings`.
+   * BROKER_ID_NOT_REGISTERED; POLICY_VIOLATION at the limit of groups with settings; UNSUPPORTED_VERSION below
+   * `featureLevels.settings`.
    */
   alterSettings(change: SettingsChange, signal: AbortSignal): Promise<void>;
 }

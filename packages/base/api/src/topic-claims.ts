@@ -4,7 +4,10 @@
 import type { TopicId } from "@varve/model";
 import type { CatalogApi, CatalogEntry, CatalogTable } from "./catalog.ts";
 
-/** By topic id. Written from `featureLevels.queueOwners`. */
+/**
+ * The catalog table that decides, by topic id, whether a topic is deleted with the last gateway queue that uses
+ * it. It is written from `featureLevels.queueOwners`.
+ */
 export const topicClaimsTable: CatalogTable = {
   name: "topic-claims",
   shardBy: "table",
@@ -13,9 +16,12 @@ export const topicClaimsTable: CatalogTable = {
 };
 
 export interface TopicClaim {
-  /** "shared": the last gateway queue to leave deletes the topic. "kept": no gateway does. "deleting" is final. */
+  /**
+   * What becomes of the topic. With "shared", the last gateway queue to leave deletes it. With "kept", no gateway
+   * does. "deleting" is final.
+   */
   readonly state: "shared" | "kept" | "deleting";
-  /** The registries, by table name, whose queue on the topic is being deleted. */
+  /** The gateways' queue registries, by table name, whose queue on the topic is being deleted. */
   readonly left: readonly string[];
 }
 
@@ -28,8 +34,8 @@ export function decodeTopicClaim({ value }: CatalogEntry): TopicClaim {
 }
 
 /**
- * Call it once a new queue's share group or registry entry is stored. A deletion that has not seen that queue
- * then starts over, unless the result is "deleting".
+ * Notes in a topic's claim that a new queue uses the topic. Call it once the queue's share group or registry entry
+ * is stored. A deletion that has not seen that queue then starts over, unless the result is "deleting".
  * @returns undefined if the topic has no claim.
  */
 export async function joinTopic(

@@ -29,7 +29,7 @@ export interface TransactionalProducer extends ProducerIdentity {
   readonly transactionalId: string;
 }
 
-/** Accompanies a write that belongs to a transaction. */
+/** Names the transaction to which a write belongs. */
 export interface TransactionalWrite {
   readonly transactionalId: string;
   readonly protocol: TransactionProtocol;
@@ -37,9 +37,12 @@ export interface TransactionalWrite {
 
 export interface InitTransactionsRequest {
   readonly transactionalId: string;
-  /** The coordinator aborts a transaction that stays open for longer. */
+  /** The transaction timeout. The coordinator aborts a transaction that stays open for longer. */
   readonly timeoutMs: number;
-  /** Set by a running producer that needs a new epoch and must not fence its own successor (KIP-360). */
+  /**
+   * The producer's current id and epoch. A running producer sets them if it needs a new epoch and must not fence
+   * its own successor (KIP-360).
+   */
   readonly current: ProducerIdentity | undefined;
   /**
    * A random value that one producer sends in all its requests. Without `current`, a request with the key
@@ -79,24 +82,27 @@ export interface TransactionDescription extends TransactionSummary, ProducerIden
 }
 
 /**
- * Calls that name a transactional id go to its coordinator, and fail over as `GroupApi` does. They
- * also reject with CONCURRENT_TRANSACTIONS while the previous transaction is being completed, after
- * the broker has waited briefly for it. Every call may be repeated after an unknown outcome.
+ * The calls for transactions. Those that name a transactional id go to its coordinator, and fail over as
+ * `GroupApi` does. They also reject with CONCURRENT_TRANSACTIONS while the previous transaction is being
+ * completed, after the broker has waited briefly for it. Every call may be repeated after an unknown outcome.
  */
 export interface TransactionApi {
   /**
-   * Any broker responds. Creates the transaction topic on first use.
+   * Finds the broker that coordinates a transactional id. Any broker responds, and creates the transaction topic
+   * on first use.
    * @throws {ClusterError} INVALID_REQUEST; UNSUPPORTED_VERSION until every node supports transactions.
    */
   findTransactionCoordinator(transactionalId: string, signal: AbortSignal): Promise<CoordinatorAddress>;
   /**
-   * Fences earlier producers with this id. Resolves once their transaction is complete.
+   * Returns a producer id and epoch for a transactional id, and fences earlier producers with that id. Resolves
+   * once their transaction is complete.
    * @throws {ClusterError} INVALID_TRANSACTION_TIMEOUT; PRODUCER_FENCED if `current` is outdated.
    */
   initTransactions(request: InitTransactionsRequest, signal: AbortSignal): Promise<ProducerIdentity>;
   /**
-   * Goes to the group's coordinator, and uses protocol 2. The offsets take effect when the
-   * transaction commits. Outcomes and member fencing are those of `GroupApi.commitOffsets`.
+   * Commits a group's offsets as part of a transaction, so that they take effect when it commits. The call goes to
+   * the group's coordinator, and uses transaction protocol 2. Outcomes and member fencing are those of
+   * `GroupApi.commitOffsets`.
    */
   commitOffsetsInTransaction(
     producer: TransactionalProducer,
@@ -104,18 +110,24 @@ export interface TransactionApi {
     signal: AbortSignal,
   ): Promise<readonly Outcome<void>[]>;
   /**
-   * Resolves when the outcome is durable; the markers follow. An abort also succeeds if nothing was
-   * written or the coordinator has aborted already.
+   * Commits or aborts a transaction. Resolves when the outcome is durable; the markers follow. An abort also
+   * succeeds if nothing was written or the coordinator has aborted already.
    * @returns the identity for the next transaction.
-   * @throws {ClusterError} INVALID_PRODUCER_EPOCH: the coordinator aborted the transaction, and
-   * `initTransactions` with `current` recovers. INVALID_TXN_STATE: it ended with the other outcome,
-   * or there is nothing to commit. PRODUCER_FENCED, INVALID_PRODUCER_ID_MAPPING: another producer
-   * has the id, or it has expired; this call changed nothing, but an earlier attempt may have.
+   * @throws {ClusterError} INVALID_PRODUCER_EPOCH: the coordinator aborted the transaction, and `initTransactions`
+   * with `current` recovers. INVALID_TXN_STATE: it ended with the other outcome, or there is nothing to commit.
+   * PRODUCER_FENCED, INVALID_PRODUCER_ID_MAPPING: another producer has the id, or it has expired; this call
+   * changed nothing, but an earlier attempt may have.
    */
   endTransaction(request: EndTransactionRequest, signal: AbortSignal): Promise<ProducerIdentity>;
-  /** The ids after `after` in one partition of the transaction topic, in order. Goes to its leader. */
+  /**
+   * Lists the transactional ids after `after` in one partition of the transaction topic, in order. The call goes
+   * to its leader.
+   */
   listTransactions(partition: number, after: string, signal: AbortSignal): Promise<TransactionPage>;
-  /** @throws {ClusterError} TRANSACTIONAL_ID_NOT_FOUND */
+  /**
+   * Describes a transactional id's producer and current transaction.
+   * @throws {ClusterError} TRANSACTIONAL_ID_NOT_FOUND
+   */
   describeTransaction(transactionalId: string, signal: AbortSignal): Promise<TransactionDescription>;
   /**
    * Aborts the open transaction, as its timeout would.
@@ -125,9 +137,9 @@ export interface TransactionApi {
   abortTransaction(transactionalId: string, signal: AbortSignal): Promise<boolean>;
 }
 
-/** Adds the operations that only Kafka clients use. */
+/** The transaction calls, with the extra operations that only Kafka clients use. */
 export interface BrokerTransactionApi extends TransactionApi {
-  /** Protocol 1. All or nothing. Rejects as `endTransaction` does. */
+  /** Adds partitions to a transaction under protocol 1, all or none. Rejects as `endTransaction` does. */
   addPartitions(
     producer: TransactionalProducer,
     partitions: readonly PartitionId[],
@@ -135,32 +147,41 @@ export interface BrokerTransactionApi extends TransactionApi {
   ): Promise<void>;
   /** Protocol 1: allows the transaction to commit offsets of this group. */
   addGroup(producer: TransactionalProducer, groupId: string, signal: AbortSignal): Promise<void>;
-  /** `CoordinatorApi.commitNamedOffsets` in a transaction. A negative generation skips member fencing. */
+  /**
+   * Commits offsets by topic name as part of a transaction; see `CoordinatorApi.commitNamedOffsets`. A negative
+   * generation skips member fencing.
+   */
   commitNamedOffsetsInTransaction(
     producer: TransactionalProducer & TransactionalWrite,
     sender: MemberGeneration,
     offsets: readonly NamedOffset[],
     signal: AbortSignal,
   ): Promise<readonly Outcome<void>[]>;
-  /** The ids that this broker coordinates. */
+  /** Lists the transactional ids that this broker coordinates. */
   listLocalTransactions(): Promise<readonly TransactionSummary[]>;
 }
 
-/** A partition leader or group coordinator is about to accept a transaction's first write. */
+/**
+ * The request with which a partition leader or group coordinator checks a transaction, before it accepts the
+ * transaction's first write.
+ */
 export interface VerifyRequest extends TransactionalProducer, TransactionalWrite {
   readonly partitions: readonly PartitionId[];
 }
 
-/** Orders what coordinators say about one producer id: by epoch, then by number. */
+/**
+ * Identifies one transaction of a producer id, and orders what coordinators say about it: by coordinator epoch,
+ * then by number.
+ */
 export interface TransactionStamp {
   readonly coordinatorEpoch: number;
-  /** Rises with each transaction of a producer id, so a delayed marker cannot end a later one. */
+  /** A number that rises with each transaction of a producer id, so that a delayed marker cannot end a later one. */
   readonly transactionNumber: number;
 }
 
 export interface TransactionMarker extends ProducerIdentity, TransactionStamp {
   readonly id: PartitionId;
-  /** As the coordinator knows it. A marker for another epoch is rejected. */
+  /** The partition's leader epoch as the coordinator knows it. A marker for another epoch is rejected. */
   readonly leaderEpoch: number;
   readonly outcome: TransactionOutcome;
   /** In a commit marker for the offsets topic: the other topics of the transaction. From feature level 7. */
@@ -170,27 +191,27 @@ export interface TransactionMarker extends ProducerIdentity, TransactionStamp {
 /** A transaction that has no marker in a partition yet. */
 export interface OpenTransaction extends ProducerIdentity {
   readonly id: PartitionId;
-  /** If the transaction has committed, the response waits for its markers. */
+  /** Whether the response should wait for the transaction's markers, if it has committed. */
   readonly awaitsCommit?: boolean | undefined;
   /** Whether the coordinator aborts the transaction, unless its outcome is decided. */
   readonly aborts?: boolean | undefined;
 }
 
-/** Calls between brokers. */
+/** The calls between brokers that transactions need. */
 export interface TransactionPeerApi {
   /**
-   * Goes to the coordinator. Checks that the partitions are in the open transaction, or with
-   * protocol 2 adds them. One outcome per request.
+   * Asks the coordinator to check that the partitions are in the open transaction, or with protocol 2 to add them.
+   * One outcome per request.
    */
   verifyTransactions(
     requests: readonly VerifyRequest[],
     signal: AbortSignal,
   ): Promise<readonly Outcome<TransactionStamp>[]>;
-  /** Goes to the partitions' leader. One outcome per marker, once it is committed. */
+  /** Asks the partitions' leader to append transaction markers. One outcome per marker, once it is committed. */
   writeMarkers(markers: readonly TransactionMarker[], signal: AbortSignal): Promise<readonly Outcome<void>[]>;
   /**
-   * Goes to the coordinator that the producer id names. One outcome per entry: whether it will still
-   * write a marker there. False means that a marker or the coordinator's state was lost.
+   * Asks the coordinator that each producer id names whether it will still write a marker for that open
+   * transaction. False means that a marker or the coordinator's state was lost.
    */
   checkTransactions(open: readonly OpenTransaction[], signal: AbortSignal): Promise<readonly Outcome<boolean>[]>;
 }
