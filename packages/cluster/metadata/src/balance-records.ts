@@ -4,49 +4,49 @@
 import { type NodeId, type PartitionId, type TopicId, uuidFromText, uuidToText } from "@varve/model";
 import type { contract } from "@varve/proto";
 
-/** A reassignment that the plan has started. */
+/** A partition reassignment that a balancing plan has started. */
 export interface RunningMove {
   readonly id: PartitionId;
-  /** Its target. */
+  /** The replicas that the partition will have after the move. */
   readonly replicas: readonly NodeId[];
-  /** Those of `replicas` that copy the log. */
+  /** The target replicas that are new, and must copy the log. */
   readonly added: readonly NodeId[];
-  /** Of one replica, when it was planned. */
+  /** The size of one replica when the move was planned. */
   readonly bytes: number;
 }
 
-/** A plan's goal and progress. Moves that have not started follow from the goal, and are not stored. */
+/** A balancing plan's goal and progress. Moves that have not started follow from the goal, and are not stored. */
 export interface BalancePlan {
   readonly planId: number;
   readonly goal: "balance" | "decommission";
   readonly state: "running" | "done" | "cancelled";
   readonly isAutomatic: boolean;
   readonly allowsSharedDomains: boolean;
-  /** 0 for no limit. */
+  /** The limit on what each broker sends, and on what it receives, for the plan's moves; 0 for no limit. */
   readonly throttleBytesPerSecond: number;
-  /** Wall-clock time. */
+  /** When the plan started, in Unix milliseconds. */
   readonly startedMs: number;
   /** The brokers that may receive replicas. */
   readonly members: readonly NodeId[];
   /** The brokers to empty. */
   readonly leaving: readonly NodeId[];
-  /** The members of the latest balance. Any other broker has joined since. */
+  /** The brokers that the latest balance included. Any other broker has joined since. */
   readonly balancedBrokers: readonly NodeId[];
   readonly running: readonly RunningMove[];
-  /** In replicas, and their bytes. */
+  /** The number of replicas that the plan has finished moving. */
   readonly movesDone: number;
   readonly bytesDone: number;
   readonly movesQueued: number;
   readonly bytesQueued: number;
 }
 
-/** Replaces the stored plan. */
+/** The metadata record that replaces the stored balancing plan. */
 export interface BalancePlanRecord {
   readonly kind: "balance-plan";
   readonly plan: BalancePlan;
 }
 
-/** Keeps a decommissioned broker's process from registering again. */
+/** The metadata record that keeps a decommissioned broker's process from registering again. */
 export interface RetiredBrokerRecord {
   readonly kind: "retired-broker";
   readonly brokerId: NodeId;
@@ -66,7 +66,7 @@ export function balanceMessage(record: BalanceRecord): contract.MetadataRecordIn
   return { balancePlan: { ...record.plan, running } };
 }
 
-/** Undefined for a record of any other kind. */
+/** Converts a decoded protobuf record about balancing. Undefined for a record of any other kind. */
 export function balanceRecordOf({ balancePlan, retiredBroker }: contract.MetadataRecord): BalanceRecord | undefined {
   if (retiredBroker != null) {
     const { brokerId, incarnation } = retiredBroker;
@@ -82,7 +82,7 @@ export function balanceRecordOf({ balancePlan, retiredBroker }: contract.Metadat
   return { kind: "balance-plan", plan: { ...balancePlan, running } as BalancePlan };
 }
 
-/** As `recordProblem`. */
+/** Why a balancing record is invalid; undefined if it is valid. */
 export function balanceRecordProblem(record: BalanceRecord): string | undefined {
   if (record.kind === "retired-broker") return rangeProblem([record.brokerId], 2 ** 31 - 1);
   const { plan } = record;

@@ -18,7 +18,7 @@ import { recordProblem } from "./record-rules.ts";
 import { securityRecordOf } from "./security-codec.ts";
 
 /**
- * @returns a new buffer.
+ * Encodes a metadata record into a new buffer.
  * @throws {InvariantError} if the record is invalid.
  */
 export function encodeRecord(record: MetadataRecord): Uint8Array {
@@ -28,15 +28,18 @@ export function encodeRecord(record: MetadataRecord): Uint8Array {
 }
 
 /**
- * @throws {InvariantError} for a malformed or invalid record. Storage verifies checksums, so this
- * indicates a bug.
+ * Decodes a stored metadata record.
+ * @throws {InvariantError} for a malformed or invalid record. Storage verifies checksums, so this indicates a bug.
  * @throws {ClusterError} UNSUPPORTED_VERSION for an unknown record kind or feature level.
  */
 export function decodeRecord(bytes: Uint8Array): MetadataRecord {
   return decodeOr(bytes, (message, cause) => new InvariantError(message, { cause }));
 }
 
-/** As `decodeRecord`, for bytes from a client. @throws {ClusterError} INVALID_REQUEST; UNSUPPORTED_VERSION */
+/**
+ * Decodes a metadata record whose bytes come from a client.
+ * @throws {ClusterError} INVALID_REQUEST; UNSUPPORTED_VERSION
+ */
 export function decodeForeignRecord(bytes: Uint8Array): MetadataRecord {
   return decodeOr(bytes, (message) => new ClusterError("INVALID_REQUEST", message));
 }

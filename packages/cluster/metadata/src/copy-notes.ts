@@ -5,7 +5,7 @@ import type { MetadataImage, TopicImage } from "./image.ts";
 import { mirroredTopics } from "./mirrors.ts";
 import { settingsOf } from "./settings.ts";
 
-/** A mirror has this note once none of its changelogs can be ahead of a pipeline's output. */
+/** The key of the note that a mirror stores once none of its copied changelogs can be ahead of a pipeline's output. */
 export const stagedNote = "staged";
 export const staleNotePrefix = "stale ";
 

@@ -5,12 +5,18 @@ import type { MetadataImage } from "./image.ts";
 import type { SettingRecord } from "./record.ts";
 import { settingsOf } from "./settings.ts";
 
-/** A standby that misses more deletions than this keeps its copies of the earlier topics. */
+/**
+ * How many deleted topic ids the metadata remembers. A standby that misses more deletions than this keeps its
+ * copies of the earlier topics.
+ */
 export const deletedTopicsMax = 2_000;
-/** Keys are sequence numbers, padded so that they sort by age. */
+/**
+ * The length of the keys under which deleted topic ids are stored. They are sequence numbers, padded so that they
+ * sort by age.
+ */
 const keyDigits = 15;
 
-/** Oldest first. */
+/** The ids of the most recently deleted topics, oldest first. */
 export function deletedTopicIds(image: MetadataImage): TopicId[] {
   return [...settingsOf(image, "deleted-topics").values()] as TopicId[];
 }

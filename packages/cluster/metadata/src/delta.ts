@@ -9,7 +9,7 @@ import { isSameConfig } from "./topic-inheritance.ts";
 export interface TopicDelta {
   readonly before: TopicImage;
   readonly after: TopicImage;
-  /** An override changed, or a default that the topic inherits. */
+  /** Whether one of the topic's overrides has changed, or a default that it inherits. */
   readonly configChanged: boolean;
   /** Added and changed partitions, in order. Partitions are removed only with their topic. */
   readonly partitions: readonly Change<number, PartitionImage>[];
@@ -19,13 +19,13 @@ export interface MetadataDelta {
   readonly before: MetadataImage;
   readonly after: MetadataImage;
   readonly brokers: readonly Change<number, BrokerImage>[];
-  /** A recreated topic appears as both removed and added, with different ids. */
+  /** The topics that were removed. A recreated topic appears as both removed and added, with different ids. */
   readonly topicsRemoved: readonly TopicImage[];
   readonly topicsAdded: readonly TopicImage[];
   readonly topicsChanged: readonly TopicDelta[];
 }
 
-/** Compares any two images by value. O(changes) if `after` derives from `before`. */
+/** Compares any two metadata images by value. O(changes) if `after` derives from `before`. */
 export function deltaBetween(before: MetadataImage, after: MetadataImage): MetadataDelta {
   const topicsRemoved: TopicImage[] = [];
   const topicsAdded: TopicImage[] = [];
@@ -58,12 +58,18 @@ function topicDelta(before: TopicImage, after: TopicImage): TopicDelta {
   };
 }
 
-/** Images built independently hold equal values in distinct objects. */
+/**
+ * Whether a change only replaces a value with an equal one. Images built independently hold equal values in
+ * distinct objects.
+ */
 function isSame<K, V>(change: Change<K, V>, same: (before: V, after: V) => boolean): boolean {
   return change.kind === "changed" && same(change.before, change.after);
 }
 
-/** The other fields change only by registration, which bumps the epoch. */
+/**
+ * Whether two images of a broker are equal. It skips the fields that change only by registration, which bumps the
+ * epoch.
+ */
 function sameBroker(before: BrokerImage, after: BrokerImage): boolean {
   return (
     before.epoch === after.epoch &&
@@ -75,7 +81,7 @@ function sameBroker(before: BrokerImage, after: BrokerImage): boolean {
   );
 }
 
-/** Every change bumps the partition epoch. */
+/** Whether two images of a partition are equal. Every change bumps the partition epoch. */
 function samePartition(before: PartitionImage, after: PartitionImage): boolean {
   return before.partitionEpoch === after.partitionEpoch;
 }

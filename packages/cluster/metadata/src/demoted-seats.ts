@@ -7,7 +7,10 @@ import type { PartitionState } from "./record.ts";
 
 const demotedByBrokers = new WeakMap<MetadataImage["brokers"], readonly NodeId[]>();
 
-/** The demoted brokers that leave the ISRs, the most harmful first. A wrong clock is not worth a replica. */
+/**
+ * The demoted brokers that should leave the ISRs, the most harmful first. One with only a wrong clock stays, since
+ * that is not worth losing a replica.
+ */
 export function unseatedBrokers({ brokers }: Pick<MetadataImage, "brokers">): readonly NodeId[] {
   let ids = demotedByBrokers.get(brokers);
   if (ids === undefined) {

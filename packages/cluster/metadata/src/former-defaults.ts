@@ -8,14 +8,20 @@ import { effectiveSetting, parseStoredSetting } from "./settings.ts";
 
 type Key = "kafka.list.internal.topics" | "log.retention.strict" | "group.share.lock.expiry";
 
-/** `since` is the level from which programs could rely on the former value. */
+/**
+ * The former defaults of the settings whose default has changed. `since` is the feature level from which programs
+ * could rely on the former value.
+ */
 const formerDefaults: Readonly<Record<Key, { readonly value: string; readonly since: number }>> = {
   "kafka.list.internal.topics": { value: "false", since: featureLevels.namedListeners },
   "log.retention.strict": { value: "true", since: featureLevels.queues },
   "group.share.lock.expiry": { value: "count", since: featureLevels.queues },
 };
 
-/** The settings to store in the same entry as a raise of the feature level. */
+/**
+ * The records that keep the former defaults as cluster settings. They belong in the same entry as the raise of the
+ * feature level.
+ */
 export function formerDefaultRecords(fromLevel: number, toLevel: number): readonly SettingRecord[] {
   if (fromLevel >= featureLevels.settings || toLevel < featureLevels.settings) return [];
   return Object.entries(formerDefaults)
@@ -23,7 +29,10 @@ export function formerDefaultRecords(fromLevel: number, toLevel: number): readon
     .map(([key, { value }]) => ({ kind: "setting", resourceType: "cluster", resourceName: "", key, value }));
 }
 
-/** As `effectiveSetting`, but the former default while the cluster cannot store settings yet. */
+/**
+ * A setting's value in force, as `effectiveSetting` gives it, but its former default while the cluster cannot
+ * store settings yet.
+ */
 export function settingAcrossUpgrade<K extends Key>(
   image: MetadataImage,
   file: Pick<ServerConfig, K>,

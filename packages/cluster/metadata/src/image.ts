@@ -36,17 +36,20 @@ export interface BrokerImage {
   readonly clusterAddress: string;
   readonly rack: string;
   readonly host: string;
-  /** See `BrokerRecord.directoryId`. */
+  /** The UUID of the broker's data directory. A new id means that its logs are lost. */
   readonly directoryId: string;
-  /** See `BrokerRecord.generation`. */
+  /** The start (generation) of the data directory in this incarnation. See `BrokerRecord.generation`. */
   readonly generation?: Generation;
-  /** A fenced broker leads no partition and is in no ISR. */
+  /** Whether the broker is fenced. It then leads no partition and is in no ISR. */
   readonly isFenced: boolean;
-  /** See `BrokerRecord.fencings`. */
+  /** How often this registration was fenced while the catalog existed. Omitted when 0. */
   readonly fencings?: number;
-  /** Leaderships move off a draining broker, as in Kafka's controlled shutdown. */
+  /** Whether leaderships are moving off the broker, as in Kafka's controlled shutdown. */
   readonly isDraining: boolean;
-  /** A demoted broker leads a partition, or is in its ISR, only where no other replica can take its place. */
+  /**
+   * Why the broker is demoted, if it is. It then leads a partition, or is in its ISR, only where no other replica
+   * can take its place.
+   */
   readonly demotion?: Demotion;
 }
 
@@ -55,7 +58,7 @@ export type PartitionImage = PartitionState;
 export interface TopicImage {
   readonly topicId: TopicId;
   readonly name: string;
-  /** Keyed by partition number, consecutive from 0. */
+  /** The topic's partitions by number, consecutive from 0. */
   readonly partitions: SortedMap<number, PartitionImage>;
   /**
    * Sorted ids of the brokers each partition was moved off. One that has been down since still has
@@ -74,9 +77,9 @@ export interface TopicImage {
 }
 
 export interface MetadataImage {
-  /** Undefined until the first record. */
+  /** The cluster's id. Undefined until the first record. */
   readonly clusterId: string | undefined;
-  /** One of `featureLevels`; never decreases. */
+  /** The cluster's feature level: one of `featureLevels`. It never decreases. */
   readonly featureLevel: number;
   /** A UUID that tells apart two metadata logs with the same cluster id. Absent at level 1. */
   readonly quorumId?: string | undefined;
@@ -84,7 +87,7 @@ export interface MetadataImage {
   readonly controllers: readonly ControllerEndpoint[];
   readonly brokers: SortedMap<NodeId, BrokerImage>;
   readonly topics: SortedMap<TopicId, TopicImage>;
-  /** Keyed by name, in code unit order, which listings use. */
+  /** The topic ids by name, in code unit order, which listings use. */
   readonly topicIds: SortedMap<string, TopicId>;
   /** Names containing `.` or `_`, keyed by `unifiedName`, which must be unique. */
   readonly collidingNames: SortedMap<string, string>;
@@ -93,23 +96,23 @@ export interface MetadataImage {
    * data, even after a restart.
    */
   readonly removedTopics: SortedMap<TopicId, readonly NodeId[]>;
-  /** Total over all topics. */
+  /** The number of partitions over all topics. */
   readonly partitionCount: number;
-  /** Total over all partitions, including adding replicas. */
+  /** The number of replicas over all partitions, including those that a reassignment is adding. */
   readonly replicaCount: number;
   /** The highest broker epoch assigned; 0 before the first registration. */
   readonly lastBrokerEpoch: number;
   /** The first unallocated producer id. */
   readonly nextProducerId: number;
-  /** The running plan, or else the last. */
+  /** The running balancing plan, or else the last. */
   readonly balancePlan: BalancePlan | undefined;
   /** The incarnation that each decommissioned broker had. */
   readonly retiredBrokers: SortedMap<NodeId, string>;
-  /** Keyed by name. Empty below `featureLevels.security`, as are `acls` and `quotas`. */
+  /** The users by name. Empty below `featureLevels.security`, as are `acls` and `quotas`. */
   readonly users: SortedMap<string, User>;
-  /** Keyed by `aclKey`. */
+  /** The ACLs, keyed by `aclKey`. */
   readonly acls: SortedMap<string, Acl>;
-  /** Keyed by `quotaEntityKey`. Each quota has at least one value. */
+  /** The quotas, keyed by `quotaEntityKey`. Each has at least one value. */
   readonly quotas: SortedMap<string, QuotaValues>;
   /** The settings of each resource that has any, by type and name. Read them with settings.ts. */
   readonly settings: Readonly<Record<SettingResourceType, SortedMap<string, SettingTexts>>>;
@@ -117,10 +120,10 @@ export interface MetadataImage {
   readonly topicDefaults: TopicConfig;
 }
 
-/** Values in `printValue` form, by key. */
+/** One resource's settings by key, with each value as `printValue` prints it. */
 export type SettingTexts = SortedMap<string, string>;
 
-/** The built-in defaults. */
+/** The built-in defaults of all topic settings. */
 export const defaultTopicConfig: TopicConfig = Object.freeze(defaults(topicConfigTable));
 
 export const emptyImage: MetadataImage = {
@@ -173,9 +176,9 @@ export function topicConfigOf(image: MetadataImage, topicId: TopicId): TopicConf
 }
 
 /**
- * `min.insync.replicas`, capped at the replication factor. Nothing commits while the ISR is
- * smaller. Adding replicas do not count, or a single-replica partition would stall until its
- * reassignment completed.
+ * A partition's min ISR: `min.insync.replicas`, capped at the replication factor. Nothing commits while the ISR is
+ * smaller. Adding replicas do not count, or a single-replica partition would stall until its reassignment
+ * completed.
  */
 export function effectiveMinInSync(
   minInSyncReplicas: number,
@@ -209,7 +212,7 @@ export function awaitsVerification(minInSyncReplicas: number, state: MoveState):
 }
 
 /**
- * Kafka reports metrics under names in which `.` and `_` are the same, so two topics that differ
+ * A topic's name with `.` and `_` made the same. Kafka reports metrics under such names, so two topics that differ
  * only there collide.
  */
 export function unifiedName(name: string): string {

@@ -41,18 +41,21 @@ export function followsDeletion(image: MetadataImage, mirror: MirrorConfig, topi
   return mirror.isStandby && isReplaceable && image.featureLevel >= featureLevels.deletedTopics;
 }
 
-/** The broker that follows the sources' metadata, and promotes. */
+/** The broker that supervises all mirrors: it follows their sources' metadata, and runs promotions. */
 export function mirrorSupervisorOf({ brokers }: MetadataImage): NodeId | undefined {
   const live = [...brokers.values()].filter(({ isFenced }) => !isFenced);
   return (live.find(({ isDraining, demotion }) => !isDraining && !demotion) ?? live[0])?.id;
 }
 
-/** The notes of a mirror name a group that has run in this cluster with this prefix, and a record by `copiedKeyOf`. */
+/** The prefix of a mirror's note that names a group which has run in this cluster. */
 export const movedGroupPrefix = "moved ";
-/** With this prefix they name a topic that was split off, to be promoted by itself. */
+/** The prefix of a mirror's note that names a topic which was split off, to be promoted by itself. */
 export const splitTopicPrefix = "split ";
 
-/** Identifies what the record describes. Undefined for a record that no mirror copies. */
+/**
+ * The key of the note in which a mirror remembers a copied record, such as a user. Undefined for a record that no
+ * mirror copies.
+ */
 export function copiedKeyOf(record: MetadataRecord): string | undefined {
   if (record.kind === "acl") return `acl ${aclKey(record.acl)}`;
   if (record.kind === "user") return `user ${record.user.name}`;

@@ -3,7 +3,10 @@
 import { type PipelineTopic, parsePipelineTopic } from "@varve/model";
 import type { TopicImage } from "./image.ts";
 
-/** Every SDK sets these on a pipeline's topics, which tells them from an application's own `users.changelog`. */
+/**
+ * The settings that every SDK sets on a pipeline's topics, which tells them from an application's own
+ * `users.changelog`.
+ */
 const markingKeys = ["message.timestamp.after.max.ms", "message.timestamp.before.max.ms"] as const;
 
 export function pipelineTopicOf({ name, configTexts }: TopicImage): PipelineTopic | undefined {

@@ -43,7 +43,7 @@ export function encodeRecords(records: Iterable<MetadataRecord>): Uint8Array {
 }
 
 /**
- * Decodes lazily.
+ * Decodes a list of metadata records lazily.
  * @throws as `decodeRecord`; {InvariantError} if the list is truncated.
  */
 export function* decodeRecords(list: Uint8Array): Generator<MetadataRecord> {

@@ -31,11 +31,11 @@ import type {
 } from "./record.ts";
 import { credentialsProblem } from "./security-rules.ts";
 
-/** Fits the longest DNS name, a colon and a port. */
+/** The longest address of a listener, which fits the longest DNS name, a colon and a port. */
 export const addressLengthMax = 261;
-/** gRPC listeners per broker. */
+/** The most gRPC listeners per broker. */
 export const brokerAddressesMax = 8;
-/** Characters in a rack or host name. */
+/** The most characters in a rack or host name. */
 export const failureDomainLengthMax = 255;
 
 const listenerWord = /^[a-z][a-z0-9_-]{0,63}$/;

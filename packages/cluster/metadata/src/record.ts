@@ -15,10 +15,10 @@ import type {
 } from "@varve/model";
 import type { BalanceRecord } from "./balance-records.ts";
 
-/** Written once, before any other. */
+/** The metadata record that gives the cluster its id. It is written once, before any other. */
 export interface ClusterRecord {
   readonly kind: "cluster";
-  /** A UUID as 22 characters. */
+  /** The cluster's id: a UUID as 22 characters. */
   readonly clusterId: string;
 }
 
@@ -26,7 +26,7 @@ export interface ClusterRecord {
 export interface FeatureLevelRecord {
   readonly kind: "feature-level";
   readonly level: number;
-  /** See `MetadataImage.quorumId`. */
+  /** A UUID that tells apart two metadata logs with the same cluster id. */
   readonly quorumId?: string | undefined;
 }
 
@@ -36,7 +36,7 @@ export interface BrokerRecord {
   readonly brokerId: NodeId;
   /** A 22-character UUID, new at each broker start. */
   readonly incarnation: string;
-  /** Each registration gets an epoch above all earlier ones in the cluster. */
+  /** The broker epoch. Each registration gets one above all earlier ones in the cluster. */
   readonly epoch: number;
   /** `host:port` of each gRPC listener; at least one. */
   readonly addresses: readonly string[];
@@ -44,20 +44,20 @@ export interface BrokerRecord {
   readonly listeners?: readonly NamedListener[];
   /** `host:port` of the inter-node listener; empty on a single node. */
   readonly clusterAddress: string;
-  /** Placement spreads replicas across racks and hosts. Empty if unset. */
+  /** The broker's rack, or empty if unset. Placement spreads replicas across racks and hosts. */
   readonly rack: string;
   readonly host: string;
   /** A 22-character UUID created with the data directory. A new id means the logs are lost. */
   readonly directoryId: string;
-  /** The directory's generation in this incarnation. Omitted below level 3 and on a single node. */
+  /** The start (generation) of the data directory in this incarnation. Omitted below level 3 and on a single node. */
   readonly generation?: Generation;
-  /** A fenced broker leads no partition and is in no ISR. */
+  /** Whether the broker is fenced. It then leads no partition and is in no ISR. */
   readonly isFenced: boolean;
   /** How often this registration was fenced while the catalog existed. Omitted when 0. */
   readonly fencings?: number;
-  /** Leaderships move off a draining broker, as in Kafka's controlled shutdown. */
+  /** Whether leaderships are moving off the broker, as in Kafka's controlled shutdown. */
   readonly isDraining: boolean;
-  /** Omitted unless the broker is demoted, which needs `featureLevels.demotions`. */
+  /** Why the broker is demoted. Omitted unless it is, which needs `featureLevels.demotions`. */
   readonly demotion?: Demotion;
 }
 
@@ -70,21 +70,21 @@ export interface RemoveBrokerRecord {
 /** Keeps the epochs of removed brokers from being reused. Appears only in snapshots. */
 export interface BrokerEpochsRecord {
   readonly kind: "broker-epochs";
-  /** Higher than the epoch of any registered broker. */
+  /** The highest broker epoch ever assigned, which is above that of any registered broker. */
   readonly lastBrokerEpoch: number;
 }
 
 /** A voter and its inter-node address. */
 export interface ControllerEndpoint {
   readonly nodeId: NodeId;
-  /** `host:port`. */
+  /** The `host:port` of the controller's inter-node listener. */
   readonly address: string;
 }
 
 /** Publishes the Raft voter set to brokers, replacing the previous one. */
 export interface ControllersRecord {
   readonly kind: "controllers";
-  /** No duplicates. */
+  /** The quorum's voters, without duplicates. */
   readonly controllers: readonly ControllerEndpoint[];
 }
 
@@ -92,13 +92,16 @@ export interface TopicRecord {
   readonly kind: "topic";
   readonly topicId: TopicId;
   readonly name: string;
-  /** See `TopicImage.relaxedUntilEpoch`. Appears only in snapshots; omitted when 0. */
+  /**
+   * The last broker epoch when the topic's durability changed from `replicated` to `fsync`. It appears only in
+   * snapshots, and is omitted when 0.
+   */
   readonly relaxedUntilEpoch?: number;
 }
 
 /** A partition's replicas, ISR and leader. */
 export interface PartitionState {
-  /** Preferred leader first. Non-empty, without duplicates. */
+  /** The partition's replicas, preferred leader first. Non-empty, without duplicates. */
   readonly replicas: readonly NodeId[];
   /** The ISR, a subset of `replicas`. Empty once all its members are fenced. */
   readonly inSyncReplicas: readonly NodeId[];
@@ -108,7 +111,7 @@ export interface PartitionState {
    */
   readonly eligibleReplicas: readonly NodeId[];
   /**
-   * Replaces `replicas` once these are in sync and verified. Empty unless a reassignment is in
+   * The replicas that replace `replicas` once they are in sync and verified. Empty unless a reassignment is in
    * progress.
    */
   readonly targetReplicas: readonly NodeId[];
@@ -117,18 +120,18 @@ export interface PartitionState {
    * feature level 6, those that are no targets are complete copies of a cancelled or replaced move.
    */
   readonly addingReplicas?: readonly NodeId[];
-  /** Limits the copying to `addingReplicas`. Omitted without a limit, or without such replicas. */
+  /** The limit on the rate of copying to `addingReplicas`. Omitted without a limit, or without such replicas. */
   readonly throttleBytesPerSecond?: number;
   /**
    * Replicas that lost their log since they were last in the ISR. An unclean election picks them
    * last. Omitted when empty.
    */
   readonly lostReplicas?: readonly NodeId[];
-  /** A member of the ISR; undefined while the partition is offline. */
+  /** The partition's leader, which is in the ISR; undefined while the partition is offline. */
   readonly leader: NodeId | undefined;
-  /** Never decreases. Bumped whenever the leader or its incarnation changes. */
+  /** The leader epoch, which is bumped whenever the leader or its incarnation changes, and never decreases. */
   readonly leaderEpoch: number;
-  /** Incremented by every change to this state. */
+  /** The version of this partition state, which every change increments. */
   readonly partitionEpoch: number;
 }
 
@@ -155,7 +158,10 @@ export interface RemoveTopicRecord {
 export interface RemovedTopicRecord {
   readonly kind: "removed-topic";
   readonly topicId: TopicId;
-  /** No duplicates. An empty list drops the topic from the image. */
+  /**
+   * The brokers that may still hold the topic's logs, without duplicates. An empty list drops the topic from the
+   * image.
+   */
   readonly holders: readonly NodeId[];
 }
 
@@ -164,14 +170,14 @@ export interface TopicConfigRecord {
   readonly kind: "topic-config";
   readonly topicId: TopicId;
   readonly key: string;
-  /** In `printValue` form; undefined restores the default. */
+  /** The setting's value as `printValue` prints it; undefined restores the default. */
   readonly value: string | undefined;
 }
 
 /** Marks the producer ids below `nextProducerId` as allocated to brokers. */
 export interface ProducerIdsRecord {
   readonly kind: "producer-ids";
-  /** Strictly increasing. */
+  /** The first producer id that is not allocated. It increases with each record. */
   readonly nextProducerId: number;
 }
 
@@ -198,14 +204,15 @@ export interface QuotaRecord extends QuotaEntity {
   readonly values: QuotaValues;
 }
 
-/** Written only from `featureLevels.security`. */
+/** A metadata record about a user, ACL or quota. Such records are written only from `featureLevels.security`. */
 export type SecurityRecord = UserRecord | RemoveUserRecord | AclRecord | QuotaRecord;
 
 /**
- * Besides the resources of administrators: `broker-file` has the topic defaults in one broker's
- * settings file, and `cluster-file` those of them that are in force. `mirror` has a mirror's definition,
- * and `mirror-notes` what it has copied; both need `featureLevels.mirrors`. `backup` has the Unix ms of the last
- * `whole` and the last `partial` backup, from `featureLevels.backupTimes`. For `deleted-topics`, see deleted-topics.ts.
+ * The kinds of resource that have settings in the metadata. Besides those that administrators set, `broker-file`
+ * has the topic defaults in one broker's settings file, and `cluster-file` those of them that are in force.
+ * `mirror` has a mirror's definition, and `mirror-notes` what it has copied; both need `featureLevels.mirrors`.
+ * `backup` has the Unix ms of the last `whole` and the last `partial` backup, from `featureLevels.backupTimes`.
+ * For `deleted-topics`, see deleted-topics.ts.
  */
 export type SettingResourceType =
   | SettingResource["type"]
@@ -223,7 +230,7 @@ export interface SettingRecord {
   /** A broker id in decimal, a group id or a mirror's name. Empty for the cluster. */
   readonly resourceName: string;
   readonly key: string;
-  /** In `printValue` form; undefined removes the setting. */
+  /** The setting's value as `printValue` prints it; undefined removes the setting. */
   readonly value: string | undefined;
 }
 

@@ -4,7 +4,10 @@ import { aclKey, describeAcl, featureLevels, invariant, quotaEntityKey, quotaKey
 import type { MetadataImage } from "./image.ts";
 import type { SecurityRecord } from "./record.ts";
 
-/** @throws {InvariantError} if `record` is inconsistent with `image`. */
+/**
+ * Applies a record about a user, ACL or quota to an image.
+ * @throws {InvariantError} if `record` is inconsistent with `image`.
+ */
 export function replaySecurity(image: MetadataImage, record: SecurityRecord): MetadataImage {
   const { featureLevel, users, acls, quotas } = image;
   invariant(featureLevel >= featureLevels.security, () => `${record.kind} record at feature level ${featureLevel}`);

@@ -13,7 +13,10 @@ import type { MetadataRecord, SettingRecord } from "./record.ts";
 import { parseStoredSetting, settingsOf } from "./settings.ts";
 import { inheritsDefault, isSameConfig, withConfig } from "./topic-inheritance.ts";
 
-/** A changed default visits every topic. Above this many, that takes longer than a time slice. */
+/**
+ * The most topics for which a changed default is replayed in one step. It visits every topic, and more would take
+ * longer than a time slice.
+ */
 const topicsInOneStepMax = 1_000;
 
 /** Whether `record` needs `replaySteps` in time slices, rather than `replay`. */
@@ -21,12 +24,15 @@ export function isSlowToReplay(image: MetadataImage, record: MetadataRecord): bo
   return hasManyTopics(image) && record.kind === "setting" && isClusterWide(record) && isTopicDefaultKey(record.key);
 }
 
-/** False means that no record `isSlowToReplay`. */
+/** Whether the image has so many topics that a record may be slow to replay (see `isSlowToReplay`). */
 export function hasManyTopics({ topics }: MetadataImage): boolean {
   return topics.size > topicsInOneStepMax;
 }
 
-/** @throws {InvariantError} below `featureLevels.settings`, or for an invalid topic default. */
+/**
+ * Applies a setting's record to an image, in steps.
+ * @throws {InvariantError} below `featureLevels.settings`, or for an invalid topic default.
+ */
 export function* replaySetting(image: MetadataImage, record: SettingRecord): Steps<MetadataImage> {
   const { resourceType, resourceName, key, value } = record;
   const { featureLevel } = image;

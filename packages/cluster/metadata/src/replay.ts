@@ -28,7 +28,7 @@ import { inheritedConfig, withEffectiveConfig } from "./topic-inheritance.ts";
 const noNodes: readonly NodeId[] = [];
 
 /**
- * O(√topics), or O(topics) for a topic default.
+ * Returns the metadata image after one record. It takes O(√topics), or O(topics) for a topic default.
  * @throws {InvariantError} if `record` is inconsistent with `image`.
  */
 export function replay(image: MetadataImage, record: MetadataRecord): MetadataImage {
@@ -75,7 +75,7 @@ export function replay(image: MetadataImage, record: MetadataRecord): MetadataIm
   }
 }
 
-/** `replay` in steps, for a record that `isSlowToReplay`. */
+/** Applies a record as `replay` does, but in steps, for one that `isSlowToReplay`. */
 export function* replaySteps(image: MetadataImage, record: MetadataRecord): Steps<MetadataImage> {
   return record.kind === "setting" ? yield* replaySetting(image, record) : replay(image, record);
 }
@@ -192,7 +192,7 @@ function changeProblem(
 }
 
 /**
- * Shares equal lists to save memory.
+ * Builds a partition's state from its record, and shares equal lists to save memory.
  * @throws {InvariantError} if the replica sets are inconsistent.
  */
 function stateOf(record: PartitionRecord | PartitionChangeRecord): PartitionImage {

@@ -5,7 +5,7 @@ import { type Acl, type ScramMechanism, uuidToText } from "@varve/model";
 import type { contract } from "@varve/proto";
 import type { QuotaRecord, SecurityRecord, UserRecord } from "./record.ts";
 
-/** Undefined for a record of any other kind. */
+/** Converts a decoded protobuf record about a user, ACL or quota. Undefined for a record of any other kind. */
 export function securityRecordOf({
   user,
   removeUser,

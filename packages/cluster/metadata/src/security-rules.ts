@@ -10,7 +10,7 @@ const filterChoices = {
   patternType: ["literal", "prefixed", "match"],
 } as const;
 
-/** Undefined if each credential is valid and has a mechanism of its own. */
+/** Why a user's credentials are invalid. Undefined if each is valid and has a mechanism of its own. */
 export function credentialsProblem(credentials: readonly ScramCredential[]): string | undefined {
   for (const [at, credential] of credentials.entries()) {
     const problem = credentialProblem(credential);
@@ -22,7 +22,7 @@ export function credentialsProblem(credentials: readonly ScramCredential[]): str
   return undefined;
 }
 
-/** Undefined if every enumerated field that `filter` sets has a known value. */
+/** Why an ACL filter is invalid. Undefined if every enumerated field that it sets has a known value. */
 export function aclFilterProblem(filter: AclFilter): string | undefined {
   for (const field of ["permission", "operation", "resourceType", "patternType"] as const) {
     const choices: readonly string[] = filterChoices[field];

@@ -15,7 +15,8 @@ import type { SettingResourceType } from "./record.ts";
 import { SortedMap } from "./sorted-map.ts";
 
 /**
- * Empty if the resource has none. The same object until one of them changes.
+ * The stored settings of one resource; empty if it has none. The result is the same object until one of them
+ * changes.
  * @param name a broker id or a group id.
  */
 export function settingsOf(image: MetadataImage, type: SettingResourceType, name: string | NodeId = ""): SettingTexts {
@@ -23,7 +24,7 @@ export function settingsOf(image: MetadataImage, type: SettingResourceType, name
 }
 
 /**
- * The value in force: that set for the broker, else for the cluster, else the one in `file`. A topic
+ * A setting's value in force: that set for the broker, else for the cluster, else the one in `file`. A topic
  * default never comes from `file`, because all brokers must apply the same.
  * @param file the node's own settings, as loaded at its start.
  * @param brokerId omit for the cluster-wide value.
@@ -48,7 +49,10 @@ export function hasNode({ brokers, controllers }: MetadataImage, id: NodeId): bo
   return brokers.has(id) || controllers.some(({ nodeId }) => nodeId === id);
 }
 
-/** @throws {InvariantError} for a value that no controller would have stored. */
+/**
+ * Parses the stored text of a setting.
+ * @throws {InvariantError} for a value that no controller would have stored.
+ */
 export function parseStoredSetting<Key extends ServerConfigKey>(key: Key, text: string): ServerConfig[Key] {
   const parsed = parseValue(key, serverConfigTable[key], text);
   if ("problem" in parsed) throw new InvariantError(`stored setting: ${parsed.problem}`);

@@ -4,7 +4,7 @@ import { featureLevels, quotaEntityOf } from "@varve/model";
 import type { MetadataImage } from "./image.ts";
 import type { MetadataRecord, SettingResourceType } from "./record.ts";
 
-/** Yields lazily, so that a large snapshot can be encoded in steps. */
+/** Yields the records that rebuild an image. It does so lazily, so that a large snapshot can be encoded in steps. */
 export function* snapshotRecords(image: MetadataImage): Generator<MetadataRecord> {
   if (image.clusterId !== undefined) yield { kind: "cluster", clusterId: image.clusterId };
   // Before the records that need it, so that an older node stops here.

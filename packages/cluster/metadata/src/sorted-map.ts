@@ -3,7 +3,10 @@
 
 import { runAtOnce, type Steps } from "@varve/model";
 
-/** Longer runs are split. 10,000 keys make about 100 runs, which balances an update's two copies. */
+/**
+ * The most keys in one sorted run of the map. 10,000 keys make about 100 runs, which balances the two copies that
+ * an update makes.
+ */
 const runLengthMax = 128;
 
 interface Run<K, V> {
@@ -17,10 +20,13 @@ export type Change<K, V> =
   | { readonly kind: "removed"; readonly key: K; readonly before: V }
   | { readonly kind: "changed"; readonly key: K; readonly before: V; readonly after: V };
 
-/** Keys are strings in order of code units, or numbers; never both. Values are compared by identity. */
+/**
+ * An immutable sorted map whose versions share unchanged parts. Keys are strings in order of code units, or
+ * numbers; never both. Values are compared by identity.
+ */
 export class SortedMap<K extends string | number, V> {
   readonly size: number;
-  /** Runs are non-empty, and keys ascend within and across them. */
+  /** The map's entries in sorted runs. No run is empty, and keys ascend within and across them. */
   private readonly runs: readonly Run<K, V>[];
 
   private constructor(size: number, runs: readonly Run<K, V>[]) {
@@ -52,10 +58,7 @@ export class SortedMap<K extends string | number, V> {
     return run !== undefined && run.keys[lowerBound(run.keys, key)] === key;
   }
 
-  /**
-   * O(√size).
-   * @returns the same map if `key` already has this value.
-   */
+  /** Returns a map in which `key` has this value, in O(√size). That is the same map if the key already has it. */
   set(key: K, value: V): SortedMap<K, V> {
     const index = Math.max(runOf(this.runs, key), 0);
     const run = this.runs[index];
@@ -75,10 +78,7 @@ export class SortedMap<K extends string | number, V> {
     return new SortedMap(this.size + 1, this.runs.toSpliced(index, 1, left, right));
   }
 
-  /**
-   * O(√size).
-   * @returns the same map if `key` is absent.
-   */
+  /** Returns a map without `key`, in O(√size). That is the same map if the key is absent. */
   delete(key: K): SortedMap<K, V> {
     const index = runOf(this.runs, key);
     const run = this.runs[index];

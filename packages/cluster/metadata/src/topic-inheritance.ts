@@ -12,7 +12,7 @@ import {
 import { defaultTopicConfig, type MetadataImage, type TopicImage } from "./image.ts";
 
 const topicConfigKeys = Object.keys(defaultTopicConfig) as readonly TopicConfigKey[];
-/** A log that is being restored loses nothing, and needs no coordinator. */
+/** The settings that apply while a topic is being restored, so that its log loses nothing and needs no coordinator. */
 const whileRestoring: Partial<TopicConfig> = {
   durability: "fsync",
   "retention.ms": -1,
@@ -25,7 +25,7 @@ export function inheritsDefault(topic: Heir, key: TopicConfigKey): boolean {
   return !exemptTopicKeys(topic).includes(key);
 }
 
-/** The topic's config without its overrides. `defaults` itself for most topics. */
+/** The config that a topic has without its overrides. For most topics it is `defaults` itself. */
 export function inheritedConfig(defaults: TopicConfig, topic: Heir): TopicConfig {
   const exempt = exemptTopicKeys(topic).filter((key) => defaults[key] !== defaultTopicConfig[key]);
   if (exempt.length === 0) return defaults;
@@ -46,7 +46,10 @@ export function withEffectiveConfig(image: MetadataImage, topic: TopicImage): To
   return withConfig(image, topic, config);
 }
 
-/** Also updates `relaxedUntilEpoch` if the config tightens the durability. */
+/**
+ * Returns the topic with a new effective config. It also updates `relaxedUntilEpoch` if the config tightens the
+ * durability.
+ */
 export function withConfig(image: MetadataImage, topic: TopicImage, given: TopicConfig): TopicImage {
   const config = given["restore.id"] === "" ? given : { ...given, ...whileRestoring };
   // A topic gets its first overrides before its partitions, so it has acknowledged nothing by then.

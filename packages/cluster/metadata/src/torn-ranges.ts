@@ -5,8 +5,9 @@ import type { MetadataImage } from "./image.ts";
 import { settingsOf } from "./settings.ts";
 
 /**
- * The source has compacted records after `startOffset` away, in favour of versions below `endOffset`. A copy that ends
- * between the two has old values for some keys and new values for others, which is a state that the source never had.
+ * A range of a mirrored, compacted partition in which the copy must not end. The source has compacted records
+ * after `startOffset` away, in favour of versions below `endOffset`. A copy that ends between the two has old
+ * values for some keys and new values for others, which is a state that the source never had.
  */
 export interface TornRange {
   readonly startOffset: Offset;
@@ -23,7 +24,7 @@ export function tornRangeOf(image: MetadataImage, id: PartitionId): TornRange | 
   return { startOffset, endOffset };
 }
 
-/** An empty range removes the note. */
+/** The mirror's note that stores a partition's `TornRange`. An empty range removes the note. */
 export function tornRangeNote(id: PartitionId, { startOffset, endOffset }: TornRange): [string, string | undefined] {
   return [tornRangePrefix + partitionKey(id), startOffset < endOffset ? `${startOffset} ${endOffset}` : undefined];
 }

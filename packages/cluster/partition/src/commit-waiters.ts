@@ -3,7 +3,7 @@
 
 import type { Failure, Offset } from "@varve/model";
 
-/** Called once: without a failure when the high watermark has reached the offset. */
+/** Called once when a wait for a commit ends. `failure` is undefined if the high watermark has reached the offset. */
 export type CommitCallback = (failure: Failure | undefined) => void;
 
 export interface CommitWait {
@@ -50,7 +50,10 @@ export class CommitWaiters {
     return this.#waiters.length - this.#first - this.#cancelled;
   }
 
-  /** @param end the high watermark that `done` waits for. */
+  /**
+   * Registers a wait for a commit.
+   * @param end the high watermark that `done` waits for.
+   */
   add(end: Offset, done: CommitCallback): CommitWait {
     const waiters = this.#waiters;
     const last = waiters.length > this.#first ? waiters[waiters.length - 1] : undefined;
@@ -65,7 +68,10 @@ export class CommitWaiters {
     return waiter;
   }
 
-  /** Counts a cancellation. Purging bounds memory while the high watermark is stuck. */
+  /**
+   * Counts a cancelled wait, and purges such waits once there are many. That bounds memory while the high
+   * watermark is stuck.
+   */
   cancelled(): void {
     this.#cancelled += 1;
     if (this.#cancelled <= Math.max(cancelledMax, this.count)) return;

@@ -13,7 +13,10 @@ interface PendingDeletion {
 export class DeletionWaiters {
   readonly #pending = new Set<PendingDeletion>();
 
-  /** @returns a function that cancels the wait. */
+  /**
+   * Registers a wait until the replicas have deleted the records below `start`.
+   * @returns a function that cancels the wait.
+   */
   add(start: Offset, done: CommitCallback): () => void {
     const deletion: PendingDeletion = { start, done };
     this.#pending.add(deletion);

@@ -12,7 +12,10 @@ export interface FollowerPosition {
   readonly logEnd: Offset;
 }
 
-/** See the "diverging" `LeaderEntry`. */
+/**
+ * Where a follower's log diverges from its leader's: an epoch, and the offset at which it ends on the leader. See
+ * the "diverging" `LeaderEntry`.
+ */
 export interface Divergence {
   readonly epoch: number | undefined;
   readonly endOffset: Offset;
@@ -25,8 +28,8 @@ export type Comparison =
   | { readonly kind: "out-of-range"; readonly logStart: Offset };
 
 /**
- * Runs on the leader, only in the epoch the follower named: in another, its own log may be
- * truncated.
+ * Compares a follower's log with the leader's. It runs on the leader, and only in the epoch that the follower
+ * named: in another, its own log may be truncated.
  */
 export function comparePosition(leader: ComparedLog, { lastEpoch, logEnd }: FollowerPosition): Comparison {
   const { logStart } = leader;
@@ -47,9 +50,8 @@ export type Truncation =
   | { readonly kind: "reset"; readonly start: Offset };
 
 /**
- * Runs on the follower.
- * @returns undefined if the response is inconsistent, because this log has nothing past the
- * divergence.
+ * Decides how a follower truncates its log after a divergence.
+ * @returns undefined if the leader's response is inconsistent, because this log has nothing past the divergence.
  */
 export function truncationFor(follower: ComparedLog, { epoch, endOffset }: Divergence): Truncation | undefined {
   if (epoch === undefined) return { kind: "reset", start: endOffset };

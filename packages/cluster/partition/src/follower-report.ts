@@ -7,7 +7,7 @@ import type { ReplicaEnds } from "./high-watermark.ts";
 export interface FollowerEnds extends ReplicaEnds {
   /** The follower's durable log start offset. */
   readonly logStart?: Offset;
-  /** Absent until its log has been compacted. */
+  /** The offset below which the follower's log is compacted. Absent until it has been. */
   readonly cleanedOffset?: Offset;
 }
 
@@ -16,16 +16,19 @@ export interface FollowerReport extends ReplicaEnds {
   readonly incarnation: string;
   logEnd: Offset;
   durableEnd: Offset;
-  /** Undefined if not reported. */
+  /** The follower's durable log start offset; undefined if it has not reported one. */
   logStart: Offset | undefined;
   cleanedOffset: number;
-  /** The follower is replicating this partition on an open stream. */
+  /** Whether the follower is replicating this partition on an open stream. */
   isReplicating: boolean;
-  /** How often in a row it has failed to append at `logEnd`. */
+  /** How often in a row the follower has failed to append at `logEnd`. */
   failedAppends: number;
 }
 
-/** With their backoff these take about 600 ms, within which a transient error passes. */
+/**
+ * After how many failed appends in a row a follower counts as stuck. With their backoff they take about 600 ms,
+ * within which a transient error passes.
+ */
 const failedAppendsMax = 6;
 
 /** Whether the follower responds but cannot append, as on a full disk. */

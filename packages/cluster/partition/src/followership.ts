@@ -25,7 +25,10 @@ export class Followership {
   #readableEnd: Offset | undefined;
   readonly #wakeReaders: () => void;
 
-  /** @param wakeReaders called when `readableEnd` changes. */
+  /**
+   * Starts following a leader in one epoch.
+   * @param wakeReaders called when `readableEnd` changes.
+   */
   constructor(
     replica: Replica,
     state: FollowerState,
@@ -113,7 +116,7 @@ export class Followership {
     if (this.#config.durability === "replicated") this.#onSecured?.();
   }
 
-  /** As `PartitionLog.noteReplicaCleaning`. */
+  /** Tells the local log how far all replicas are compacted. See `PartitionLog.noteReplicaCleaning`. */
   updateCleaning(replicas: ReplicaCleaning | undefined): void {
     this.#replica.log.noteReplicaCleaning(replicas);
   }
@@ -126,7 +129,7 @@ export class Followership {
     this.#setReadableEnd(committedEnd);
   }
 
-  /** Call when replication stops. The next `updateWatermarks` allows reads again. */
+  /** Stops serving clients' reads, because replication has stopped. The next `updateWatermarks` allows them again. */
   suspendReads(): void {
     this.#setReadableEnd(undefined);
   }
@@ -142,7 +145,7 @@ export class Followership {
     return truncationFor(log, divergence);
   }
 
-  /** See `Replica.truncate`. */
+  /** Truncates or resets the local log, and resolves when that is durable or the log is offline. */
   truncate(truncation: Truncation, backoff: RetryBackoff): Promise<void> {
     return this.#replica.truncate(truncation, this.leaderEpoch, backoff);
   }
@@ -161,7 +164,7 @@ export class Followership {
   }
 }
 
-/** @param batches not validated yet. */
+/** Whether all the batches are transaction markers. They need not be validated yet. */
 function areMarkers(batches: Uint8Array): boolean {
   for (let at = 0; at + batchHeaderBytes <= batches.length; at += Math.max(batchHeaderBytes, batchSize(batches, at))) {
     if (!isControl(attributesOf(batches, at))) return false;

@@ -2,5 +2,8 @@
 
 import type { PartitionLog } from "@varve/log";
 
-/** The local log, or on the leader of a tiered partition, the remote segments followed by the local log. */
+/**
+ * The records that clients can read: the local log, or on the leader of a tiered partition, the remote segments
+ * followed by the local log.
+ */
 export type LogHistory = Pick<PartitionLog, "logStart" | "read" | "readCommitted" | "findByTime" | "endOfEpoch">;

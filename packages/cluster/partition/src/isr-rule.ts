@@ -3,12 +3,15 @@
 import type { NodeId, Offset } from "@varve/model";
 
 export interface IsrView {
-  /** This broker. */
+  /** The id of this broker, which leads the partition. */
   readonly leader: NodeId;
   readonly replicas: readonly NodeId[];
   /** The committed ISR. */
   readonly inSyncReplicas: readonly NodeId[];
-  /** A follower's secured end; undefined if it has not reported in this epoch. */
+  /**
+   * Returns the end offset that counts toward commits for a follower (see `securedEnd`); undefined if it has not
+   * reported in this epoch.
+   */
   readonly securedEndOf: (follower: NodeId) => Offset | undefined;
   readonly highWatermark: Offset;
   /** Where the log ended when the epoch began. */

@@ -11,11 +11,11 @@ export interface IsrProposal {
 }
 
 export type IsrResponse =
-  /** Committed; the new ISR will arrive with the metadata. */
+  /** The controller has committed the change. The new ISR will arrive with the metadata. */
   | { readonly kind: "changed"; readonly partitionEpoch: number }
-  /** Definitely not applied. */
+  /** The controller has definitely not applied the change. */
   | { readonly kind: "refused" }
-  /** May or may not be applied, as after a timeout. */
+  /** The change may or may not be applied, as after a timeout. */
   | { readonly kind: "unknown" };
 
 const noReplicas: readonly NodeId[] = [];
@@ -73,7 +73,10 @@ export class IsrState {
     return this.#request;
   }
 
-  /** @returns whether the state changed. */
+  /**
+   * Applies the controller's response to an ISR proposal.
+   * @returns whether the state changed.
+   */
   handleResponse(request: IsrProposal, response: IsrResponse): boolean {
     if (request !== this.#request) return false;
     // Both ISRs count until the metadata delivers the change.

@@ -15,10 +15,10 @@ import { type IsrProposal, type IsrResponse, IsrState } from "./isr-state.ts";
 import { summarizeCleaning } from "./replica-cleaning.ts";
 
 export interface LeaderState {
-  /** This broker. */
+  /** The id of this broker, which leads the partition. */
   readonly leader: NodeId;
   readonly leaderEpoch: number;
-  /** The version of the replica set and ISR below. */
+  /** The version of the partition's replica set and ISR. */
   readonly partitionEpoch: number;
   readonly replicas: readonly NodeId[];
   /** Replicas being added by a reassignment. They do not raise the effective minimum ISR. */
@@ -31,11 +31,14 @@ export interface LeaderState {
 
 /** Receives a leader's events. Replication listens in order to push them to a follower. */
 export interface LeadershipListener {
-  /** One batch, or several copied ones, were appended at [baseOffset, end). The bytes are valid only during the call. */
+  /**
+   * Called when one batch, or several copied ones, were appended at [baseOffset, end). The bytes are valid only
+   * during the call.
+   */
   appended(batch: Uint8Array, baseOffset: Offset, end: Offset): void;
-  /** The high watermark, the log start or `cleaning` has changed. */
+  /** Called when the high watermark, the log start or the replicas' compaction progress has changed. */
   watermarksMoved(): void;
-  /** The leader has resigned. */
+  /** Called when the leader has resigned. */
   ended(): void;
 }
 
@@ -57,7 +60,7 @@ export class Leadership {
   /** The reports of the followers in the maximal ISR. */
   #isrReports: (FollowerReport | undefined)[] = [];
   #listeners: readonly LeadershipListener[] = [];
-  /** Where the log ended at the last checks, oldest first. */
+  /** Where the log ended at the last checks for lagging followers, oldest first. */
   readonly #pastEnds: Offset[] = [];
   #lagThreshold: Offset | undefined;
   #state: LeaderState;
@@ -76,6 +79,7 @@ export class Leadership {
   #resigned: Failure | undefined;
 
   /**
+   * Starts leading a partition in one epoch.
    * @param log a recovered log. For a single replica, its contents must be durable.
    * @param highWatermark the last high watermark known to this broker.
    * @param advanced called when the high watermark rises, after waiting writes complete.
@@ -99,20 +103,20 @@ export class Leadership {
     this.#recompute();
   }
 
-  /** Records below it are committed. Monotonic within the epoch. */
+  /** The offset below which records are committed. It never falls within the epoch. */
   get highWatermark(): Offset {
     return this.#highWatermark;
   }
 
   /**
-   * Every transaction that starts below it has a committed marker. At most the high watermark, and
-   * monotonic within the epoch. It moves only with the high watermark or the log start.
+   * The offset below which every transaction has a committed marker. It is at most the high watermark, and never
+   * falls within the epoch. It moves only with the high watermark or the log start.
    */
   get lastStableOffset(): Offset {
     return this.#log.lastStableOffset(this.#highWatermark);
   }
 
-  /** Records below it are fsynced on every ISR member. Undefined until each has reported. */
+  /** The offset below which records are fsynced on every ISR member. Undefined until each has reported. */
   get durableEnd(): Offset | undefined {
     return leastSecuredEnd(this.#log, this.#isrReports, "fsync");
   }
@@ -130,14 +134,14 @@ export class Leadership {
     return this.#waiters.count;
   }
 
-  /** Set while the ISR is below the minimum. `acks=all` writes then fail before they are appended. */
+  /** The error for `acks=all` writes while the ISR is below the minimum. They then fail before they are appended. */
   get tooFewInSync(): Failure | undefined {
     return this.#tooFewInSync;
   }
 
   /**
-   * Set while the end offset must be withheld from clients: a new leader's high watermark may trail
-   * the one its predecessor exposed (KIP-207).
+   * The error for clients that ask for the end offset while it must be withheld: a new leader's high watermark may
+   * trail the one its predecessor exposed (KIP-207).
    */
   get endUnknown(): Failure | undefined {
     if (this.#highWatermark >= this.epochStart) return undefined;
@@ -149,7 +153,7 @@ export class Leadership {
     return this.#state.replicas;
   }
 
-  /** A replica that a reassignment is still adding does not count. */
+  /** Whether a replica is outside the ISR. One that a reassignment is still adding does not count. */
   get isUnderReplicated(): boolean {
     return this.replicas.some((id) => !this.inSyncReplicas.includes(id) && !this.#state.addingReplicas?.includes(id));
   }
@@ -172,7 +176,7 @@ export class Leadership {
     this.#recompute();
   }
 
-  /** As `PartitionLog.appendAsLeader`, in this epoch. */
+  /** Appends a produced batch in this leader epoch, and notifies the listeners. See `PartitionLog.appendAsLeader`. */
   append(batch: Uint8Array, nowMs: number, writeClass?: WriteClass): AppendResult {
     if (this.#resigned !== undefined)
       throw new InvariantError(`an append in epoch ${this.leaderEpoch} after the leadership ended`);
@@ -221,7 +225,10 @@ export class Leadership {
     return cancel;
   }
 
-  /** @returns a function that unsubscribes the listener. */
+  /**
+   * Subscribes to this leader's events.
+   * @returns a function that unsubscribes the listener.
+   */
   listen(listener: LeadershipListener): () => void {
     this.#listeners = [...this.#listeners, listener];
     return () => {
@@ -261,7 +268,7 @@ export class Leadership {
   }
 
   /**
-   * A follower stopped replicating. Its offsets stay valid, but it cannot join the ISR until it
+   * Notes that a follower has stopped replicating. Its offsets stay valid, but it cannot join the ISR until it
    * reports again.
    */
   followerDisconnected(follower: NodeId): void {
@@ -270,7 +277,10 @@ export class Leadership {
     this.#updateCleaning();
   }
 
-  /** A follower asks again for batches that it was sent. @returns whether it should leave the ISR. */
+  /**
+   * Notes that a follower asks again for batches that it was sent.
+   * @returns whether it should leave the ISR.
+   */
   followerFailedToAppend(follower: NodeId): boolean {
     const report = this.#reports.get(follower);
     if (report !== undefined) report.failedAppends += 1;
@@ -351,7 +361,7 @@ export class Leadership {
     return report.logEnd >= this.#highWatermark && from >= (report.logStart ?? 0);
   }
 
-  /** Undefined if the follower has not reported in this epoch. */
+  /** The incarnation that a follower has reported; undefined if it has not reported in this epoch. */
   incarnationOf(follower: NodeId): string | undefined {
     return this.#reports.get(follower)?.incarnation;
   }
@@ -396,8 +406,8 @@ export class Leadership {
   }
 
   /**
-   * To join the ISR a follower must be replicating, have fsynced what was acked as fsynced, and
-   * have applied all deletions.
+   * Whether a follower may be considered for the ISR. It must be replicating, have fsynced what was acked as
+   * fsynced, and have applied all deletions.
    */
   #isCandidate({ isReplicating, logStart, durableEnd }: FollowerReport): boolean {
     if (this.#config.durability === "replicated" && durableEnd < this.#fsyncRequiredEnd) return false;

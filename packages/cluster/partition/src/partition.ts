@@ -54,7 +54,7 @@ const refused: AppendAdmission = { kind: "refused" };
 
 interface QueuedAppend {
   readonly batchBytes: number;
-  /** Cleared on cancellation, to release the batch. */
+  /** Runs the queued append. It is cleared on cancellation, to release the batch. */
   append: (() => void) | undefined;
 }
 
@@ -65,7 +65,7 @@ export class Partition {
   readonly id: PartitionId;
   readonly topicName: string;
   readonly log: PartitionLog;
-  /** What clients read. The broker replaces it whenever it starts to lead a tiered partition. */
+  /** The records that clients can read. The broker replaces this whenever it starts to lead a tiered partition. */
   history: LogHistory;
   /** Called with each new leadership, before its first append. */
   onLead: ((leadership: Leadership) => void) | undefined;
@@ -73,7 +73,7 @@ export class Partition {
   #batchBounds: ProduceBounds;
   readonly #replica: Replica;
   #role: Role = idle;
-  /** The highest epoch seen. */
+  /** The highest leader epoch seen. */
   #leaderEpoch = -1;
   #closed: Failure | undefined;
   #plannedTruncation: ((leaderEpoch: number) => void) | undefined;
@@ -81,7 +81,10 @@ export class Partition {
   readonly #queue: QueuedAppend[] = [];
   #isDrainingQueue = false;
 
-  /** @param highWatermark from a checkpoint. It enables retention, so `log` must have the topic's config. */
+  /**
+   * Wraps a local log, without a role yet.
+   * @param highWatermark from a checkpoint. It enables retention, so `log` must have the topic's config.
+   */
   constructor(topicName: string, log: PartitionLog, config: TopicConfig, highWatermark: Offset = log.logStart) {
     this.id = log.id;
     this.topicName = topicName;
@@ -102,7 +105,10 @@ export class Partition {
     return this.#batchBounds;
   }
 
-  /** Idle while there is no known leader, or while an elected leader waits for a truncation. */
+  /**
+   * This broker's role in the partition. It is idle while there is no known leader, or while an elected leader
+   * waits for a truncation.
+   */
   get role(): "leader" | "follower" | "idle" {
     return this.#role.kind === "designated" ? "idle" : this.#role.kind;
   }
@@ -117,7 +123,7 @@ export class Partition {
     return this.#leaderEpoch < 0 ? undefined : this.#leaderEpoch;
   }
 
-  /** May trail the true high watermark on a follower or a new leader. */
+  /** The high watermark as this broker knows it, which may trail the true one on a follower or a new leader. */
   get highWatermark(): Offset {
     return this.#role.kind === "leader" ? this.#role.leadership.highWatermark : this.#replica.highWatermark;
   }
@@ -163,7 +169,7 @@ export class Partition {
     return followership;
   }
 
-  /** See `Replica.restoreProducers`. */
+  /** Sets the function that restores the producer state of a tiered follower's reset log. */
   setProducerRestorer(restore: ProducerRestorer): void {
     this.#replica.restoreProducers = restore;
   }
@@ -188,7 +194,7 @@ export class Partition {
     this.#plannedTruncation = (leaderEpoch) => void this.#replica.truncate(truncation, leaderEpoch, backoff);
   }
 
-  /** What is appended meanwhile would be truncated too. */
+  /** Whether the log will be truncated in the next leader epoch. What is appended meanwhile would be truncated too. */
   get isTruncationPlanned(): boolean {
     return this.#plannedTruncation !== undefined;
   }
@@ -313,7 +319,7 @@ export class Partition {
     role.leadership.resign(failure);
   }
 
-  /** Waits for pending truncations first, because a leader's log must only grow. */
+  /** Becomes the leader once pending truncations have finished, because a leader's log must only grow. */
   #becomeLeader(role: Extract<Role, { kind: "designated" }>): void {
     const { pendingTruncation } = this.#replica;
     if (pendingTruncation !== undefined) {

@@ -5,8 +5,9 @@ import type { CleaningProgress, ReplicaCleaning } from "@varve/log";
 import type { NodeId, Offset } from "@varve/model";
 
 /**
- * @param followers all assigned ones, in the ISR or not. One that has not reported in this epoch
- *   may still hold any deleted key.
+ * Summarizes how far a partition's replicas have compacted their logs.
+ * @param followers all assigned ones, in the ISR or not. One that has not reported in this epoch may still hold
+ * any deleted key.
  * @param reports may name a new replica before the leader's metadata does.
  * @returns undefined if no replica has begun to compact.
  */

@@ -23,7 +23,7 @@ export type ProducerRestorer = (from: {
 
 export class Replica {
   readonly log: PartitionLog;
-  /** Set in a tiered partition. */
+  /** Restores the producer state of a log that was reset. Set only in a tiered partition. */
   restoreProducers: ProducerRestorer | undefined;
   #highWatermark: Offset;
   #truncation: Promise<void> | undefined;
@@ -36,7 +36,7 @@ export class Replica {
     this.#highWatermark = log.logStart;
   }
 
-  /** Decreases only if the log is truncated below it. */
+  /** The high watermark as this replica knows it. It decreases only if the log is truncated below it. */
   get highWatermark(): Offset {
     const { logStart, logEnd } = this.log;
     return Math.min(logEnd, Math.max(logStart, this.#highWatermark)) as Offset;
@@ -72,7 +72,7 @@ export class Replica {
   }
 
   /**
-   * Resolves when the truncation is durable or the log is offline.
+   * Truncates or resets the log, and resolves when that is durable or the log is offline.
    * @param leaderEpoch the epoch whose leader requested it.
    */
   truncate(truncation: Truncation, leaderEpoch: number, backoff: RetryBackoff): Promise<void> {

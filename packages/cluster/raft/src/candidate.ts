@@ -20,8 +20,8 @@ export function tickElection(state: RaftState): void {
 }
 
 /**
- * Voters may campaign. So may a node whose removal is uncommitted: if it alone has that entry, it
- * may be the only one that can win. Source: Raft thesis, 4.2.2.
+ * Whether this node may start an election. Voters may, and so may a node whose removal is uncommitted: if it alone
+ * has that entry, it may be the only one that can win. Source: Raft thesis, 4.2.2.
  */
 export function mayCampaign({ id, log, isVoter, lostEnd, inquiry }: RaftState): boolean {
   // This node may have acknowledged entries that it no longer has.
@@ -50,7 +50,10 @@ export function preCampaign(state: RaftState): void {
   tallyVotes(state, role);
 }
 
-/** @param isTransfer whether the leader requested this election with TimeoutNow. */
+/**
+ * Starts an election in the next term.
+ * @param isTransfer whether the leader requested it with TimeoutNow.
+ */
 export function campaign(state: RaftState, isTransfer: boolean): void {
   state.enterTerm(state.term + 1);
   state.vote = state.id;
@@ -69,7 +72,7 @@ export function hasLease(state: RaftState): boolean {
   return state.leader !== undefined && state.electionElapsed < state.options.electionTicks;
 }
 
-/** Learners vote too: they may be voters in a configuration they have not received yet. */
+/** Handles RequestVote. Learners vote too: they may be voters in a configuration they have not received yet. */
 export function onVoteRequest(state: RaftState, message: MessageOf<"vote-request">): void {
   const canVote = state.vote === message.from || (state.vote === undefined && state.leader === undefined);
   const granted = canVote && isUpToDate(state, message);
@@ -80,7 +83,7 @@ export function onVoteRequest(state: RaftState, message: MessageOf<"vote-request
   state.send(message.from, { kind: "vote-response", granted });
 }
 
-/** Responds without changing any state. */
+/** Responds to a pre-vote request, without changing any state. */
 export function onPreVoteRequest(state: RaftState, message: MessageOf<"pre-vote-request">): void {
   const granted = message.term > state.term && isUpToDate(state, message);
   // A grant echoes the requested term. A rejection carries ours, to update a stale candidate.
@@ -96,8 +99,8 @@ export function onPreVoteResponse(state: RaftState, { from, term, granted }: Mes
 }
 
 /**
- * A vote still counts after the election has timed out. Otherwise a voter that takes longer than the
- * timeout to store its vote could never be part of a majority.
+ * Counts a vote, even after the election has timed out. Otherwise a voter that takes longer than the timeout to
+ * store its vote could never be part of a majority.
  */
 export function onVoteResponse(state: RaftState, { from, granted }: MessageOf<"vote-response">): void {
   if (state.role.kind === "candidate") return recordVote(state, state.role, from, granted);
@@ -128,7 +131,7 @@ function requestVotes(state: RaftState, send: (to: NodeId, lastIndex: number, la
   for (const voter of configuration.voters) if (voter !== state.id) send(voter, lastIndex, lastTerm);
 }
 
-/** Only a node's first response counts. */
+/** Records a node's vote or pre-vote. Only its first response counts. */
 function recordVote(state: RaftState, role: CandidateRole, from: NodeId, granted: boolean): void {
   if (role.votes.has(from)) return;
   role.votes.set(from, granted);
@@ -143,7 +146,10 @@ function tallyVotes(state: RaftState, role: CandidateRole): void {
   else becomeLeader(state);
 }
 
-/** The election restriction (Raft 5.4.1), extended to entries this node acknowledged and then lost. */
+/**
+ * Whether a candidate's log is up to date enough for a vote. This is the election restriction (Raft 5.4.1),
+ * extended to entries this node acknowledged and then lost.
+ */
 export function isUpToDate(
   { log, lostEnd }: RaftState,
   candidate: { readonly lastIndex: number; readonly lastTerm: number },

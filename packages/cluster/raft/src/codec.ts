@@ -11,7 +11,7 @@ const formatVersion = 2;
 /** Bounds a decoded member count before allocation. */
 const membersMax = 1_000;
 
-/** A kind's position is its wire number, so only append to this list. */
+/** The kinds of Raft message. A kind's position is its wire number, so only append to this list. */
 const messageKinds = [
   "pre-vote-request",
   "pre-vote-response",
@@ -33,7 +33,7 @@ const messageKinds = [
 
 const contentKinds = ["empty", "payload", "configuration"] as const satisfies readonly EntryContent["kind"][];
 
-/** Layout: version u8, kind u8, from u32, to u32, term u64, body. */
+/** Encodes a Raft message: version u8, kind u8, from u32, to u32, term u64, body. */
 export function encodeMessage(message: Message): Uint8Array {
   const writer = new RaftWriter();
   writer.int8(formatVersion);
@@ -45,7 +45,10 @@ export function encodeMessage(message: Message): Uint8Array {
   return writer.toBytes();
 }
 
-/** @throws {ClusterError} INVALID_REQUEST for malformed or trailing bytes; UNSUPPORTED_VERSION. */
+/**
+ * Decodes a Raft message.
+ * @throws {ClusterError} INVALID_REQUEST for malformed or trailing bytes; UNSUPPORTED_VERSION.
+ */
 export function decodeMessage(bytes: Uint8Array): Message {
   const reader = new RaftReader(bytes);
   const version = reader.uint8();
@@ -62,7 +65,7 @@ export function decodeMessage(bytes: Uint8Array): Message {
   return message;
 }
 
-/** Layout: kind u8, then the payload or configuration. The caller stores index and term. */
+/** Encodes an entry's content: kind u8, then the payload or configuration. The caller stores index and term. */
 export function encodeContent(content: EntryContent): Uint8Array {
   const writer = new RaftWriter();
   writer.int8(contentKinds.indexOf(content.kind));
@@ -71,7 +74,10 @@ export function encodeContent(content: EntryContent): Uint8Array {
   return writer.toBytes();
 }
 
-/** @throws {ClusterError} INVALID_REQUEST. */
+/**
+ * Decodes an entry's content.
+ * @throws {ClusterError} INVALID_REQUEST.
+ */
 export function decodeContent(bytes: Uint8Array): EntryContent {
   const reader = new RaftReader(bytes);
   const kind = contentKinds[reader.uint8()];
@@ -178,14 +184,14 @@ function readBody(reader: RaftReader, kind: MessageBody["kind"]): MessageBody {
   }
 }
 
-/** Layout: term u64, length u32, content. The index is implied by the position. */
+/** Writes an entry: term u64, length u32, content. The index is implied by the position. */
 function writeEntry(writer: RaftWriter, { term, content }: Entry): void {
   writer.uint64(term);
   writer.bytes(encodeContent(content));
 }
 
 /**
- * Terms are validated later, in message-checks.ts.
+ * Reads the entries of an append. Their terms are validated later, in message-checks.ts.
  * @throws {ClusterError} INVALID_REQUEST.
  */
 function readEntries(reader: RaftReader, prevIndex: number): readonly Entry[] {
@@ -198,7 +204,7 @@ function readEntries(reader: RaftReader, prevIndex: number): readonly Entry[] {
   return entries;
 }
 
-/** index u64, term u64, configuration, count u32, then length u32 and bytes of each part. */
+/** Writes a snapshot: index u64, term u64, configuration, count u32, then length u32 and bytes of each part. */
 function writeSnapshot(writer: RaftWriter, { index, term, configuration, parts }: Snapshot): void {
   writer.uint64(index);
   writer.uint64(term);
@@ -217,8 +223,8 @@ function readSnapshot(reader: RaftReader): Snapshot {
 }
 
 /**
- * Voters and learners, each: count u32, then u32 for each; addresses: count u32, then u32 and UTF-8
- * with its length u32 for each.
+ * Writes a configuration. Voters and learners each have a count u32, then u32 for each; addresses have a count
+ * u32, then u32 and UTF-8 with its length u32 for each.
  */
 function writeConfiguration(writer: RaftWriter, { voters, learners, addresses = new Map() }: Configuration): void {
   for (const nodes of [voters, learners]) {
@@ -232,7 +238,10 @@ function writeConfiguration(writer: RaftWriter, { voters, learners, addresses = 
   }
 }
 
-/** @throws {ClusterError} INVALID_REQUEST if malformed or a node is listed twice. */
+/**
+ * Reads a configuration.
+ * @throws {ClusterError} INVALID_REQUEST if malformed or a node is listed twice.
+ */
 function readConfiguration(reader: RaftReader, how: "whole" | "perhaps without addresses" = "whole"): Configuration {
   const readList = <Item>(readItem: () => Item): readonly Item[] => {
     const count = reader.uint32();

@@ -3,7 +3,7 @@
 
 import { InvariantError, type NodeId } from "@varve/model";
 
-/** A node id is never reused, and appears in at most one list. */
+/** The members of a Raft quorum. A node id is never reused, and appears in at most one list. */
 export interface Configuration {
   readonly voters: readonly NodeId[];
   /** Non-voting members: they replicate the log but count toward no majority. */
@@ -21,7 +21,7 @@ export type ConfigurationChange =
   | { readonly kind: "promote"; readonly node: NodeId }
   | { readonly kind: "remove"; readonly node: NodeId };
 
-/** @returns why the change is invalid for this configuration, or undefined. */
+/** Why a membership change is invalid for this configuration; undefined if it is valid. */
 export function changeProblem(
   { voters, learners }: Configuration,
   { kind, node }: ConfigurationChange,
@@ -37,7 +37,10 @@ export function changeProblem(
   }
 }
 
-/** @throws {InvariantError} if the change is invalid. */
+/**
+ * Returns the configuration after a membership change.
+ * @throws {InvariantError} if the change is invalid.
+ */
 export function applyChange(configuration: Configuration, change: ConfigurationChange): Configuration {
   const problem = changeProblem(configuration, change);
   if (problem !== undefined) throw new InvariantError(problem);

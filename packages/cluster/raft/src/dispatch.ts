@@ -21,7 +21,10 @@ export function stepMember(state: RaftState, message: Message): void {
   dispatch(state, message);
 }
 
-/** @returns whether the message goes on to its handler. */
+/**
+ * Reacts to a message from a later term, usually by becoming a follower.
+ * @returns whether the message goes on to its handler.
+ */
 function newerTerm(state: RaftState, message: Message): boolean {
   const { kind, term, from } = message;
   const isTransfer = kind === "vote-request" && message.isTransfer;
@@ -32,7 +35,10 @@ function newerTerm(state: RaftState, message: Message): boolean {
   return true;
 }
 
-/** @returns whether the message goes on to its handler. */
+/**
+ * Reacts to a message from an earlier term.
+ * @returns whether the message goes on to its handler.
+ */
 function olderTerm(state: RaftState, { kind, from }: Message): boolean {
   switch (kind) {
     case "append":

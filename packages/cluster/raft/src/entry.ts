@@ -6,11 +6,11 @@ export type EntryContent =
   /** The no-op that starts a leader's term. Committing it commits all earlier entries. */
   | { readonly kind: "empty" }
   | { readonly kind: "payload"; readonly bytes: Uint8Array }
-  /** Takes effect on a node as soon as that node appends it. */
+  /** A new membership, which takes effect on a node as soon as that node appends it. */
   | { readonly kind: "configuration"; readonly configuration: Configuration };
 
 export interface Entry {
-  /** Consecutive, starting at 1. */
+  /** The entry's position in the log. Indexes are consecutive, starting at 1. */
   readonly index: number;
   /** Term of the leader that created the entry. Never decreases along the log. */
   readonly term: number;

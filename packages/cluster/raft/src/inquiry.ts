@@ -11,10 +11,16 @@ import type { Inquiry, RaftState } from "./state.ts";
 
 /** Request ids start at random below this, so responses to an earlier incarnation do not match. */
 const contextBound = 2 ** 31;
-/** Election timeouts after which responses are refreshed: members and leader may have changed. */
+/**
+ * After how many election timeouts a node without state asks its peers again, since members and leader may have
+ * changed.
+ */
 const roundTimeoutsMax = 3;
 
-/** No request is sent until a tick or a peer's connection triggers it. */
+/**
+ * Creates the state with which a node that has a blank disk queries its peers. No request is sent until a tick or
+ * a peer's connection triggers it.
+ */
 export function newInquiry(random: (bound: number) => number, hasLost: boolean): Inquiry {
   return {
     context: random(contextBound),
@@ -62,8 +68,8 @@ export function tickInquiry(state: RaftState, inquiry: Inquiry): void {
 }
 
 /**
- * Responds in any role, even during an inquiry, and to any sender: it may be a member this node
- * does not know yet.
+ * Tells a node with a blank disk this node's Raft state. It responds in any role, even during its own inquiry, and
+ * to any sender, which may be a member this node does not know yet.
  */
 export function onStateRequest(state: RaftState, { from, context }: MessageOf<"state-request">): void {
   const { log } = state;
@@ -83,8 +89,8 @@ export function onStateRequest(state: RaftState, { from, context }: MessageOf<"s
 }
 
 /**
- * Other messages are dropped during an inquiry, but a leader or a candidate with entries proves
- * that a quorum exists.
+ * Notes the sender of a message that proves a quorum exists: a leader, or a candidate with entries. The message
+ * itself is dropped during an inquiry.
  */
 export function recordActiveSender({ activeSenders }: Inquiry, message: Message): void {
   const { kind, from } = message;
@@ -114,8 +120,9 @@ export function onStateResponse(state: RaftState, inquiry: Inquiry, message: Mes
 }
 
 /**
- * A member needs responses from all members the leader lists, since it may have voted for any of
- * them. A non-member needs only a majority, to prove that the leader is not stale.
+ * Whether a node with a blank disk has heard from enough peers to rejoin. A member needs responses from all
+ * members the leader lists, since it may have voted for any of them. A non-member needs only a majority, to prove
+ * that the leader is not stale.
  */
 function hasEnoughResponses(
   state: RaftState,
@@ -155,7 +162,10 @@ function query(state: RaftState, inquiry: Inquiry, nodes: readonly NodeId[]): vo
   for (const node of nodes) state.send(node, { kind: "state-request", context: inquiry.context });
 }
 
-/** Members of the local and the reported configurations, plus active senders. */
+/**
+ * The nodes that a node with a blank disk must query: the members of the local and the reported configurations,
+ * plus active senders.
+ */
 function peersToQuery(state: RaftState, { responses, activeSenders }: Inquiry): readonly NodeId[] {
   const known = othersIn(state, [
     state.log.configuration,

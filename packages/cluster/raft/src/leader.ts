@@ -38,7 +38,7 @@ export function appendAsLeader(state: RaftState, role: LeaderRole, contents: rea
   sendAppends(state, role);
 }
 
-/** The configuration applies at once, so a smaller majority may now commit entries or confirm reads. */
+/** Appends a new configuration. It applies at once, so a smaller majority may now commit entries or confirm reads. */
 export function appendConfiguration(state: RaftState, role: LeaderRole, configuration: Configuration): void {
   appendAsLeader(state, role, [{ kind: "configuration", configuration }]);
   maybeCommit(state, role);
@@ -77,7 +77,10 @@ export function maybeCommit(state: RaftState, role: LeaderRole): void {
   stepDownIfRemoved(state, role);
 }
 
-/** A removed leader keeps leading until it has committed its removal. Source: Raft thesis, 4.2.2. */
+/**
+ * Steps down once this leader has committed its own removal. Until then it keeps leading. Source: Raft thesis,
+ * 4.2.2.
+ */
 export function stepDownIfRemoved(state: RaftState, role: LeaderRole): void {
   if (state.role !== role || state.isVoter) return;
   if (state.log.configurationIndex <= state.log.commitIndex) state.becomeFollower(state.term, undefined);

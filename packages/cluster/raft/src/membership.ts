@@ -11,7 +11,10 @@ import { appendConfiguration } from "./leader.ts";
 import { majority } from "./quorum.ts";
 import type { LeaderRole, RaftState } from "./state.ts";
 
-/** @returns the reason for rejection, or undefined once the change is appended (not yet committed). */
+/**
+ * Proposes a membership change.
+ * @returns the reason for rejection, or undefined once the change is appended (not yet committed).
+ */
 export function proposeChange(state: RaftState, role: LeaderRole, change: ConfigurationChange): string | undefined {
   const { log } = state;
   if (log.commitIndex < role.firstIndex) return "the leader has not committed an entry in its term yet";

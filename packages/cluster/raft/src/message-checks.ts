@@ -5,7 +5,7 @@ import type { Message } from "./message.ts";
 /** How far ahead a peer's term may be. Without a bound, one message could exhaust the term range. */
 const termsAheadMax = 2 ** 32;
 
-/** @returns why the message is invalid, or undefined. */
+/** Why a Raft message is invalid; undefined if it is valid. */
 export function messageProblem(message: Message, ownTerm: number): string | undefined {
   for (const [name, value] of Object.entries(message)) {
     if (typeof value === "number" && !(Number.isSafeInteger(value) && value >= 0)) return `its ${name} is ${value}`;

@@ -40,7 +40,7 @@ export type MessageBody =
       readonly hintIndex: number;
       readonly hintTerm: number;
     }
-  /** `round` numbers the heartbeats that confirm pending reads. */
+  /** A leader's heartbeat. `round` numbers the heartbeats that confirm pending reads. */
   | { readonly kind: "heartbeat"; readonly commitIndex: number; readonly round: number }
   | { readonly kind: "heartbeat-response"; readonly round: number }
   | { readonly kind: "snapshot"; readonly snapshot: Snapshot }
@@ -50,7 +50,7 @@ export type MessageBody =
   | { readonly kind: "timeout-now" }
   /** Tells a stale leader of the current term. */
   | { readonly kind: "term-is-over" }
-  /** Sent by a node with a blank disk. See inquiry.ts. */
+  /** Asks a peer for its Raft state, on behalf of a node with a blank disk. See inquiry.ts. */
   | { readonly kind: "state-request"; readonly context: number }
   | {
       readonly kind: "state-response";
@@ -58,7 +58,10 @@ export type MessageBody =
       readonly lastIndex: number;
       readonly lastTerm: number;
       readonly isLeader: boolean;
-      /** The sender has unrecovered state, so its empty log does not imply a new cluster. */
+      /**
+       * Whether the sender has lost state that it has not recovered, so that its empty log does not imply a new
+       * cluster.
+       */
       readonly hasLost: boolean;
       /** The sender's latest configuration and, while that is uncommitted, the previous one. */
       readonly configurations: readonly Configuration[];

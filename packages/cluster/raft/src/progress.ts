@@ -65,6 +65,7 @@ export class Progress {
   }
 
   /**
+   * Records that the follower has accepted entries up to `matchIndex`.
    * @param firstIndex first index of the leader's log.
    * @returns whether `matchIndex` advanced.
    */

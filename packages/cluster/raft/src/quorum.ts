@@ -2,7 +2,7 @@
 
 import type { NodeId } from "@varve/model";
 
-/** @param voters at least one. */
+/** The smallest majority of this many voters, of which there must be at least one. */
 export function majority(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
@@ -17,7 +17,10 @@ export function quorumIndex(voters: readonly NodeId[], reached: (voter: NodeId) 
   return descending[majority(voters.length) - 1]!;
 }
 
-/** @param votes responses so far. Those of non-voters are ignored. */
+/**
+ * Whether an election is won, lost or undecided.
+ * @param votes responses so far. Those of non-voters are ignored.
+ */
 export function voteResult(voters: readonly NodeId[], votes: ReadonlyMap<NodeId, boolean>): "won" | "lost" | "open" {
   const needed = majority(voters.length);
   const granted = voters.filter((voter) => votes.get(voter) === true).length;

@@ -22,7 +22,7 @@ export class RaftLog {
   #snapshot: Snapshot;
   /** A snapshot received from the leader and not yet persisted. */
   #unwritten: Snapshot | undefined;
-  /** `#entries[at]` has index `#base.index + 1 + at`. */
+  /** The retained entries. `#entries[at]` has index `#base.index + 1 + at`. */
   #entries: Entry[];
   /** The last compacted entry. */
   #base: { readonly index: number; readonly term: number };
@@ -31,7 +31,7 @@ export class RaftLog {
   #persistedIndex: number;
   #deliveredIndex: number;
 
-  /** All arguments are as recovered from disk. */
+  /** Creates the log from the snapshot, entries and commit index that were recovered from disk. */
   constructor(snapshot: Snapshot, entries: readonly Entry[], commitIndex: number) {
     this.#snapshot = snapshot;
     this.#base = { index: snapshot.index, term: snapshot.term };
@@ -102,7 +102,7 @@ export class RaftLog {
     return this.#configurations.findLast((at) => at.index <= index)!.configuration;
   }
 
-  /** @returns undefined if the index is compacted or past the end. */
+  /** The term of the entry at `index`; undefined if the index is compacted or past the end. */
   termAt(index: number): number | undefined {
     if (index === this.#base.index) return this.#base.term;
     return this.#entries[index - this.firstIndex]?.term;
@@ -122,7 +122,7 @@ export class RaftLog {
     return this.#entries.slice(first, at);
   }
 
-  /** O(uncommitted entries). */
+  /** The size of the entries above the commit index. It takes time in proportion to their number. */
   get uncommittedBytes(): number {
     let bytes = 0;
     for (let index = this.lastIndex; index > this.#commitIndex; index--)
@@ -173,8 +173,8 @@ export class RaftLog {
   }
 
   /**
-   * @param index at most `lastIndex`.
-   * @returns whether the commit index advanced.
+   * Raises the commit index to `index`, which is at most `lastIndex`.
+   * @returns whether it advanced.
    */
   commitTo(index: number): boolean {
     if (index <= this.#commitIndex) return false;

@@ -36,7 +36,7 @@ export type Proposed =
   | { readonly kind: "refused"; readonly why: string };
 
 export type RaftStatus =
-  /** Reported only once all entries committed by earlier leaders are delivered. */
+  /** This node leads. That is reported only once all entries committed by earlier leaders are delivered. */
   | { readonly kind: "leader"; readonly term: number }
   | { readonly kind: "follower"; readonly term: number; readonly leader: NodeId | undefined }
   | { readonly kind: "failed"; readonly term: number };
@@ -88,7 +88,7 @@ export class Raft {
     return this.#state.log;
   }
 
-  /** True from election on, even before an entry of this term is committed. */
+  /** Whether this node is the leader, from its election on, even before an entry of this term is committed. */
   get isLeader(): boolean {
     return this.#leader() !== undefined;
   }
@@ -183,7 +183,10 @@ export class Raft {
     return { kind: "appended", firstIndex };
   }
 
-  /** @returns the reason for rejection, or undefined once the change is appended. */
+  /**
+   * Proposes a membership change.
+   * @returns the reason for rejection, or undefined once the change is appended.
+   */
   proposeChange(change: ConfigurationChange): string | undefined {
     const leader = this.#leader();
     return leader === undefined ? "this node is not the leader" : proposeChange(this.#state, leader, change);

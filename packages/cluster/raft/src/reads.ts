@@ -14,7 +14,10 @@ export function leaderReadyIndex({ isOnlyVoter }: RaftState, { firstIndex }: Lea
   return isOnlyVoter ? firstIndex - 1 : firstIndex;
 }
 
-/** @param context identifies the read; a retry must use a new one. */
+/**
+ * Starts a ReadIndex read on the leader.
+ * @param context identifies the read; a retry must use a new one.
+ */
 export function read(state: RaftState, role: LeaderRole, context: number, from: NodeId): void {
   // A new leader's commit index may be stale until it commits an entry of its own term.
   if (state.log.commitIndex < leaderReadyIndex(state, role)) {
@@ -35,7 +38,7 @@ export function startEarlyReads(state: RaftState, role: LeaderRole): void {
   for (const { context, from } of early) read(state, role, context, from);
 }
 
-/** Each heartbeat carries the commit index, capped at the follower's match index. */
+/** Sends a heartbeat to each follower. It carries the commit index, capped at the follower's match index. */
 export function sendHeartbeats(state: RaftState, role: LeaderRole): void {
   role.heartbeatElapsed = 0;
   const { commitIndex } = state.log;

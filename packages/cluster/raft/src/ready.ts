@@ -24,9 +24,12 @@ export interface Persisted {
   readonly hardState: HardState;
   readonly snapshot: Snapshot;
   readonly entries: readonly Entry[];
-  /** The disk is new or lost everything, including term and vote. Starts an inquiry (inquiry.ts). */
+  /**
+   * Whether the disk is new or has lost everything, including term and vote. The node then queries its peers
+   * (inquiry.ts).
+   */
   readonly isBlank?: boolean;
-  /** With `isBlank`: the disk is known to have held state. */
+  /** Whether a blank disk (`isBlank`) is known to have held state. */
   readonly hasLost?: boolean;
 }
 
@@ -37,16 +40,22 @@ export interface ReadState {
 }
 
 export interface Ready {
-  /** False if at most the commit index changed; that is written with the next batch. */
+  /**
+   * Whether anything must be stored. False if at most the commit index changed, which is written with the next
+   * batch.
+   */
   readonly mustWrite: boolean;
   readonly hardState: HardState;
-  /** Replaces the stored log and the state machine. */
+  /** A snapshot from the leader, which replaces the stored log and the state machine. */
   readonly snapshot: Snapshot | undefined;
-  /** Overwrite the stored log from the first entry's index on. */
+  /** The entries to store. They overwrite the stored log from the first entry's index on. */
   readonly entries: readonly Entry[];
-  /** Send once the fields above are durable. Delivery is best effort. */
+  /** The messages to send once the hard state, snapshot and entries are durable. Delivery is best effort. */
   readonly messages: readonly Message[];
-  /** Apply in order, exactly once, after the fields above are durable. */
+  /**
+   * The committed entries to apply, in order and exactly once, after the hard state, snapshot and entries are
+   * durable.
+   */
   readonly committed: readonly Entry[];
   readonly reads: readonly ReadState[];
 }

@@ -30,6 +30,7 @@ export function sendAppends(state: RaftState, role: LeaderRole): void {
 }
 
 /**
+ * Sends a follower its next entries.
  * @param when "also empty" sends even without entries, to probe or carry the commit index.
  * @returns whether a message was sent.
  */
@@ -55,7 +56,7 @@ export function sendAppend(
   return true;
 }
 
-/** Snapshots are large, so only recently active followers get one. */
+/** Sends a follower the snapshot. Snapshots are large, so only recently active followers get one. */
 function sendSnapshot(state: RaftState, to: NodeId, progress: Progress): boolean {
   if (!progress.isActive) return false;
   const { snapshot } = state.log;

@@ -15,15 +15,15 @@ export interface RaftOptions extends FlowLimits {
   readonly heartbeatTicks: number;
   /** A snapshot unacknowledged for this long counts as lost. */
   readonly snapshotTicksMax: number;
-  /** Entry bytes per message. A single entry may exceed it. */
+  /** The most entry bytes in one message. A single entry may exceed it. */
   readonly messageBytesMax: number;
   /** Proposals are rejected while uncommitted entries exceed this. */
   readonly uncommittedBytesMax: number;
-  /** Entries kept below a snapshot for slightly lagging followers. */
+  /** How many entries below a snapshot are kept for slightly lagging followers. */
   readonly keptEntries: number;
-  /** The most bytes of those entries. Unlimited by default. */
+  /** The most bytes of the entries that are kept below a snapshot. Unlimited by default. */
   readonly keptBytesMax?: number;
-  /** @returns an integer in [0, bound). */
+  /** Returns a random integer in [0, bound). */
   readonly random: (bound: number) => number;
 }
 
@@ -44,7 +44,7 @@ export interface Transfer {
 
 export interface LeaderRole {
   readonly kind: "leader";
-  /** One entry per other member. */
+  /** The replication progress of each other member. */
   readonly progress: Map<NodeId, Progress>;
   /** Index of the term's first entry. Reads and membership changes wait for its commit. */
   readonly firstIndex: number;
@@ -59,7 +59,7 @@ export interface LeaderRole {
 }
 
 export interface CandidateRole {
-  /** A pre-candidate collects pre-votes and has not incremented its term. */
+  /** The stage of the election. A pre-candidate collects pre-votes and has not incremented its term. */
   readonly kind: "pre-candidate" | "candidate";
   readonly votes: Map<NodeId, boolean>;
   /**
@@ -76,7 +76,7 @@ export interface FollowerRole {
 
 export type Role = FollowerRole | CandidateRole | LeaderRole;
 
-/** A blank node's query of its peers. See inquiry.ts. */
+/** The state with which a node that has a blank disk queries its peers before it rejoins. See inquiry.ts. */
 export interface Inquiry {
   /** Id of the current request. Responses with another id are ignored. */
   context: number;
@@ -89,7 +89,7 @@ export interface Inquiry {
   elapsedTicks: number;
   /** Ticks since all peers were last queried. */
   roundTicks: number;
-  /** This node is known to have lost state, so the cluster is not new, whatever peers report. */
+  /** Whether this node is known to have lost state, so that the cluster is not new, whatever peers report. */
   readonly hasLost: boolean;
 }
 
@@ -99,9 +99,15 @@ export class RaftState {
   term: number;
   /** The vote cast in `term` (the paper's votedFor). It survives role changes. */
   vote: NodeId | undefined;
-  /** See `HardState.lostEnd`. Cleared once the log catches up. */
+  /**
+   * The end of a log that this node acknowledged and then lost. Cleared once the log catches up. See
+   * `HardState.lostEnd`.
+   */
   lostEnd: LogEnd | undefined;
-  /** While set, the node exchanges only state requests and responses. */
+  /**
+   * The query of its peers that a node with a blank disk runs. While it is set, the node exchanges only state
+   * requests and responses.
+   */
   inquiry: Inquiry | undefined;
   role: Role = { kind: "follower", leader: undefined };
   /**
@@ -132,7 +138,7 @@ export class RaftState {
     return this.log.configuration.voters.includes(this.id);
   }
 
-  /** A sole voter commits an entry by persisting it. */
+  /** Whether this node is the only voter. It then commits an entry by persisting it. */
   get isOnlyVoter(): boolean {
     return this.isVoter && this.log.configuration.voters.length === 1;
   }
@@ -159,7 +165,10 @@ export class RaftState {
       this.lostEnd = undefined;
   }
 
-  /** @param term at least the current term. A later one clears the vote. */
+  /**
+   * Becomes a follower.
+   * @param term at least the current term. A later one clears the vote.
+   */
   becomeFollower(term: number, leader: NodeId | undefined): void {
     this.enterTerm(term);
     this.role = { kind: "follower", leader };

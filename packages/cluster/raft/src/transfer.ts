@@ -4,7 +4,7 @@
 import type { NodeId } from "@varve/model";
 import type { LeaderRole, RaftState } from "./state.ts";
 
-/** @returns the recently active voters, highest match index first. */
+/** The possible targets of a leadership transfer: the recently active voters, highest match index first. */
 export function successorsOf({ log }: RaftState, { progress }: LeaderRole): readonly NodeId[] {
   // A quorum check clears `isActive`, so the previous interval counts too.
   const active = [...progress].filter(
@@ -16,7 +16,10 @@ export function successorsOf({ log }: RaftState, { progress }: LeaderRole): read
   return active.map(([id]) => id);
 }
 
-/** @returns the reason for rejection, or undefined once the transfer has started. */
+/**
+ * Starts a leadership transfer.
+ * @returns the reason for rejection, or undefined once it has started.
+ */
 export function startTransfer(state: RaftState, role: LeaderRole, target: NodeId): string | undefined {
   if (target === state.id) return `node ${target} is already the leader`;
   if (!state.log.configuration.voters.includes(target)) return `node ${target} is not a voter`;

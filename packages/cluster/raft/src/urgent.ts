@@ -3,7 +3,10 @@
 import type { Message, MessageBody } from "./message.ts";
 import type { RaftState } from "./state.ts";
 
-/** These messages depend only on the sender's term being durable. */
+/**
+ * The kinds of message that may bypass a pending write, because they depend only on the sender's term being
+ * durable.
+ */
 const urgentKinds: ReadonlySet<MessageBody["kind"]> = new Set<MessageBody["kind"]>([
   // The leader's vote is durable, and committed entries are durable on a majority.
   "heartbeat",
@@ -15,17 +18,21 @@ const urgentKinds: ReadonlySet<MessageBody["kind"]> = new Set<MessageBody["kind"
   "pre-vote-response",
 ]);
 
-/** Election timeouts after which the bypass stops, so that peers treat a stuck disk as a dead node. */
+/**
+ * For how many election timeouts messages may bypass a pending write. After that, peers treat the stuck disk as a
+ * dead node.
+ */
 const writeTimeoutsMax = 2;
 /**
- * The limit for a follower that has a leader. It is higher, since a leader that needs this follower for its
- * majority would only step down, and no successor would commit faster.
+ * For how many election timeouts a follower that has a leader lets messages bypass a pending write. The limit is
+ * higher, since a leader that needs this follower for its majority would only step down, and no successor would
+ * commit faster.
  */
 const followerWriteTimeoutsMax = 9;
 
 /**
- * Removes the urgent messages from the outbox.
- * @param writingTicks age of the pending write.
+ * Removes and returns the messages that may bypass the pending write.
+ * @param writingTicks age of that write.
  */
 export function takeUrgent(state: RaftState, writingTicks: number): readonly Message[] {
   const isFollowing = state.role.kind === "follower" && state.leader !== undefined;

@@ -14,7 +14,10 @@ export class RaftWriter extends ByteWriter {
   }
 }
 
-/** Byte strings are returned as copies, since the source buffer may be large or reused. */
+/**
+ * Reads the fields of a Raft message. Byte strings are returned as copies, since the source buffer may be large or
+ * reused.
+ */
 export class RaftReader extends ByteReader {
   error(problem: string): ClusterError {
     return new ClusterError("INVALID_REQUEST", `truncated Raft message at byte ${this.position}: ${problem}`);
@@ -32,7 +35,10 @@ export class RaftReader extends ByteReader {
     return this.view(this.remaining).slice();
   }
 
-  /** @throws {ClusterError} INVALID_REQUEST if bytes remain. */
+  /**
+   * Checks that the whole message was read.
+   * @throws {ClusterError} INVALID_REQUEST if bytes remain.
+   */
   end(): void {
     if (this.remaining > 0)
       throw new ClusterError("INVALID_REQUEST", `${this.remaining} trailing bytes after a Raft message`);

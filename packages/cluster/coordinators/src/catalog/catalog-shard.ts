@@ -52,9 +52,12 @@ export interface CatalogShardOptions extends CoordinatorPorts {
   readonly shardCount: number;
   readonly leaderEpoch: number;
   readonly memory?: MemoryGate;
-  /** By table name. */
+  /** The services that run beside a table's entries on the shard's leader, by table name. */
   readonly services: ReadonlyMap<string, HostedService>;
-  /** Has every owner that an earlier leader knew, so an unknown owner was fenced. */
+  /**
+   * Returns the cluster's metadata. It must have every broker that an earlier leader knew as an owner of entries,
+   * so that an unknown owner is a fenced one.
+   */
   image(): MetadataImage;
   /**
    * Resolves when the metadata committed before the call is applied, which closes the shard of a
@@ -67,21 +70,24 @@ export interface TableUsage {
   readonly table: string;
   readonly entries: number;
   readonly bytes: number;
-  /** Undefined until a write at feature level 8 or above has declared them. */
+  /** The table's limits on entries and bytes. Undefined until a write at feature level 8 or above has declared them. */
   readonly limits: TableLimits | undefined;
 }
 
 const pollWaitMs = 5_000;
-/** Leaves 10^15 safe integers above it, whatever the clock says. */
+/** The highest version at which a shard may start. It leaves 10^15 safe integers above it, whatever the clock says. */
 const firstVersionMax = 8e15;
 
 export class CatalogShard {
   readonly #replicated: ReplicatedState<CatalogState, CatalogRecord>;
   readonly #options: CatalogShardOptions;
   readonly #sweeper: Sweeper;
-  /** From the clock, so that versions differ also from those of a log that was lost or deleted. */
+  /**
+   * The lowest version that this shard gives to a write. It comes from the clock, so that versions also differ
+   * from those of a log that was lost or deleted.
+   */
   readonly #firstVersion: number;
-  /** By table name, as are the next two. */
+  /** The recent writes of each watched table, by table name. */
   readonly #histories = new Map<string, History>();
   readonly #services = new Map<string, CatalogService>();
   readonly #uncommittedBytes = new Map<string, number>();
@@ -95,7 +101,10 @@ export class CatalogShard {
     for (const name of options.services.keys()) if (tableOf(replicated.state, name).size > 0) this.#start(name);
   }
 
-  /** @throws {ClusterError} if the log cannot be read or decoded. */
+  /**
+   * Rebuilds a catalog shard from its log.
+   * @throws {ClusterError} if the log cannot be read or decoded.
+   */
   static async load(log: CoordinatorLog, options: CatalogShardOptions): Promise<CatalogShard> {
     return new CatalogShard(await ReplicatedState.load(options, log, catalogMachine), options);
   }
@@ -104,7 +113,7 @@ export class CatalogShard {
     return this.#replicated.signal;
   }
 
-  /** Includes uncommitted changes; for monitoring. */
+  /** The size and limits of each table in this shard, for monitoring. Includes uncommitted changes. */
   usage(): TableUsage[] {
     const { tables } = this.#replicated.state;
     return Array.from(tables, ([table, { size, bytes, limits }]) => ({ table, entries: size, bytes, limits }));
@@ -117,7 +126,7 @@ export class CatalogShard {
         if (limit === name) yield amounts.limitUse(limit, catalogEntityLimits[max], holderOf);
   }
 
-  /** The estimate for each table. */
+  /** The estimated memory of each table in this shard. */
   *memory(): Iterable<readonly [string, Required<MemoryUse>]> {
     for (const [name, table] of this.#replicated.state.tables) yield [name, tableMemory(name, table)];
   }
@@ -133,7 +142,10 @@ export class CatalogShard {
     });
   }
 
-  /** As `CatalogPeerApi.writeCatalog`. A hosted service has no `attempt`, since it never retries. */
+  /**
+   * Applies a write to a table, as `CatalogPeerApi.writeCatalog` describes. A hosted service passes no `attempt`,
+   * since it never retries.
+   */
   async write(
     table: CatalogTable,
     changes: readonly CatalogChange[],
@@ -165,7 +177,7 @@ export class CatalogShard {
     return response;
   }
 
-  /** As `CatalogPeerApi.pollCatalog`. */
+  /** Returns a table's updates after a revision, for a watcher. Implements `CatalogPeerApi.pollCatalog`. */
   async poll({ table, prefix, after, mayWait }: Omit<CatalogPoll, "id">, signal: AbortSignal): Promise<CatalogUpdates> {
     checkCatalogQuery(table, { prefix });
     const stored = () => tableOf(this.#replicated.state, table);
@@ -189,7 +201,7 @@ export class CatalogShard {
     return this.#replicated.read(() => found);
   }
 
-  /** Looks for the entries of fenced owners. */
+  /** Starts deleting or releasing the entries whose owning brokers were fenced. */
   brokersChanged(): void {
     if (this.#replicated.state.tables.size > 0) this.#sweeper.runBy(0);
   }
@@ -204,7 +216,10 @@ export class CatalogShard {
     return { image: image(), nowMs: clock.wallMs(), version, memory };
   }
 
-  /** @throws as `ReplicatedState.accept` */
+  /**
+   * Applies a write's records, and queues them for the log.
+   * @throws as `ReplicatedState.accept`
+   */
   #accept(write: TableWrite, others: readonly CatalogRecord[]): void {
     const { table, updates } = write;
     invariant(write.version > this.#replicated.state.revision, "a catalog write reuses a version");
@@ -227,7 +242,7 @@ export class CatalogShard {
     await this.#replicated.committed();
   }
 
-  /** One step for each table, each in its own turn of the event loop. */
+  /** Runs one step of removing expired and orphaned entries for each table, each in its own turn of the event loop. */
   async #sweep(): Promise<number> {
     const { state } = this.#replicated;
     let dueMs = Number.POSITIVE_INFINITY;

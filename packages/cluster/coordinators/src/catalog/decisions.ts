@@ -22,7 +22,7 @@ export interface DecisionContext {
   readonly image: MetadataImage;
   readonly nowMs: number;
   readonly memory?: MemoryGate | undefined;
-  /** For the write that is being decided. */
+  /** The version that the write which is being decided gets. */
   readonly version: number;
 }
 
@@ -39,7 +39,10 @@ export interface WriteDecision {
   readonly response: CatalogWriteResult | ClusterError;
 }
 
-/** @param changes have passed `checkCatalogWrite`. */
+/**
+ * Decides a catalog write: checks its conditions and limits, and returns its records.
+ * @param changes have passed `checkCatalogWrite`.
+ */
 export function decideWrite(
   state: CatalogState,
   table: CatalogTable,
@@ -75,7 +78,10 @@ export function decideWrite(
   return { write: { table: table.name, version, updates }, response: { kind: "written", version } };
 }
 
-/** Stores the limits that a write declares, if they have changed. A full table gets only writes that it rejects. */
+/**
+ * Returns the record that stores the limits which a write declares, if they have changed. It is separate from the
+ * write, since a full table gets only writes that it rejects.
+ */
 export function decideLimits(
   state: CatalogState,
   { name, entriesMax, bytesMax }: CatalogTable,
@@ -89,7 +95,10 @@ export function decideLimits(
   return [{ kind: "limits", key: { table: name }, value: { entriesMax, bytesMax } }];
 }
 
-/** A table that is above a lowered limit still accepts the writes that do not grow it. */
+/**
+ * Why a write does not fit into its table, if so. A table that is above a lowered limit still accepts the writes
+ * that do not grow it.
+ */
 function capacityProblem(
   state: CatalogState,
   { name, entriesMax, bytesMax }: CatalogTable,

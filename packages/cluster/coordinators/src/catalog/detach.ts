@@ -5,13 +5,17 @@ import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../
 import type { CatalogRecord } from "./records.ts";
 import { type CatalogState, catalogMachine } from "./state.ts";
 
-/** No broker has it, so the shard's next leader deletes or releases the entry. */
+/** The owner epoch that restored entries get. No broker has it, so the shard's next leader deletes or releases them. */
 const noOwnerEpoch = 0;
-/** Stays below what a shard may have uncommitted. */
+/** The most bytes that one step of detaching writes, which is below what a shard may have uncommitted. */
 const stepBytes = 4_194_304;
 const stepRecords = 1_000;
 
-/** Idempotent. No shard may be loaded from `log` meanwhile. @throws {ClusterError} */
+/**
+ * Removes from a copied catalog shard what holds only in its source cluster, such as the owners of entries.
+ * Idempotent. No shard may be loaded from `log` meanwhile.
+ * @throws {ClusterError}
+ */
 export async function detachCatalog(
   ports: CoordinatorPorts,
   log: CoordinatorLog,

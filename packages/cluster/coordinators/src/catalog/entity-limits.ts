@@ -7,9 +7,9 @@ import { type Holder, type PerEntityLimitName, resourceHolder } from "@varve/run
 export interface EntityLimit {
   readonly limit: PerEntityLimitName;
   readonly max: keyof typeof catalogEntityLimits;
-  /** Matches the keys that count. Its first group is the entity. */
+  /** Matches the catalog keys that count against the limit. Its first group captures the entity. */
   readonly keys: RegExp;
-  /** By default an entry counts as 1. */
+  /** Returns how much an entry counts against the limit. By default it counts as 1. */
   amountOf?(entry: CatalogEntry): number;
   holderOf(entity: string, amount: number): Holder;
 }
@@ -19,7 +19,7 @@ const bytesOf = ({ value }: CatalogEntry) => value.length;
 const revisionsOf = ({ value }: CatalogEntry) =>
   (JSON.parse(decoder.decode(value)) as { readonly revisions: readonly unknown[] }).revisions.length;
 
-/** For an entity that has no ACLs of its own. */
+/** Builds the function that names an entity in a health finding, for a kind of entity that has no ACLs of its own. */
 const named = (kind: string) => (entity: string, amount: number) => ({
   name: `${kind} ${JSON.stringify(entity)}`,
   amount,

@@ -17,17 +17,20 @@ function updateBytes(update: CatalogUpdate): number {
 export class History {
   /** The table's revision before the oldest write that is kept. */
   #base: number;
-  /** By version. */
+  /** The table's recent writes, by version. */
   #writes = SortedMap.empty<number, TableWrite & { readonly atMs: number }>();
   #bytes = 0;
-  /** Called after each write. */
+  /** The callbacks of waiting watchers, which are called after each write. */
   readonly listeners: Set<() => void> = new Set();
 
   constructor(revision: number) {
     this.#base = revision;
   }
 
-  /** @param nowMs monotonic. */
+  /**
+   * Remembers a committed write for the table's watchers.
+   * @param nowMs monotonic.
+   */
   add(write: TableWrite, nowMs: number): void {
     this.#writes = this.#writes.set(write.version, { ...write, atMs: nowMs });
     this.#bytes += writeBytes(write);
@@ -45,7 +48,10 @@ export class History {
     }
   }
 
-  /** `after` must match a revision exactly, so a watcher also notices writes that the log has lost. */
+  /**
+   * Returns the updates after the revision `after` to keys with this prefix. `after` must match a revision
+   * exactly, so a watcher also notices writes that the log has lost.
+   */
   since(after: number, prefix: string): CatalogUpdates {
     if (after !== this.#base && !this.#writes.has(after)) return { updates: [], revision: undefined };
     const updates: CatalogUpdate[] = [];

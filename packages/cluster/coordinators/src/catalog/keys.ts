@@ -42,7 +42,10 @@ function utf8Length(text: string): number {
   return length;
 }
 
-/** @returns the query with its defaults. @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Validates a catalog query, and returns it with its defaults.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function checkCatalogQuery(
   tableName: string,
   { prefix = "", after = "", limit = pageEntriesMax }: CatalogQuery,
@@ -55,8 +58,10 @@ export function checkCatalogQuery(
 }
 
 /**
- * Keys must share their shard key, not just their shard, so that no write works by chance.
- * @returns the bytes of keys and values. @throws {ClusterError} INVALID_REQUEST, MESSAGE_TOO_LARGE
+ * Validates a catalog write. Its keys must share their shard key, not just their shard, so that no write works by
+ * chance.
+ * @returns the bytes of keys and values.
+ * @throws {ClusterError} INVALID_REQUEST, MESSAGE_TOO_LARGE
  */
 export function checkCatalogWrite(table: CatalogTable, changes: readonly CatalogChange[]): number {
   const { name } = table;

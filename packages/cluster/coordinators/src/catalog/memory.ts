@@ -12,7 +12,10 @@ interface TableProfile {
    * tombstones, serve existing work and deletions, so the budget never rejects them.
    */
   readonly entityKeys?: RegExp;
-  /** The entries come and go with the messages of existing queues, so they count as growth. */
+  /**
+   * Set if the table's entries come and go with the messages of existing queues, so that they count as growth and
+   * not as new entities.
+   */
   readonly followsTraffic?: true;
   /** The heap that the table's hosted service needs for each entry. */
   readonly serviceBytes?: number;
@@ -24,7 +27,10 @@ const anyKey = { entityKeys: /^/ };
 const named = { entityKeys: /^entry\0/ };
 const traffic = { ...anyKey, followsTraffic: true } as const;
 
-/** By name, since a shard's leader need not have loaded the gateway that declares the table. */
+/**
+ * How each catalog table uses memory, by name. The list is kept here, since a shard's leader need not have loaded
+ * the gateway that declares a table.
+ */
 const profiles = new Map<string, TableProfile>([
   ["amqp-declarations", { entityKeys: /^(exchange|queue|binding|vhost|policy)\0/ }],
   ["mqtt-retained-messages", { entityKeys: /^[^\0]/, copiedValues: "none" }],
@@ -47,9 +53,9 @@ const profiles = new Map<string, TableProfile>([
   ["temporary-queues", { entityKeys: /^queue\0/ }],
 ]);
 
-/** The entry, its typed array and its places in the indexes. */
+/** The estimated heap of one catalog entry: the object, its typed array and its places in the indexes. */
 const entryHeapBytes = 380;
-/** An entity's name and amount in `EntityAmounts`. */
+/** The estimated heap of an entity's name and amount in `EntityAmounts`. */
 const countedEntityBytes = 80;
 const copiedEntryHeapBytes = { bytes: 1_400, none: 320, parsed: 400 };
 /** An entity may always grow by this much in one write, so that it can be marked as paused or deleted. */
@@ -72,7 +78,10 @@ export function copiedEntryMemory(table: string, key: string, value: Uint8Array)
   };
 }
 
-/** Asks the gate if the updates, taken together, add entities to the table or enlarge them. */
+/**
+ * The error if the memory budget forbids these updates. It is asked only if they, taken together, add entities to
+ * the table or enlarge them.
+ */
 export function memoryRejection(
   gate: MemoryGate,
   name: string,

@@ -4,10 +4,13 @@ import type { CatalogOwner } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
 
-/** A broker keeps its epoch when it returns from fencing, so an owner's epoch also counts fencings. */
+/**
+ * The factor that combines a broker's epoch and its count of fencings into an owner's epoch. A broker keeps its
+ * own epoch when it returns from fencing.
+ */
 const fencingsPerEpoch = 2 ** 24;
 
-/** Undefined if the broker is fenced or unknown. */
+/** A broker's identity as an owner of catalog entries. Undefined if the broker is fenced or unknown. */
 export function catalogOwnerOf(image: MetadataImage, nodeId: NodeId): CatalogOwner | undefined {
   const broker = image.brokers.get(nodeId);
   if (broker === undefined || broker.isFenced) return undefined;

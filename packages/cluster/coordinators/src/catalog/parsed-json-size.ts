@@ -7,10 +7,16 @@ const wideLeadByteMin = 0xc4;
 
 const containerBytes = 88;
 const itemBytes = 24;
-/** A member whose name a client has chosen needs a string, and a hidden class or a slot in a dictionary. */
+/**
+ * The estimated heap of a JSON member whose name a client has chosen: a string, and a hidden class or a slot in a
+ * dictionary.
+ */
 const memberBytes = 112;
 
-/** The outer object's own members have a fixed shape, so only their text counts. */
+/**
+ * Estimates the heap of a JSON value once it is parsed. The outer object's own members have a fixed shape, so only
+ * their text counts.
+ */
 export function parsedJsonBytes(json: Uint8Array): number {
   let bytes = json.length;
   let depth = 0;

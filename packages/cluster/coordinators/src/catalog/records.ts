@@ -3,11 +3,14 @@
 import type { CatalogEntry, CatalogOwnership, CatalogTable } from "@varve/api";
 import { type RecordCodec, type RecordOf, recordCodec, schema } from "../shard/index.ts";
 
-/** The last attempt in a broker's slot that was applied, or that was rejected after one with an unknown outcome. */
+/**
+ * Remembers the last write attempt in a broker's slot that was applied, or that was rejected after one with an
+ * unknown outcome. It keeps a retry from being applied twice.
+ */
 export interface Receipt {
   readonly brokerEpoch: number;
   readonly sequence: number;
-  /** 0 if it was rejected. */
+  /** The version that the write got; 0 if it was rejected. */
   readonly version: number;
 }
 
@@ -20,10 +23,10 @@ export type TableLimits = Pick<CatalogTable, "entriesMax" | "bytesMax">;
 
 interface Layouts {
   entry: [{ readonly table: string; readonly key: string }, Omit<CatalogEntry, "key">];
-  /** The version of a write that puts nothing, which compaction would otherwise forget. */
+  /** The record with the version of a write that puts nothing, which compaction would otherwise forget. */
   revision: [{ readonly table: string }, { readonly version: number }];
   receipt: [Slot, Receipt];
-  /** Lets the next leader report a full table before any write declares it. */
+  /** The record with a table's limits, which lets the next leader report a full table before any write declares it. */
   limits: [{ readonly table: string }, TableLimits];
 }
 

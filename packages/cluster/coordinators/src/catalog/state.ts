@@ -8,15 +8,15 @@ import { TableState } from "./table-state.ts";
 export interface CatalogState {
   /** The highest version of any table. */
   revision: number;
-  /** A table stays once it was written, for its revision. */
+  /** The shard's tables by name. A table stays once it was written, even if empty, to keep its revision. */
   readonly tables: Map<string, TableState>;
-  /** By `slotKey`. */
+  /** The last write attempt in each broker's slot, by `slotKey`. */
   readonly receipts: Map<string, Receipt>;
 }
 
 const emptyTable = new TableState("");
 
-/** For reading only. */
+/** Returns a table's state, or a shared empty one if it was never written. Do not modify the result. */
 export function tableOf({ tables }: CatalogState, name: string): TableState {
   return tables.get(name) ?? emptyTable;
 }
@@ -48,7 +48,7 @@ export const catalogMachine: StateMachine<CatalogState, CatalogRecord> = {
   },
 };
 
-/** All entries get one shape, which keeps access to them fast. */
+/** Builds a catalog entry. All entries get one object shape, which keeps access to them fast. */
 function entryOf(key: string, stored: Omit<CatalogEntry, "key">): CatalogEntry {
   const { value, version, expiresAtMs, owner, releasedAtMs } = stored;
   return { key, value, version, expiresAtMs, owner, releasedAtMs };

@@ -3,7 +3,7 @@
 import { failureOf } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 
-/** Expiry is wall time, which can jump. */
+/** The longest wait between checks for expired entries. Expiry is in wall time, which can jump. */
 const waitMsMax = 10_000;
 const backoffMs = 500;
 
@@ -12,11 +12,14 @@ export class Sweeper {
   readonly #signal: AbortSignal;
   readonly #step: () => Promise<number>;
   #timer: Timer | undefined;
-  /** Unix ms; Infinity if nothing is due. */
+  /** The Unix time at which the next step of removing entries is due; Infinity if none is. */
   #dueMs = Number.POSITIVE_INFINITY;
   #isRunning = false;
 
-  /** @param step resolves to the Unix ms at which the next one is due. A step that fails is repeated. */
+  /**
+   * Creates an idle sweeper.
+   * @param step resolves to the Unix time at which the next one is due. A step that fails is repeated.
+   */
   constructor(clock: Clock, signal: AbortSignal, step: () => Promise<number>) {
     this.#clock = clock;
     this.#signal = signal;

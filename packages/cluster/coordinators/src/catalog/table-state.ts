@@ -19,7 +19,7 @@ export class TableState {
   /** The total size of the entries' keys and values. */
   bytes = 0;
   valueBytes = 0;
-  /** As the last write that put an entry declared them. They are stored from feature level 8. */
+  /** The table's limits, as the last write that put an entry declared them. They are stored from feature level 8. */
   limits: TableLimits | undefined;
   readonly entityUses: readonly (readonly [EntityLimit, EntityAmounts])[];
   readonly #entries = new Map<string, CatalogEntry>();
@@ -31,7 +31,7 @@ export class TableState {
     this.entityUses = entityLimitsOf(name).map((limit) => [limit, new EntityAmounts()]);
   }
 
-  /** The entities whose use of a limit is counted. */
+  /** The number of entities in the table whose use of a limit is counted. */
   get entityCount(): number {
     return this.entityUses.reduce((sum, [, { size }]) => sum + size, 0);
   }
@@ -48,7 +48,7 @@ export class TableState {
     return this.#entries.get(key);
   }
 
-  /** @param entry undefined deletes the key. */
+  /** Stores a key's entry, or deletes the key if `entry` is undefined. */
   set(key: string, entry: CatalogEntry | undefined): void {
     const before = this.#entries.get(key);
     if (before !== undefined) this.#unindex(before);
@@ -75,7 +75,7 @@ export class TableState {
     return { entries, more: false };
   }
 
-  /** Infinity if no entry expires. */
+  /** The Unix time at which the table's next entry expires; Infinity if none does. */
   get nextExpiryMs(): number {
     return this.#byExpiry.first?.expiresAtMs ?? Number.POSITIVE_INFINITY;
   }

@@ -19,7 +19,7 @@ export function byTopic(partitions: readonly PartitionId[]): TopicPartitions[] {
   }));
 }
 
-/** Up to this length, searching a list costs less than indexing it. */
+/** The longest list of partitions that is searched directly, which costs less than indexing it. */
 const searchedLengthMax = 8;
 
 /** The elements of `partitions` that `others` lacks. */

@@ -9,7 +9,10 @@ import type { GroupRecord } from "./records/record.ts";
 import { type Group, type Groups, hasClassicMembers } from "./state.ts";
 import type { TopicCatalog } from "./topic-catalog.ts";
 
-/** Call before a join. @throws {ClusterError} if the group is new and the node has no memory for it. */
+/**
+ * Makes a place for a group that a join may create.
+ * @throws {ClusterError} if the group is new and the node has no memory for it.
+ */
 export function admitGroup(
   store: ReplicatedState<Groups, GroupRecord>,
   groupId: string,
@@ -20,7 +23,10 @@ export function admitGroup(
   evictIfFull(store, groupId, topics);
 }
 
-/** Call before a request that may create the group. @throws {ClusterError} if the eviction cannot be written. */
+/**
+ * Evicts a group that has nothing to lose, if the shard is full. Call before a request that may create `groupId`.
+ * @throws {ClusterError} if the eviction cannot be written.
+ */
 export function evictIfFull(store: ReplicatedState<Groups, GroupRecord>, groupId: string, topics: TopicCatalog): void {
   if (store.state.size < groupsPerShardMax || store.state.has(groupId)) return;
   for (const group of store.state.values()) if (isEvictable(group, topics)) return store.accept(deleteGroup(group));

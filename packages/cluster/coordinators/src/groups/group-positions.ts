@@ -15,7 +15,7 @@ export interface TopicPositions {
   readonly topicId: TopicId;
   /** Wall time at which a member last subscribed to the topic: infinite while one does, and 0 if unknown. */
   readonly subscribedUntilMs: number;
-  /** An offset expires this long after both its commit and `subscribedUntilMs`. It may be infinite. */
+  /** How long an offset is kept after both its commit and `subscribedUntilMs`. It may be infinite. */
   readonly retentionMs: number;
   /** Whether the group is a pipeline that is restoring state, and so cannot commit everywhere. */
   readonly isRestoring: boolean;
@@ -28,7 +28,7 @@ export type GroupList = Iterable<readonly TopicPositions[]>;
 export interface GroupPositions {
   /** The groups that have members now. */
   active(): GroupList;
-  /** The other groups. Returns the same object until one of them changes. */
+  /** The groups that have no members. Returns the same object until one of them changes. */
   idle(): GroupList;
 }
 
@@ -38,8 +38,9 @@ interface Shard {
 }
 
 /**
- * A reader may keep a list for many seconds, in which the broker can load another shard into this one's memory.
- * So the lists hold only ids, and are empty once `signal` has aborted.
+ * Lists a shard's groups with their offsets, for measuring lag. A reader may keep a list for many seconds, in
+ * which the broker can load another shard into this one's memory. So the lists hold only ids, and are empty once
+ * `signal` has aborted.
  */
 export function groupPositions(
   loaded: Shard,

@@ -108,7 +108,10 @@ export class GroupShard {
     this.#sweeps = new GroupSweeps({ ...options, store, context, membership: this.#membership });
   }
 
-  /** @throws {ClusterError} if the log cannot be read or repaired. */
+  /**
+   * Rebuilds a group coordinator's shard from its log.
+   * @throws {ClusterError} if the log cannot be read or repaired.
+   */
   static async load(log: CoordinatorLog, options: GroupShardOptions): Promise<GroupShard> {
     return new GroupShard(
       options,
@@ -125,7 +128,7 @@ export class GroupShard {
     return this.#store.state.size;
   }
 
-  /** For metrics: the groups as a fraction of their limit. */
+  /** The number of groups as a fraction of the shard's limit, for metrics. */
   get fillRatio(): number {
     return this.groupCount / groupsPerShardMax;
   }
@@ -135,7 +138,7 @@ export class GroupShard {
     return this.#store.state.heapBytes + this.#classic.sizeBytes;
   }
 
-  /** The use of a limit on one group. */
+  /** How much of a per-group limit the shard's fullest group uses. */
   limitUse(limit: "group-topics" | "group-member-bytes"): LimitUse {
     const holderOf = (groupId: string, amount: number) => resourceHolder("group", groupId, amount);
     return limit === "group-topics"
@@ -253,7 +256,7 @@ export class GroupShard {
     );
   }
 
-  /** Unlike `fetchOffsets`, it does not wait for open transactions. */
+  /** Returns a group's committed offsets. Unlike `fetchOffsets`, it does not wait for open transactions. */
   storedOffsets(groupId: string): Promise<readonly CommittedOffset[]> {
     return this.#store.read((groups) => offsetsOf(groups.get(groupId), this.#options.topics));
   }
@@ -283,7 +286,10 @@ export class GroupShard {
     return this.#store.read((groups) => describeAsClassic(existingGroup(groups, groupId), this.#classic.get(groupId)));
   }
 
-  /** For metrics and health. It also yields some ids that are no pipelines here, so that the caller can pause. */
+  /**
+   * Yields the status of each stream pipeline in this shard, for metrics and health. It also yields some ids that
+   * are no pipelines here, so that the caller can pause.
+   */
   *pipelines(): Iterable<readonly [groupId: string, status: PipelineStatus | undefined]> {
     for (const groupId of this.#options.topics.changelogGroupIds()) {
       const group = this.#store.state.get(groupId);
@@ -291,7 +297,10 @@ export class GroupShard {
     }
   }
 
-  /** Call after the load, and whenever topics were created, extended or deleted. */
+  /**
+   * Rebalances the groups whose topics have changed. Call after the load, and whenever topics were created,
+   * extended or deleted.
+   */
   topicsChanged(): void {
     this.#sweeps.topicsChanged();
   }

@@ -21,7 +21,7 @@ export class GroupSweeps {
   readonly #options: GroupSweepsOptions;
   #refresh: "idle" | "running" | "due" = "idle";
 
-  /** Expires offsets until the store closes. */
+  /** Starts expiring offsets in the background, until the store closes. */
   constructor(options: GroupSweepsOptions) {
     this.#options = options;
     this.#expirePeriodically().catch(failureOf);
@@ -43,7 +43,10 @@ export class GroupSweeps {
     this.#refresh = "idle";
   }
 
-  /** Skips the groups without members until one of them or a topic changes, or something in them is due to expire. */
+  /**
+   * Expires offsets at intervals. It skips the groups without members until one of them or a topic changes, or
+   * something in them is due to expire.
+   */
   async #expirePeriodically(): Promise<void> {
     const { clock, store, context, expiryIntervalMs } = this.#options;
     const groups = store.state;
@@ -62,7 +65,11 @@ export class GroupSweeps {
     }
   }
 
-  /** Runs in short steps. @returns false if a write was rejected. @throws once the shard is closed. */
+  /**
+   * Updates each group, in short steps.
+   * @returns false if a write was rejected.
+   * @throws once the shard is closed.
+   */
   async #forEach(groups: Iterable<Group>, update: (group: Group) => void): Promise<boolean> {
     const { clock, store } = this.#options;
     let isComplete = true;

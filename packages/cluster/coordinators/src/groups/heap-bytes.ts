@@ -12,9 +12,9 @@ import type {
   StoredOffset,
 } from "./records/record.ts";
 
-/** A group without any state, except for its id. */
+/** The estimated heap of a group without any state, not counting its id. */
 export const groupBytes = 270;
-/** A map, except for its entries. */
+/** The estimated heap of a `Map`, not counting its entries. */
 export const mapBytes = 150;
 const wideCharacter = /[\u0100-\uffff]/;
 
@@ -49,7 +49,7 @@ export function topicsBytes(topics: ReadonlyMap<unknown, GroupTopic>): number {
   return topics.size === 0 ? 0 : mapBytes + listBytes([...topics.values()], (one) => 160 + textBytes(one.topicName));
 }
 
-/** Includes the member's session, and the copy of its subscription in `subscriptionKey`. */
+/** The estimated heap of a member, including its session and the copy of its subscription in `subscriptionKey`. */
 export function memberBytes(settings: MemberSettings): number {
   const { topicNames, topicPattern, instanceId, clientId, clientHost, rackId, classicProtocols = [] } = settings;
   const texts = [topicPattern, topicPattern, instanceId, clientId, clientHost, rackId, ...classicProtocols];
@@ -60,12 +60,15 @@ export function targetBytes(target: readonly PartitionId[]): number {
   return 100 + 52 * target.length;
 }
 
-/** Includes the partitions' entries in `Group.owners`. */
+/** The estimated heap of a member's current assignment, including the partitions' entries in `Group.owners`. */
 export function currentBytes({ assigned, revoking }: CurrentAssignment): number {
   return 350 + 150 * (assigned.length + revoking.length);
 }
 
-/** Includes the running group and its members. `ClassicMembership` counts their subscriptions and assignments. */
+/**
+ * The estimated heap of a classic group and its members. `ClassicMembership` counts their subscriptions and
+ * assignments.
+ */
 export function classicBytes(classic: StoredClassicGroup | undefined): number {
   if (classic === undefined) return 0;
   const { protocolType, protocolName, leaderId, members } = classic;

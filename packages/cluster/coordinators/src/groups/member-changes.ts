@@ -8,17 +8,26 @@ import { largeGroupSizeMin } from "./limits.ts";
 import { outcomeOf } from "./outcome.ts";
 import type { Group, Groups } from "./state.ts";
 
-/** A group of 1,000 members collects changes for 50 ms, which bounds its share of the CPU. */
+/**
+ * How long a group of this size collects joins and leaves for one rebalance. With 1,000 members that is 50 ms,
+ * which bounds its share of the CPU.
+ */
 export function collectMsOf(groupSize: number): number {
   return Math.ceil(groupSize / 20);
 }
 
 export interface PendingChange<Result> {
-  /** Undefined if an operator names the member by its instance id. */
+  /** The member that joins or leaves. Undefined if an operator names it by its instance id. */
   readonly memberId: string | undefined;
-  /** The change as part of a batch; undefined if it needs a decision of its own. May throw a `ClusterError`. */
+  /**
+   * Returns the join or leave in a form for a batch, or undefined if it needs a decision of its own. May throw a
+   * `ClusterError`.
+   */
   describe(group: Group): MemberChange | undefined;
-  /** @param isApplied whether a batch has added or removed the member already. */
+  /**
+   * Completes the request.
+   * @param isApplied whether a batch has added or removed the member already.
+   */
   finish(isApplied: boolean): Promise<Result>;
 }
 
@@ -27,10 +36,13 @@ export class MemberChanges {
   readonly #steps: StepQueue;
   readonly #groups: Groups;
   readonly #applyBatch: (group: Group, changes: readonly MemberChange[]) => ReadonlySet<string>;
-  /** By group id. Their `finish` settles the promise of `submit`. */
+  /** The joins and leaves that are being collected, by group id. Their `finish` settles the promise of `submit`. */
   readonly #collected = new Map<string, PendingChange<void>[]>();
 
-  /** @param applyBatch returns the members that it changed. */
+  /**
+   * Creates the collector of joins and leaves.
+   * @param applyBatch returns the members that it changed.
+   */
   constructor(
     clock: Clock,
     groups: Groups,
@@ -66,7 +78,10 @@ export class MemberChanges {
     for (const change of pending) this.#steps.push(() => void change.finish(applied?.has(change) === true));
   }
 
-  /** Only a member's first change joins the batch, so its changes keep their order. */
+  /**
+   * Applies a group's collected joins and leaves with one rebalance. Only a member's first change joins the batch,
+   * so its changes keep their order.
+   */
   #batch(group: Group, pending: readonly PendingChange<void>[]): ReadonlySet<PendingChange<void>> {
     const seen = new Set<string | undefined>();
     const batch = new Map<PendingChange<void>, MemberChange>();

@@ -49,14 +49,14 @@ export interface MembershipOptions {
 
 export class Membership {
   readonly #options: MembershipOptions;
-  /** By group id, then member id. Mirrors the members of the accepted state. */
+  /** The members' sessions, by group id and then member id. They mirror the members of the accepted state. */
   readonly #sessions = new Map<string, Map<string, Session>>();
   readonly #changes: MemberChanges;
   /** Groups whose held heartbeats are being reconsidered, and whether another pass is due. */
   readonly #passes = new Map<string, boolean>();
 
   /**
-   * Every loaded member gets a full session timeout to find this coordinator.
+   * Starts the sessions of a loaded shard's members. Each gets a full session timeout to find this coordinator.
    * @throws {ClusterError} if a group needs a repair that cannot be written.
    */
   constructor(options: MembershipOptions) {
@@ -76,7 +76,7 @@ export class Membership {
     });
   }
 
-  /** As `GroupApi.heartbeat`. */
+  /** Handles a heartbeat that joins, stays in or leaves a group. Implements `GroupApi.heartbeat`. */
   async heartbeat(request: GroupHeartbeatRequest, connection: AbortSignal): Promise<GroupHeartbeatResponse> {
     validateHeartbeat(request);
     if (request.settings !== undefined) requireSubscription(request.settings);
@@ -87,7 +87,7 @@ export class Membership {
     );
   }
 
-  /** As `CoordinatorApi.consumerHeartbeat`, for a request that has a member id. */
+  /** Handles a Kafka consumer's heartbeat that has a member id. Implements `CoordinatorApi.consumerHeartbeat`. */
   async consumerHeartbeat(
     request: ConsumerHeartbeatRequest,
     connection: AbortSignal,
@@ -162,7 +162,10 @@ export class Membership {
     return { memberEpoch: request.memberEpoch, assignmentVersion: request.assignmentVersion, assignment: [] };
   }
 
-  /** A heartbeat that may start a rebalance waits for its turn. Any other is served at once. */
+  /**
+   * Serves a heartbeat at once, unless it may start a rebalance. It then waits to share one with other joins and
+   * leaves.
+   */
   #schedule<Response>(request: GroupHeartbeatRequest, serve: () => Promise<Response>): Promise<Response> {
     const { groupId, memberId, memberEpoch, assignmentVersion, settings } = request;
     const stored = this.#options.store.state.get(groupId)?.members.get(memberId);

@@ -19,7 +19,7 @@ import { evictIfFull } from "./group-admission.ts";
 import type { GroupRecord, OffsetRecord } from "./records/record.ts";
 import { type Group, type Groups, groupOrNew } from "./state.ts";
 
-/** The offsets in one commit of a rewind. With its outputs, each can take 3 KB of the batch. */
+/** The most offsets in one commit of a mirror's rewind. With its outputs, each can take 3 KB of the batch. */
 const rewoundOffsetsMax = 500;
 
 export interface MirrorCommitsOptions extends Pick<DecisionContext, "topics"> {
@@ -41,7 +41,10 @@ export class MirrorCommits {
     this.#shard = shard;
   }
 
-  /** @throws {ClusterError} UNKNOWN_MEMBER_ID if the group has members. */
+  /**
+   * Commits a mirror's offsets for a group without members.
+   * @throws {ClusterError} UNKNOWN_MEMBER_ID if the group has members.
+   */
   commitOffsets(groupId: string, offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]> {
     return this.#shard.commit(groupId, (groups) =>
       commitAsOutsider(groups, this.#shard.classicGroup(groupId), groupId, offsets, this.#shard.context()),

@@ -10,32 +10,41 @@ export type GroupOffset = CommittedOffset & Pick<StoredOffset, "committer" | "ou
 
 export type PositionVisitor = (partition: number, offset: number, commitTimeMs: number) => void;
 
-/** The fields of an offset that are no numbers. The rows of a page share equal details. */
+/** The fields of a committed offset that are not numbers. The rows of a page share equal details. */
 interface Details extends Pick<StoredOffset, "topicId" | "metadata" | "outputs" | "redriveEnds"> {
   readonly memberId: string | undefined;
 }
 
-/** The offsets in a range of one topic's partitions. Its arrays are short, so they are copied to grow and have no slack. */
+/**
+ * A group's committed offsets in a range of one topic's partitions. Its arrays are short, so they are copied to
+ * grow and have no slack.
+ */
 interface Page {
   readonly topicName: string;
-  /** A multiple of `partitionsPerPage`. */
+  /** The first partition of the page's range, which is a multiple of `partitionsPerPage`. */
   readonly firstPartition: number;
-  /** One row for each offset, sorted by partition. */
+  /** The numeric fields of the page's offsets, one row for each, sorted by partition. */
   rows: number[];
-  /** One entry for each row. */
+  /** The other fields of the page's offsets, one entry for each row. */
   details: Details[];
 }
 
 const partitionsPerPage = 64;
 const slotMask = partitionsPerPage - 1;
-/** The first column holds `(leaderEpoch + 1) * partitionsPerPage`, plus the partition's slot in the page. */
+/**
+ * The positions of the numbers in an offset's row, and the row's length. Column 0 holds `(leaderEpoch + 1) *
+ * partitionsPerPage`, plus the partition's slot in the page.
+ */
 const [offsetColumn, timeColumn, sequenceColumn, columns] = [1, 2, 3, 4];
 const rowBytes = 8 * (columns + 1);
 const pageBytes = 160;
-/** Up to this length, the list of pages too is copied to grow. */
+/** Up to this length, the list of pages is copied to grow, so that it has no slack. */
 const exactPagesMax = 64;
 
-/** Keyed by topic name and partition, as the records are. It iterates in that order. */
+/**
+ * One group's committed offsets in a compact form. They are keyed by topic name and partition, as the records are,
+ * and iterate in that order.
+ */
 export class OffsetTable {
   #pages: Page[] = [];
   #size = 0;
@@ -49,14 +58,14 @@ export class OffsetTable {
     return this.#heapBytes;
   }
 
-  /** Returns a copy. */
+  /** Returns a copy of the committed offset in a partition, if there is one. */
   get(topicName: string, partition: number): GroupOffset | undefined {
     const at = this.#findPage(topicName, partition);
     const row = at < 0 ? at : findRow(this.#pages[at]!, partition);
     return row < 0 ? undefined : offsetAt(this.#pages[at]!, row);
   }
 
-  /** Returns copies. */
+  /** Returns copies of all committed offsets. */
   values(): GroupOffset[] {
     const offsets: GroupOffset[] = [];
     for (const page of this.#pages)
@@ -155,7 +164,10 @@ export class OffsetTable {
     return page;
   }
 
-  /** @returns the page's index, or the complement of the index at which it belongs. */
+  /**
+   * Finds the page for a partition.
+   * @returns its index, or the complement of the index at which it belongs.
+   */
   #findPage(topicName: string, partition: number): number {
     const firstPartition = partition & ~slotMask;
     let low = 0;
@@ -171,7 +183,10 @@ export class OffsetTable {
   }
 }
 
-/** @returns the partition's row, or the complement of the row at which it belongs. */
+/**
+ * Finds a partition in a page.
+ * @returns its row, or the complement of the row at which it belongs.
+ */
 function findRow({ rows, details }: Page, partition: number): number {
   const slot = partition & slotMask;
   // In a page without gaps, the first guess is right.

@@ -14,7 +14,11 @@ export interface OffsetTransaction extends ProducerIdentity {
 
 /** The transaction that a commit belongs to. */
 export interface CommitTransaction extends ProducerIdentity {
-  /** Asks the transaction coordinator. @returns the transaction's number. @throws {ClusterError} */
+  /**
+   * Asks the transaction coordinator whether the transaction is open.
+   * @returns the transaction's number.
+   * @throws {ClusterError}
+   */
   verify(): Promise<number>;
 }
 
@@ -45,7 +49,10 @@ export class OffsetTransactions {
     }
   }
 
-  /** @param decide a plain commit, whose offsets become pending. */
+  /**
+   * Stores offsets as pending in a transaction.
+   * @param decide decides a plain commit, whose offsets become pending.
+   */
   async commit(
     groupId: string,
     transaction: CommitTransaction,
@@ -72,7 +79,10 @@ export class OffsetTransactions {
     });
   }
 
-  /** Applies a marker, and resolves once that is committed. A repeated marker changes nothing. */
+  /**
+   * Commits or drops a transaction's pending offsets on its marker, and resolves once that is committed. A
+   * repeated marker changes nothing.
+   */
   async end(
     marker: Pick<TransactionMarker, "producerId" | "transactionNumber" | "outcome" | "topicIds">,
   ): Promise<void> {

@@ -12,7 +12,7 @@ export const notePrefix = "varve-state ";
 /** The last time that a `Date` can hold. */
 const timeMsMax = 8.64e15;
 
-/** Undefined unless the group has a changelog. */
+/** The status of a group that is a stream pipeline. Undefined unless the group has a changelog. */
 export function pipelineOf(
   group: Group,
   topics: TopicCatalog,
@@ -41,7 +41,10 @@ export function pipelineOf(
   return { inputs, ...totalsOf(partitions), partitions };
 }
 
-/** Any client can commit any metadata, so a malformed note or figure counts as absent. */
+/**
+ * Parses the statistics that a pipeline stores in an offset's metadata. Any client can commit any metadata, so a
+ * malformed note or figure counts as absent.
+ */
 function parseFigures(metadata: string, changelogId: string): StateFigures | undefined {
   if (!metadata.startsWith(notePrefix)) return undefined;
   let note: { readonly changelog?: unknown; readonly status?: Readonly<Record<string, unknown>> | null } | null;

@@ -26,7 +26,10 @@ export function assignedTopics(group: Group, partitions: readonly PartitionId[])
   });
 }
 
-/** A negative offset, with which a Kafka client resets a position, counts as none. */
+/**
+ * Returns a group's committed offsets. A negative offset, with which a Kafka client resets a position, counts as
+ * none.
+ */
 export function offsetsOf(
   group: Group | undefined,
   catalog: TopicCatalog,
@@ -74,7 +77,7 @@ export function hasPendingOffsets(group: Group | undefined, topics: readonly Top
   );
 }
 
-/** Hides the offsets of deleted topics, which stay in the state until the next expiry pass. */
+/** A group's stored offsets, without those of deleted topics, which stay in the state until the next expiry pass. */
 function storedOffsets(group: Group | undefined, catalog: TopicCatalog): CommittedOffset[] {
   return (group?.offsets.values() ?? []).filter(({ id }) => catalog.get(id.topicId) !== undefined);
 }

@@ -5,7 +5,10 @@ import type { PartitionId } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 import type { ExpiryCause } from "./decide/leave.ts";
 
-/** Shared by all shards, so that a connection's signal has one listener however many members use it. */
+/**
+ * The members' sessions on each connection. All shards share the map, so that a connection's signal has one
+ * listener however many members use it.
+ */
 const sessionsOfConnection = new WeakMap<AbortSignal, Set<Session>>();
 
 export class Session {
@@ -26,12 +29,12 @@ export class Session {
     this.#onExpired = onExpired;
   }
 
-  /** The connection has closed, or a deadline has passed and the removal is not written yet. */
+  /** Whether the member's connection has closed, or a deadline has passed and the removal is not written yet. */
   get isPresumedDead(): boolean {
     return this.#hasExpired || this.#connection?.aborted === true;
   }
 
-  /** The member has sent no heartbeat since the coordinator loaded it, which restarted its session. */
+  /** Whether the member has sent no heartbeat since the coordinator loaded it, which restarted its session. */
   get isUnconfirmed(): boolean {
     return this.#connection === undefined;
   }
@@ -56,7 +59,10 @@ export class Session {
     this.setDeadline("session-timeout", sessionTimeoutMs);
   }
 
-  /** @param disconnectTimeoutMs undefined if the member outlives its connection. */
+  /**
+   * Ties the session to the connection of the member's heartbeats.
+   * @param disconnectTimeoutMs undefined if the member outlives its connection.
+   */
   attach(connection: AbortSignal, disconnectTimeoutMs: number | undefined): void {
     this.#disconnectTimeoutMs = disconnectTimeoutMs;
     if (connection === this.#connection) return;

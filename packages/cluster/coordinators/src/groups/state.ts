@@ -32,10 +32,13 @@ import type {
 
 export type PendingOffset = PendingOffsetRecord & { readonly value: NonNullable<PendingOffsetRecord["value"]> };
 
-/** `replay` replaces a map when it becomes empty or stops being so. Do not keep one across a write. */
+/**
+ * One consumer group's state in memory. `replay` replaces each of its maps when that becomes empty or stops being
+ * so, so do not keep one across a write.
+ */
 export interface Group {
   readonly groupId: string;
-  /** Undefined for a group that has offsets but never had a member. */
+  /** The group's epoch and other group-wide fields. Undefined for a group that has offsets but never had a member. */
   metadata: GroupMetadata | undefined;
   /** Set if the group runs, or last ran, the classic protocol. `members` is then empty. */
   classic: StoredClassicGroup | undefined;
@@ -43,22 +46,28 @@ export interface Group {
   members: ReadonlyMap<string, MemberSettings>;
   targets: ReadonlyMap<string, readonly PartitionId[]>;
   current: ReadonlyMap<string, CurrentAssignment>;
-  /** Index of `current` by `partitionKey`. Includes partitions that are being revoked. */
+  /**
+   * The member that holds each partition, by `partitionKey`. It indexes `current`, and includes partitions that
+   * are being revoked.
+   */
   owners: ReadonlyMap<string, { readonly memberId: string; readonly sinceEpoch: number }>;
   readonly offsets: OffsetTable;
-  /** By `pendingKey`, in the order of their writes. */
+  /** The offsets that wait for their transactions, by `pendingKey`, in the order of their writes. */
   pending: ReadonlyMap<string, PendingOffset>;
   /** An estimate of the heap that the whole group retains. */
   heapBytes: number;
 }
 
-/** By id, least recently rebalanced first. Only `replay` changes it. */
+/** A shard's groups by id, least recently rebalanced first. Only `replay` changes the map. */
 export class Groups extends Map<string, Group> {
   /** The groups that have a member, or any record of one. The others are idle. */
   readonly active: Set<Group> = new Set();
-  /** Rises when an idle group changes, and when a group becomes idle or stops being so. */
+  /**
+   * A counter that rises when a group without members changes, and when a group loses its last member or gets its
+   * first.
+   */
   idleVersion = 0;
-  /** The sum over all groups. */
+  /** The estimated heap of all groups together. */
   heapBytes = 0;
   /** How many topics each group subscribes to. */
   readonly topicCounts: EntityAmounts = new EntityAmounts();
@@ -95,7 +104,10 @@ function emptyGroup(groupId: string): Group {
   };
 }
 
-/** @throws {ClusterError} GROUP_ID_NOT_FOUND */
+/**
+ * Returns a group that must exist.
+ * @throws {ClusterError} GROUP_ID_NOT_FOUND
+ */
 export function existingGroup(groups: Groups, groupId: string): Group {
   const group = groups.get(groupId);
   if (group === undefined) throw new ClusterError("GROUP_ID_NOT_FOUND", `there is no group ${JSON.stringify(groupId)}`);
@@ -111,7 +123,10 @@ export function groupOrNew(groups: Groups, groupId: string): Group {
   return groups.get(groupId) ?? emptyGroup(groupId);
 }
 
-/** @throws {ClusterError} UNKNOWN_MEMBER_ID */
+/**
+ * Returns a group that must have this member.
+ * @throws {ClusterError} UNKNOWN_MEMBER_ID
+ */
 export function groupOfMember(groups: Groups, groupId: string, memberId: string): Group {
   const group = groups.get(groupId);
   if (group?.members.has(memberId)) return group;
@@ -145,7 +160,10 @@ export function isClassic(settings: MemberSettings | undefined): boolean {
   return settings?.classicProtocols !== undefined;
 }
 
-/** @throws {ClusterError} NON_EMPTY_GROUP */
+/**
+ * Checks that a group has no members.
+ * @throws {ClusterError} NON_EMPTY_GROUP
+ */
 export function requireNoMembers({ groupId, members, classic }: Group): void {
   const size = members.size + (classic?.members.length ?? 0);
   if (size === 0) return;
@@ -232,7 +250,7 @@ function applyCurrent(group: Group, memberId: string, next: CurrentAssignment | 
   group.current = putCounted(group, group.current, memberId, next, currentBytes);
 }
 
-/** As `put`, and updates the group's size. */
+/** Sets or deletes an entry in one of a group's maps, as `put` does, and updates the group's estimated heap. */
 function putCounted<Value>(
   group: Group,
   map: ReadonlyMap<string, Value>,

@@ -29,7 +29,7 @@ export class TopicCatalog {
     this.#image = image;
   }
 
-  /** Keeps its identity until any topic changes. */
+  /** A token that stays the same object until any topic changes. */
   get version(): unknown {
     return this.#image().topics;
   }
@@ -62,7 +62,10 @@ export class TopicCatalog {
     return groupIds;
   }
 
-  /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION */
+  /**
+   * Resolves a topic name and partition number to an id.
+   * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION
+   */
   partitionId(topicName: string, partition: number): PartitionId {
     const topic = this.named(topicName);
     if (topic?.partitions.has(partition)) return { topicId: topic.topicId, partition };
@@ -72,7 +75,7 @@ export class TopicCatalog {
     );
   }
 
-  /** Leaves out the partitions that do not exist, and repeated ones. */
+  /** Resolves partitions by topic name to ids, leaving out those that do not exist and repeated ones. */
   existing(topics: readonly NamedTopicPartitions[]): PartitionId[] {
     return [...Map.groupBy(topics, ({ topicName }) => topicName)].flatMap(([topicName, entries]) => {
       const topic = this.named(topicName);
@@ -123,7 +126,10 @@ function compile(pattern: string): RE2JS {
   return regex;
 }
 
-/** An upper bound, which assumes that a repeated group or quote spans everything before it. */
+/**
+ * An upper bound on a pattern's length with its repeats written out. It assumes that a repeated group or quote
+ * spans everything before it.
+ */
 function expandedLength(pattern: string): number {
   let length = 0;
   for (const [, groupEnd, count] of pattern.matchAll(/(\)|\\E)?\{(?:\d+,)?(\d+),?\}|./g)) {

@@ -12,11 +12,11 @@ export const queueLimits = {
    */
   guaranteedBlocks: 64,
   /**
-   * How many packed jobs a partition may have before further ones get their ledger entries only when they
-   * are due. An entry takes several times the memory of a packed job.
+   * How many packed (compactly stored) jobs a partition may have before the coordinator tracks further ones only
+   * when they are due. Tracking a job takes several times the memory of a packed one.
    */
   registeredDelayedJobsMax: 100_000,
-  /** A partition packs its waiting retries once this many delayed jobs are not packed. */
+  /** A partition stores its waiting retries in the compact, packed form once this many delayed jobs are not packed. */
   indexedRetriesMax: 10_000,
   /** The fewest retries for which a block's packed form takes less memory than the index. */
   packedRetriesPerBlockMin: 8,
@@ -61,11 +61,17 @@ export const smallQueuesReserve = 1.5;
 export const queueFills = {
   warns: 0.8,
   rejectsDelayed: 1,
-  /** The queue reads only as far as its workers need, and rejects all jobs unless workers can free the space. */
+  /**
+   * The ratio from which a queue reads only as far as its workers need, and rejects all jobs unless workers can
+   * free the space.
+   */
   overfull: 1.25,
-  /** Below `featureLevels.packedJobs`, leaders may ignore the ratio, so the coordinator rejects their writes. */
+  /**
+   * The ratio at which the coordinator rejects leaders' state writes below `featureLevels.packedJobs`, where
+   * leaders may ignore it.
+   */
   rejectsState: 1.4,
-  /** Stands for a node whose memory budget has no reserve left. No other limit reports it. */
+  /** The ratio that stands for a node whose memory budget has no reserve left. No other limit reports it. */
   outOfMemory: 1.5,
 } as const;
 export const queuesPerPageMax = 1_000;
@@ -85,12 +91,15 @@ export const reservationLeaseMs = 2_000;
 
 /** The most jobs that one call moves between indexes, so that no call blocks the event loop for long. */
 export const stepJobs = 4_096;
-/** Searching a block for a few of its jobs costs about as much as moving this many. */
+/** The cost of searching a block for a few of its jobs, as the number of jobs that could be moved instead. */
 export const blockScanJobs = 8;
 /** The most jobs that one call drops. Ending a job costs several times as much as moving it. */
 export const droppedJobsPerStep = 1_024;
 
-/** See `queueLimits.blockedJobsMax`. */
+/**
+ * How many record keys must have blocked jobs before a queue reads its log slowly. See
+ * `queueLimits.blockedJobsMax`.
+ */
 export const hotKeysMax = 16;
 /** The most characters of error messages that a partition keeps for jobs that wait for their dead letters. */
 export const deadCauseCharactersMax = 1_000_000;

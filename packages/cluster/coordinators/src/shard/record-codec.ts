@@ -4,10 +4,10 @@ import { ClusterError } from "@varve/model";
 import * as schema from "./schema.ts";
 import type { StateMachine } from "./state-machine.ts";
 
-/** The types of the key and the value, by kind. */
+/** The types of a coordinator's record keys and values, by kind of record. */
 type Layouts<L> = { readonly [Kind in keyof L]: readonly [unknown, unknown] };
 
-/** A null value is a tombstone. */
+/** A coordinator's record of any kind in `L`. A null value is a tombstone. */
 export type RecordOf<L extends Layouts<L>> = {
   [Kind in keyof L]: { readonly kind: Kind; readonly key: L[Kind][0]; readonly value: L[Kind][1] | null };
 }[keyof L];
@@ -15,7 +15,7 @@ export type RecordOf<L extends Layouts<L>> = {
 export type RecordCodec<Record> = Pick<StateMachine<unknown, Record>, "encode" | "decode">;
 
 interface Layout<Key, Value> {
-  /** The prefix of the key. */
+  /** The number that starts the key of this kind of record. */
   readonly type: number;
   readonly key: schema.Schema<Key>;
   readonly value: schema.Schema<Value>;
@@ -23,7 +23,10 @@ interface Layout<Key, Value> {
 
 const valueVersion = 0;
 
-/** @param name for errors: "queue". */
+/**
+ * Builds the encoder and decoder of a coordinator's records.
+ * @param name for errors, such as "queue".
+ */
 export function recordCodec<L extends Layouts<L>>(
   name: string,
   table: { readonly [Kind in keyof L]: Layout<L[Kind][0], L[Kind][1]> },

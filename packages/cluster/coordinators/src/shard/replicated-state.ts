@@ -13,11 +13,14 @@ export type CoordinatorPorts = Pick<Ports, "clock" | "compression">;
 
 /** Decisions of one event loop turn share a batch up to this size. */
 const batchBytesTarget = 262_144;
-/** Largest atomic decision; it must fit into one replication message. */
+/** The size of the largest atomic decision, which must fit into one replication message. */
 const batchBytesMax = 8_000_000;
-/** Backpressure: new writes are rejected while this much is uncommitted. */
+/** New writes to a coordinator's log are rejected while this much is uncommitted. */
 export const uncommittedBytesMax = 16_777_216;
-/** Long enough for a stalled follower to leave the ISR. A slower commit closes the state. */
+/**
+ * How long a coordinator's write may take to commit before its state closes. It is long enough for a stalled
+ * follower to leave the ISR.
+ */
 export const commitTimeoutMs = 30_000;
 const recordsPerClockCheck = 128;
 
@@ -27,7 +30,7 @@ interface PendingBatch {
 }
 
 export class ReplicatedState<State, Record> {
-  /** Includes accepted records that are not yet committed. Changed only through `accept`. */
+  /** The coordinator's state, including accepted records that are not yet committed. Only `accept` changes it. */
   readonly state: State;
   readonly #ports: CoordinatorPorts;
   readonly #log: CoordinatorLog;
@@ -37,7 +40,10 @@ export class ReplicatedState<State, Record> {
   /** Uncommitted batches, oldest first. The last is still open if the builder has records. */
   readonly #pending = new Fifo<PendingBatch>();
   #uncommittedBytes = 0;
-  /** Due no later than the oldest pending batch. A commit leaves it running. */
+  /**
+   * The timer that detects a commit which takes too long. It is due no later than the oldest pending batch, and a
+   * commit leaves it running.
+   */
   #timeout: Timer | undefined;
 
   private constructor(
@@ -53,7 +59,10 @@ export class ReplicatedState<State, Record> {
     this.#builder = new BatchBuilder({ bytesTarget: batchBytesMax, bytesMax: batchBytesMax }, ports.compression);
   }
 
-  /** Replays the log in short steps. @throws {ClusterError} if it cannot be read or decoded. */
+  /**
+   * Rebuilds a coordinator's state by replaying its log in short steps.
+   * @throws {ClusterError} if the log cannot be read or decoded.
+   */
   static async load<State, Record>(
     ports: CoordinatorPorts,
     log: CoordinatorLog,
@@ -84,7 +93,10 @@ export class ReplicatedState<State, Record> {
     return this.#lifetime.signal;
   }
 
-  /** Decides at once. The response, or the decision's error, is held until it is committed. */
+  /**
+   * Runs a decision at once, and writes its records. The response, or the decision's error, is held until they are
+   * committed.
+   */
   execute<Response>(decide: (state: State) => Decision<Record, Response>): Promise<Response> {
     try {
       const { records, response, canSplit } = decide(this.state);
@@ -97,7 +109,10 @@ export class ReplicatedState<State, Record> {
     }
   }
 
-  /** As `execute`, without writing. `query` must return a copy of any mutable state. */
+  /**
+   * Runs a query at once, and holds its response until the state that it saw is committed. `query` must return a
+   * copy of any mutable state.
+   */
   read<Response>(query: (state: State) => Response): Promise<Response> {
     return this.execute((state) => ({ records: [], response: query(state) }));
   }
@@ -122,7 +137,10 @@ export class ReplicatedState<State, Record> {
     else this.#enqueue(stored);
   }
 
-  /** @throws {ClusterError} NOT_COORDINATOR or COORDINATOR_NOT_AVAILABLE, if `accept` would now. */
+  /**
+   * Checks that `accept` can take records now.
+   * @throws {ClusterError} NOT_COORDINATOR or COORDINATOR_NOT_AVAILABLE
+   */
   requireWritable(): void {
     this.signal.throwIfAborted();
     const problem =
@@ -137,7 +155,7 @@ export class ReplicatedState<State, Record> {
     return this.#pending.at(-1)?.outcome.promise ?? Promise.resolve();
   }
 
-  /** Rejects all held responses. Their writes may still commit. */
+  /** Closes the state, and rejects all held responses. Their writes may still commit. */
   close(reason: string): void {
     if (this.signal.aborted) return;
     const error = new ClusterError("NOT_COORDINATOR", reason);

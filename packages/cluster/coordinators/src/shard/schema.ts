@@ -17,7 +17,7 @@ type Fields<T> = { readonly [Name in keyof T]: Schema<T[Name]> };
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const nonAscii = /[\u0080-\uffff]/;
-/** Shared by all calls of `encode`. */
+/** The buffer into which all calls of `encode` write. */
 const output = new ByteWriter(8_192);
 
 class StoredReader extends ByteReader {
@@ -76,7 +76,7 @@ export const nullableString: Schema<string | null> = {
   },
 };
 
-/** Reading copies the bytes, so that they do not pin the buffer of a whole batch. */
+/** A byte string. Reading copies the bytes, so that they do not pin the buffer of a whole batch. */
 export const blob: Schema<Uint8Array> = {
   write(writer, value) {
     writer.unsignedVarint(value.length + 1);
@@ -121,7 +121,7 @@ export function tagged<T>(tag: number, schema: Schema<T>): Tagged<T> {
   return { ...schema, tag };
 }
 
-/** Fields in declaration order, without a tagged section. */
+/** A structure of fields in declaration order, without a tagged section, as in a record's key. */
 export function keyStruct<T>(fields: Fields<T>): Schema<T> {
   const names = (Object.keys(fields) as (keyof T)[]).filter((name) => !("tag" in fields[name]));
   return {
@@ -136,7 +136,7 @@ export function keyStruct<T>(fields: Fields<T>): Schema<T> {
   };
 }
 
-/** Fields in declaration order, then the tagged ones. Reading skips unknown tags. */
+/** A structure of fields in declaration order, followed by the tagged ones. Reading skips unknown tags. */
 export function struct<T>(fields: Fields<T>): Schema<T> {
   const required = keyStruct(fields);
   const tags = new Map<number, keyof T>();
@@ -171,6 +171,7 @@ export function struct<T>(fields: Fields<T>): Schema<T> {
 }
 
 /**
+ * Encodes a record's key or value.
  * @param prefix the record type of a key, or the version of a value.
  * @returns a view of a shared buffer. Copy it to keep it for long.
  */
@@ -181,12 +182,18 @@ export function encode<T>(prefix: number, schema: Schema<T>, value: T): Uint8Arr
   return output.view();
 }
 
-/** @throws {ClusterError} INVALID_RECORD */
+/**
+ * Reads the record type of a key, or the version of a value.
+ * @throws {ClusterError} INVALID_RECORD
+ */
 export function prefixOf(bytes: Uint8Array): number {
   return new StoredReader(bytes).int16();
 }
 
-/** Decodes what follows the prefix. @throws {ClusterError} INVALID_RECORD */
+/**
+ * Decodes a record's key or value after its type or version.
+ * @throws {ClusterError} INVALID_RECORD
+ */
 export function decode<T>(schema: Schema<T>, bytes: Uint8Array): T {
   return schema.read(new StoredReader(bytes.subarray(2)));
 }

@@ -15,18 +15,27 @@ export interface StateMachine<State, Record> {
   /** Turns the records of a decision into those that are applied and stored, if they differ. */
   translate?(state: State, records: readonly Record[]): readonly Record[];
   readonly encode: (record: Record) => StoredRecord;
-  /** @throws {ClusterError} if the record is malformed or of an unknown type. */
+  /**
+   * Decodes a stored record.
+   * @throws {ClusterError} if it is malformed or of an unknown type.
+   */
   decode(stored: StoredRecord): Record;
 }
 
 export interface Decision<Record, Response> {
   readonly records: readonly Record[];
   readonly response: Response;
-  /** Records commit atomically unless this is set, which requires every prefix to be a valid state. */
+  /**
+   * Whether the decision's records may be spread over several batches, which requires every prefix to be a valid
+   * state. Otherwise they commit atomically.
+   */
   readonly canSplit?: boolean;
 }
 
-/** One partition during one leader epoch. Every operation fails once the epoch has ended. */
+/**
+ * The log in which a coordinator stores its state: one partition during one leader epoch. Every operation fails
+ * once the epoch has ended.
+ */
 export interface CoordinatorLog {
   /**
    * Waits until the whole log is committed, then yields it in chunks of whole batches.

@@ -16,19 +16,22 @@ export class StepQueue {
     this.#clock = clock;
   }
 
-  /** All shards of a node share one queue, and so one budget. */
+  /** Returns the node's one queue, which all its shards share, and with it one time budget. */
   static of(clock: Clock): StepQueue {
     if (!queues.has(clock)) queues.set(clock, new StepQueue(clock));
     return queues.get(clock)!;
   }
 
-  /** An error that `task` throws reaches the process boundary. */
+  /** Queues a synchronous task. An error that it throws reaches the process boundary. */
   push(task: () => void): void {
     this.#tasks.push(task);
     if (!this.#isBusy) this.#drain();
   }
 
-  /** Only the part of `task` before its first await counts against the budget. */
+  /**
+   * Queues an asynchronous task, and settles as it does. Only the part before its first await counts against the
+   * time budget.
+   */
   run<Result>(task: () => Promise<Result>): Promise<Result> {
     return new Promise((resolve) => this.push(() => resolve(task())));
   }

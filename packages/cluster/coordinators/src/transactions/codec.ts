@@ -6,10 +6,10 @@ import { activeOf, isCompleting, type Phase, type TransactionEntry, type Transac
 
 const { array, int8, int32, keyString, keyStruct, long, string, struct, tagged, topicId } = schema;
 
-/** Kafka's record has type 0 and another layout; its tools skip other types. */
+/** The type of Varve's transaction record. Kafka's has type 0 and another layout, and its tools skip other types. */
 const recordType = 1000;
 const version = 0;
-/** Indexed by Kafka's status codes. */
+/** The transaction states, indexed by Kafka's status codes. */
 const states = ["Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"] as const;
 
 const identity = keyStruct({ producerId: long, producerEpoch: int32 });
@@ -38,7 +38,10 @@ export function encode(record: TransactionRecord): StoredRecord {
   };
 }
 
-/** @throws {ClusterError} INVALID_RECORD; UNSUPPORTED_VERSION for a record of a newer release. */
+/**
+ * Decodes a record of the transaction topic.
+ * @throws {ClusterError} INVALID_RECORD; UNSUPPORTED_VERSION for a record of a newer release.
+ */
 export function decode({ key, value }: StoredRecord): TransactionRecord {
   const type = schema.prefixOf(key);
   if (type !== recordType || (value !== null && schema.prefixOf(value) !== version)) {

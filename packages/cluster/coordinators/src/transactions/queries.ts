@@ -5,7 +5,10 @@ import { ClusterError, type TopicId } from "@varve/model";
 import { transactionsPerPageMax } from "./limits.ts";
 import { activeOf, isSameProducer, type TransactionEntry, type Transactions } from "./state.ts";
 
-/** @throws {ClusterError} TRANSACTIONAL_ID_NOT_FOUND */
+/**
+ * Returns the entry of a transactional id that must exist.
+ * @throws {ClusterError} TRANSACTIONAL_ID_NOT_FOUND
+ */
 export function existing(entry: TransactionEntry | undefined, transactionalId: string): TransactionEntry {
   if (entry !== undefined) return entry;
   throw new ClusterError(
@@ -29,7 +32,7 @@ export function pageOf({ entries }: Transactions, after: string): TransactionPag
   return { transactions, more: ids.length > transactions.length };
 }
 
-/** Leaves out the partitions of deleted topics. */
+/** Describes a transactional id's current transaction, without the partitions of deleted topics. */
 export function describe(
   { entries }: Transactions,
   transactionalId: string,

@@ -9,7 +9,7 @@ export const exhaustedEpoch = 32_767;
 
 /** A transaction whose markers are not all written. */
 export interface ActiveTransaction {
-  /** The identity in its batches. */
+  /** The producer id and epoch in the transaction's batches. */
   readonly writer: ProducerIdentity;
   readonly startTimeMs: number;
   readonly partitions: readonly PartitionId[];
@@ -31,17 +31,17 @@ export interface TransactionEntry {
   readonly producer: ProducerIdentity;
   /** The same client's identity before the last bump, which it may not have learned of (KIP-360). */
   readonly previous: ProducerIdentity | undefined;
-  /** Identifies the client that took the id last; see `InitTransactionsRequest`. */
+  /** The random key of the client that took the transactional id last; see `InitTransactionsRequest`. */
   readonly producerKey: string | undefined;
   readonly timeoutMs: number;
   readonly updateTimeMs: number;
-  /** Of the latest transaction. */
+  /** The number of this id's latest transaction. */
   readonly transactionNumber: number;
   readonly phase: Phase;
   readonly ended: EndedTransaction | undefined;
 }
 
-/** An undefined value is a tombstone. */
+/** A record of the transaction topic. An undefined value is a tombstone. */
 export interface TransactionRecord {
   readonly transactionalId: string;
   readonly value: TransactionEntry | undefined;
@@ -51,18 +51,18 @@ export interface Transactions {
   readonly entries: Map<string, TransactionEntry>;
   /** The transactional ids with an active transaction, by the producer id in its batches. */
   readonly active: Map<number, string>;
-  /** The other transactional ids, least recently written first. */
+  /** The transactional ids without an active transaction, least recently written first. */
   readonly idle: Set<string>;
-  /** The sum of `heapBytesOf`. */
+  /** The estimated heap of all transactional ids together. */
   heapBytes: number;
-  /** In all active transactions. */
+  /** The number of partitions in all active transactions. */
   partitionCount: number;
 }
 
 const entryHeapBytes = 800;
 const partitionHeapBytes = 100;
 
-/** An estimate for the memory budget. */
+/** The estimated heap of one transactional id, for the memory budget. */
 export function heapBytesOf(transactionalId: string, entry: TransactionEntry | undefined): number {
   if (entry === undefined) return 0;
   // `entries` and `idle` may each hold their own copy of the id.
@@ -99,7 +99,7 @@ export function activeOf(
   return entry !== undefined && "writer" in entry.phase ? entry.phase : undefined;
 }
 
-/** Whether the outcome is decided and markers are due. */
+/** Whether a transaction's outcome is decided, and its markers are due. */
 export function isCompleting(phase: Phase): phase is Extract<Phase, { markerEpoch: number }> {
   return "markerEpoch" in phase;
 }

@@ -17,7 +17,10 @@ export interface MarkerOrder extends ProducerIdentity {
 
 export interface DriverOptions {
   readonly clock: Clock;
-  /** Resolves once every partition has committed its marker or is deleted. Rejects only when `signal` aborts. */
+  /**
+   * Writes a transaction's markers, and resolves once every partition has committed its marker or is deleted.
+   * Rejects only when `signal` aborts.
+   */
   writeMarkers(order: MarkerOrder, signal: AbortSignal): Promise<void>;
   onCompleted(outcome: TransactionOutcome): void;
   onTimeout(transactionalId: string, timeoutMs: number): void;
@@ -42,7 +45,7 @@ export class TransactionDriver {
     for (const transactionalId of store.state.active.values()) this.update(transactionalId);
   }
 
-  /** Call after each change of an id's entry. */
+  /** Starts the timeout or the markers that a transactional id now needs. Call after each change of its entry. */
   update(transactionalId: string): void {
     const entry = this.#store.state.entries.get(transactionalId);
     if (entry?.phase.state === "Ongoing") {
@@ -67,7 +70,7 @@ export class TransactionDriver {
     }
   }
 
-  /** Undefined unless markers are being written. Otherwise resolves when that ends, or after `waitMs`. */
+  /** Waits until a transaction's markers are written, for at most `waitMs`. Undefined unless they are being written. */
   completion(transactionalId: string, waitMs: number): Promise<void> | undefined {
     const waiters = this.#completing.get(transactionalId);
     if (waiters === undefined) return undefined;
@@ -110,7 +113,10 @@ export class TransactionDriver {
     }
   }
 
-  /** @returns false if the log rejected the write. */
+  /**
+   * Changes a transactional id's entry.
+   * @returns false if the log rejected the write.
+   */
   #tryChange(transactionalId: string, change: (entry: TransactionEntry, nowMs: number) => TransactionEntry): boolean {
     try {
       const value = change(this.#store.state.entries.get(transactionalId)!, this.#options.clock.wallMs());

@@ -44,11 +44,17 @@ export interface TransactionShardOptions extends CoordinatorPorts, DriverOptions
   readonly timeoutMsMax: number;
   readonly idExpirationMs: number;
   readonly memory?: MemoryGate;
-  /** @throws {ClusterError} */
+  /**
+   * Returns an unused producer id.
+   * @throws {ClusterError}
+   */
   allocateProducerId(): Promise<number>;
   topicNameOf(topicId: TopicId): string | undefined;
   onEvicted(transactionalId: string): void;
-  /** While it returns a promise, no commit is decided. It is asked again once that resolves. */
+  /**
+   * Returns a promise while a backup holds commits back. No commit is decided until it resolves, and then it is
+   * asked again.
+   */
   commitHold?(): Promise<void> | undefined;
 }
 
@@ -70,7 +76,10 @@ export class TransactionShard {
     this.#expirePeriodically().catch(failureOf);
   }
 
-  /** Resumes timeouts and markers. @throws {ClusterError} if the log cannot be read. */
+  /**
+   * Rebuilds a transaction coordinator's shard from its log, and resumes its timeouts and markers.
+   * @throws {ClusterError} if the log cannot be read.
+   */
   static async load(log: CoordinatorLog, options: TransactionShardOptions): Promise<TransactionShard> {
     return new TransactionShard(options, await ReplicatedState.load(options, log, { initial, replay, encode, decode }));
   }
@@ -93,7 +102,7 @@ export class TransactionShard {
       yield resourceHolder("transactional-id", id, heapBytesOf(id, entry));
   }
 
-  /** For metrics: the ids as a fraction of their limit. */
+  /** The number of transactional ids as a fraction of the shard's limit, for metrics. */
   get fillRatio(): number {
     return this.idCount / transactionalIdsPerShardMax;
   }
@@ -152,7 +161,10 @@ export class TransactionShard {
     await this.#execute(transactionalId, (entry, context) => addPartitions(entry, producer, partitions, context));
   }
 
-  /** @param mayBeStale the caller detects a deposed coordinator by its epoch, which saves a write. */
+  /**
+   * Checks that a write belongs to an open transaction.
+   * @param mayBeStale the caller detects a deposed coordinator by its epoch, which saves a write.
+   */
   async verify(request: VerifyRequest, mayBeStale: boolean): Promise<TransactionStamp> {
     const { transactionalId, protocol } = request;
     // A protocol 1 write that finds its transaction decided is late, and must not wait for the next one.
@@ -210,7 +222,10 @@ export class TransactionShard {
     return this.#store.read((state) => describe(state, transactionalId, this.#options.topicNameOf));
   }
 
-  /** As `TransactionPeerApi.checkTransactions`. */
+  /**
+   * Whether this coordinator will still write a marker for an open transaction. Serves
+   * `TransactionPeerApi.checkTransactions`.
+   */
   willEnd(open: OpenTransaction): Promise<boolean> {
     return this.#store.read((state) => willEnd(state, open));
   }
@@ -220,8 +235,8 @@ export class TransactionShard {
   }
 
   /**
-   * Writes the entry even if the decision fails or changes nothing. A deposed coordinator cannot
-   * commit that write, so it never reports an outcome from stale state.
+   * Runs a decision on a transactional id, and writes its entry even if the decision fails or changes nothing. A
+   * deposed coordinator cannot commit that write, so it never reports an outcome from stale state.
    */
   async #execute<Response>(
     transactionalId: string,
@@ -245,7 +260,10 @@ export class TransactionShard {
     return transition.response;
   }
 
-  /** To its producer, an evicted id looks expired. @throws {ClusterError} POLICY_VIOLATION if no id is idle. */
+  /**
+   * Evicts the transactional id that has been idle longest. To its producer, the id looks expired.
+   * @throws {ClusterError} POLICY_VIOLATION if no id is idle.
+   */
   #evictLongestIdle(): void {
     const [transactionalId] = this.#store.state.idle;
     if (transactionalId === undefined) {

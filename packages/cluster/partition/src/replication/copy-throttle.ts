@@ -4,22 +4,25 @@
 import type { NodeId } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 
-/** Bytes per second; `Infinity` for no limit. Copies with the same rate share it. */
+/**
+ * The throttle rates of a replica's copy, in bytes per second; `Infinity` for no limit. Copies with the same rate
+ * share it.
+ */
 export interface CopyRates {
-  /** For everything that this leader sends. */
+  /** The rate for everything that this leader sends. */
   readonly outgoing: number;
-  /** For what this leader sends to one follower. */
+  /** The rate for what this leader sends to one follower. */
   readonly incoming: number;
 }
 
 /** One partition on its way to one follower. */
 export interface Copy {
   readonly follower: NodeId;
-  /** Undefined while the copy is not throttled. */
+  /** The copy's throttle rates; undefined while it is not throttled. */
   readonly rates: CopyRates | undefined;
-  /** What producers have added to the partition since the copy began. */
+  /** The bytes that producers have added to the partition since the copy began. */
   readonly appendedBytes: number;
-  /** Ends the wait after `admit` returned 0. */
+  /** Called to end the copy's wait after `admit` has returned 0. */
   resume(): void;
 }
 
@@ -31,14 +34,14 @@ export interface OutpacedCopies {
   readonly writtenBytesPerSecond: number;
 }
 
-/** A read takes this much of its rate, and an idle rate saves up no more. */
+/** A throttled read takes the bytes that its rate allows in this time, and an idle rate saves up no more. */
 const sliceMs = 100;
 /** How soon a waiting copy notices that its throttle has changed. */
 export const recheckMs = 500;
-/** Copying is compared with writing over this long. */
+/** The time over which a throttled copy's progress is compared with what producers write. */
 export const progressWindowMs = 30_000;
 
-/** A rate, as the time at which the bytes charged so far are paid off. */
+/** Enforces a rate, by tracking the time at which the bytes charged so far are paid off. */
 class Pace {
   readonly rate: number;
   dueMs: number;
@@ -48,7 +51,7 @@ class Pace {
     this.dueMs = nowMs;
   }
 
-  /** Negative `bytes` are a refund. */
+  /** Counts bytes against the rate. A negative number is a refund. */
   charge(bytes: number, nowMs: number): void {
     this.dueMs = Math.max(this.dueMs, nowMs - sliceMs) + (bytes * 1000) / this.rate;
   }
@@ -60,7 +63,10 @@ interface Lane {
   readonly paces: readonly [outgoing: Pace, incoming: Pace];
   readonly waiting: Set<Entry>;
   copies: number;
-  /** `heldMs` is the time for which a copy waited here, as sampled by the rechecks. */
+  /**
+   * What was copied and written since `startMs`. `heldMs` is the time for which a copy waited here, as sampled by
+   * the rechecks.
+   */
   window: { readonly startMs: number; copiedBytes: number; writtenBytes: number; heldMs: number };
   outpaced: OutpacedCopies | undefined;
 }
@@ -68,7 +74,7 @@ interface Lane {
 interface Entry {
   readonly copy: Copy;
   readonly lane: Lane;
-  /** Charged in advance for the read in progress; 0 without one. */
+  /** The bytes charged in advance for the read in progress; 0 without one. */
   grantBytes: number;
   /** The part of `copy.appendedBytes` that a window has counted. */
   countedBytes: number;
@@ -85,7 +91,7 @@ export interface CopyThrottleOptions {
 export class CopyThrottle {
   readonly #options: CopyThrottleOptions;
   readonly #entries = new Map<Copy, Entry>();
-  /** In round-robin order. */
+  /** The groups of copies that share a follower and rates, in round-robin order. */
   readonly #lanes = new Map<string, Lane>();
   readonly #outgoing = new Map<number, Pace>();
   #grantTimer: Timer | undefined;
@@ -104,8 +110,8 @@ export class CopyThrottle {
   }
 
   /**
-   * The bytes that `copy` may read now; it then calls `settle`. With 0 it waits for `resume`, which
-   * may be called before this returns.
+   * Returns how many bytes `copy` may read now; it then calls `settle`. With 0 it waits for `resume`, which may be
+   * called before this returns.
    */
   admit(copy: Copy): number {
     const granted = this.#entries.get(copy)?.grantBytes ?? 0;

@@ -10,11 +10,14 @@ import { LinkWindow } from "./link-window.ts";
 import { PartitionMap } from "./partition-map.ts";
 import { type FetcherStream, ReplicaFetcher } from "./replica-fetcher.ts";
 
-/** Batch bytes in flight or buffered per stream. A single batch may exceed it. */
+/** The most batch bytes that may be in flight or buffered per replication stream. A single batch may exceed it. */
 export const replicationWindowBytes = 4_194_304;
-/** A leader sends while it has any credit, so it can overdraw by one batch of the maximum size. */
+/**
+ * By how much a leader may exceed a follower's credit. It sends while it has any, so it can overdraw by one batch
+ * of the maximum size.
+ */
 export const replicationOverdraftBytesMax: number = topicConfigTable["max.message.bytes"].max;
-/** The window shrinks to this while the node is short of memory. */
+/** The bytes that may be in flight per replication stream while the node is short of memory. */
 export const replicationWindowBytesMin = 262_144;
 /** Credit is returned once this share of the window is free, or along with other entries. */
 const creditPieceShare = 1 / 8;
@@ -22,7 +25,7 @@ const creditPieceShare = 1 / 8;
 export interface FollowerStreamOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** For the batches that wait for the disk. The streams from all leaders share it. */
+  /** The memory for the received batches that wait for the disk. The streams from all leaders share it. */
   readonly memory: Allowance;
   readonly open: (events: PeerStreamEvents<LeaderMessage>) => PeerStream<FollowerMessage>;
   /** Called once if the stream ends other than by `close`. */
@@ -38,19 +41,19 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, FetcherS
   readonly #memory: Allowance;
   /** This stream's share of the memory, as of the last flush. */
   #windowBytes = replicationWindowBytes;
-  /** Received and not yet consumed. They count in the memory until the stream closes. */
+  /** The bytes that were received and not yet appended or dropped. They count in the memory until the stream closes. */
   #heldBytes = 0;
   readonly #fetchers = new PartitionMap<ReplicaFetcher>();
   /** Unsent "position" and "leave" entries, in order. */
   #outbox: FollowerEntry[] = [];
   readonly #secured = new Set<ReplicaFetcher>();
-  /** Credit not yet granted. The link window limits each grant. */
+  /** The bytes of credit that the leader has not been granted yet. The link window limits each grant. */
   #creditBytes = replicationWindowBytes;
-  /** Credit granted but not yet used. */
+  /** The bytes of credit that the leader was granted and has not used yet. */
   #unusedBytes = 0;
-  /** The last generation issued for any partition. */
+  /** The last number issued for a "position" entry of any partition. */
   #generation = 0;
-  /** The transport's buffer is full. */
+  /** Whether the transport's buffer is full. */
   #isFull = false;
   #isFlushScheduled = false;
   #isClosed = false;

@@ -32,11 +32,11 @@ import { PartitionMap } from "./partition-map.ts";
 import { ReplicaSender, type SenderStream } from "./replica-sender.ts";
 import { SenderQueue } from "./sender-queue.ts";
 
-/** Batch bytes per message, and per catch-up read. A larger batch is sent alone. */
+/** The most batch bytes in one replication message, and in one catch-up read. A larger batch is sent alone. */
 export const replicationMessageBytesMax = 262_144;
-/** Entries per message, in either direction. */
+/** The most entries in one replication message, in either direction. */
 export const replicationEntriesMax = 1_000;
-/** Concurrent disk reads per stream, including results not yet sent. */
+/** The most concurrent disk reads per replication stream, including results not yet sent. */
 export const coldReadsMax = 4;
 /** The cap on a follower's accumulated credit. */
 export const replicationCreditBytesMax = 67_108_864;
@@ -53,7 +53,7 @@ export interface LeaderStreamOptions {
   /** Called when the follower could join the partition's ISR, or should leave it. */
   readonly evaluateIsr: (partition: Partition) => void;
   readonly throttle: CopyThrottle;
-  /** For the disk reads of all streams. Each stream may always have one. */
+  /** The memory for the disk reads of all streams. Each stream may always have one read. */
   readonly memory: Allowance;
   /** The throttle of the follower's replica, if it has one. */
   readonly ratesOf: (id: PartitionId) => CopyRates | undefined;
@@ -67,16 +67,16 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
   /** Senders with an entry in the pending message. */
   #message: ReplicaSender[] = [];
   #messageBytes = 0;
-  /** Lagging senders. */
+  /** The partitions whose follower is behind, and that wait for their turn to send. */
   readonly #queue = new SenderQueue();
-  /** Lagging senders waiting for a disk read slot. */
+  /** The partitions whose follower is behind, and that wait for a disk read slot. */
   readonly #cold = new SenderQueue();
   /** The senders that have a disk read slot, each with the memory that its read may take. */
   readonly #reads = new Map<ReplicaSender, number>();
   #stale: ReplicaSender[] = [];
   #staleTimer: Timer | undefined;
   #creditBytes = 0;
-  /** The transport's buffer is full. */
+  /** Whether the transport's buffer is full. */
   #isFull = false;
   #isFlushScheduled = false;
   #isClosed = false;
@@ -111,7 +111,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
     for (const sender of this.#message) releaseAll(sender.chunks.splice(0));
   }
 
-  /** Closes both ends. */
+  /** Closes both ends of the replication stream. */
   close(error?: ClusterError): void {
     if (this.#isClosed) return;
     this.closed();

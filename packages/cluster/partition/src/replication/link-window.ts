@@ -13,7 +13,10 @@ export class LinkWindow {
     this.#lastMs = nowMs;
   }
 
-  /** Doubles with each round trip until the link is the limit. */
+  /**
+   * How many bytes may be in transit from the leader. The number doubles with each round trip until the link is
+   * the limit.
+   */
   get bytes(): number {
     return linkWindowBytesMin + Math.floor(this.#recentBytes);
   }

@@ -12,14 +12,17 @@ export const positionRetryMsMin = 10;
 const positionRetryMsMax = 1_000;
 /** A log blocked for this long drops its buffered batches, since all partitions share their credit. */
 export const capacityWaitMsMax = 1_000;
-/** About two seconds of retries: longer than a new leader normally takes to learn of its epoch. */
+/**
+ * How many failures in a row pass before a follower logs a warning. They take about two seconds, longer than a new
+ * leader normally needs to learn of its epoch.
+ */
 const failuresBeforeWarning = 9;
 
 /** What a fetcher needs from its stream. */
 export interface FetcherStream {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Returns a generation larger than any before. */
+  /** Returns the number for a new "position" entry, which is larger than any before. */
   nextGeneration(): number;
   send(entry: FollowerEntry): void;
   /** Schedules a progress report. */
@@ -33,9 +36,9 @@ type Batches = Extract<LeaderEntry, { kind: "batches" }>;
 export class ReplicaFetcher {
   readonly followership: Followership;
   readonly #stream: FetcherStream;
-  /** The generation of the last position sent; 0 before the first. */
+  /** The number of the last "position" entry sent; 0 before the first. */
   #generation = 0;
-  /** Whether entries of the current generation are accepted. */
+  /** Whether the leader's entries for the last position sent are accepted. */
   #isActive = false;
   /** Batches buffered under backpressure, bounded by the stream's credit. Their chunks are retained. */
   #buffered: Batches[] = [];
@@ -43,13 +46,13 @@ export class ReplicaFetcher {
   #chunk = 0;
   /** The log start last reported to the leader. */
   #reportedLogStart = 0;
-  /** Failures since an entry was last appended in full. */
+  /** The number of failures since an entry was last appended in full. */
   #failures = 0;
   #isAppendFailing = false;
   #retry: Timer | undefined;
   /** Settles when the log may have capacity again. */
   #wait = Promise.resolve();
-  /** Runs while appends are blocked. */
+  /** The timer that drops the buffered batches if the log stays blocked. It runs while appends are blocked. */
   #blockedTimer: Timer | undefined;
   #isEnded = false;
 
@@ -75,7 +78,7 @@ export class ReplicaFetcher {
     return cleanedOffset === undefined ? progress : { ...progress, cleanedOffset };
   }
 
-  /** Borrows the entry's chunks. */
+  /** Handles an entry from the leader, such as batches to append. It only borrows the entry's chunks. */
   handleEntry(entry: LeaderEntry): void {
     const isCurrent = entry.leaderEpoch === this.followership.leaderEpoch && entry.generation === this.#generation;
     if (!isCurrent || !this.#isActive || this.followership.isEnded) {
@@ -169,7 +172,10 @@ export class ReplicaFetcher {
     }
   }
 
-  /** @returns undefined once appended, or a promise to await before retrying. */
+  /**
+   * Appends a chunk of the leader's batches.
+   * @returns undefined once appended, "failed", or a promise to await before retrying.
+   */
   #appendChunk(chunk: Uint8Array): Promise<void> | "failed" | undefined {
     const { followership } = this;
     const capacity = followership.capacity(chunk.length);

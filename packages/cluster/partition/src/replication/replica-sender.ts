@@ -22,7 +22,7 @@ export interface SenderStream {
   enqueue(sender: ReplicaSender): void;
   /** Schedules a watermark update. */
   watermarksMoved(sender: ReplicaSender): void;
-  /** The leadership is over. */
+  /** Called when the partition's leadership is over. */
   ended(sender: ReplicaSender): void;
 }
 
@@ -40,7 +40,7 @@ export class ReplicaSender implements LeadershipListener, Copy {
   byteLength = 0;
   isInMessage = false;
   isReading = false;
-  /** Waiting for the throttle. */
+  /** Whether the sender is waiting for the throttle. */
   isHeld = false;
   appendedBytes = 0;
   fetched: Fetched | undefined;
@@ -52,7 +52,10 @@ export class ReplicaSender implements LeadershipListener, Copy {
   #sentLogStart = -1;
   #sentCleaning: ReplicaCleaning | undefined;
 
-  /** @param next the follower's log end. Its log matches the leader's up to there. */
+  /**
+   * Starts sending one partition to one follower.
+   * @param next the follower's log end. Its log matches the leader's up to there.
+   */
   constructor(
     stream: SenderStream,
     subject: ReplicationSubject,

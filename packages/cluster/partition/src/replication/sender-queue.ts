@@ -3,13 +3,16 @@
 
 import type { ReplicaSender } from "./replica-sender.ts";
 
-/** After this many bytes of awaited senders, one that is catching up gets a turn, so none starves. */
+/**
+ * After this many bytes for followers that commits wait for, one that is only catching up gets a turn, so that
+ * none starves.
+ */
 export const awaitedBytesMax = 1_048_576;
 
 export class SenderQueue {
   readonly #awaited = new Set<ReplicaSender>();
   readonly #catchingUp = new Set<ReplicaSender>();
-  /** Sent ahead of `#catchingUp` since its last turn. */
+  /** The bytes sent for awaited followers since a follower that is only catching up last had a turn. */
   #awaitedBytes = 0;
 
   get size(): number {
@@ -20,7 +23,7 @@ export class SenderQueue {
     return this.#awaited.has(sender) || this.#catchingUp.has(sender);
   }
 
-  /** A queued sender keeps its place, unless it has become awaited. */
+  /** Queues a sender. One that is queued already keeps its place, unless commits have begun to wait for it. */
   add(sender: ReplicaSender): void {
     if (sender.isAwaited) {
       this.#catchingUp.delete(sender);
@@ -45,7 +48,7 @@ export class SenderQueue {
     return sender;
   }
 
-  /** Call for all batches that the stream sends. */
+  /** Counts the bytes that a sender sends, to decide whose turn is next. Call for all batches that the stream sends. */
   sending(sender: ReplicaSender, byteLength: number): void {
     if (this.#catchingUp.size > 0 && sender.isAwaited) this.#awaitedBytes += byteLength;
   }

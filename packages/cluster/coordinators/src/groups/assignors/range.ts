@@ -4,7 +4,10 @@
 import type { PartitionId } from "@varve/model";
 import type { Assignor, AssignorMember } from "./assignor.ts";
 
-/** Static members sort first and by instance id, so a restart does not move their ranges. */
+/**
+ * The key by which the range assignor orders members. Static members sort first and by instance id, so a restart
+ * does not move their ranges.
+ */
 function sortKey({ instanceId, memberId }: AssignorMember): string {
   return instanceId === undefined ? `1${memberId}` : `0${instanceId}`;
 }

@@ -6,7 +6,10 @@ import type { Assignor, AssignorMember } from "./assignor.ts";
 
 interface Load {
   readonly member: AssignorMember;
-  /** No list is empty. The most recently gained partition is last, and is the first to move on. */
+  /**
+   * The member's partitions by topic. No list is empty. The most recently gained partition is last, and is the
+   * first to move on.
+   */
   readonly partitions: Map<TopicId, number[]>;
   count: number;
 }
@@ -14,7 +17,10 @@ interface Load {
 /** The members that subscribe to one topic. */
 class Candidates {
   readonly loads: readonly Load[];
-  /** No load is below `#floor`, and those before `#at` are above it. A search resumes from there. */
+  /**
+   * A lower bound on the subscribers' partition counts. Those before the index `#at` are above it, so a search
+   * resumes there.
+   */
   #floor = 0;
   #at = 0;
 
@@ -22,7 +28,7 @@ class Candidates {
     this.loads = loads;
   }
 
-  /** The first of the least loaded. */
+  /** The first of the subscribers that have the fewest partitions. */
   get leastLoaded(): Load {
     const { loads } = this;
     while (this.#at < loads.length && loads[this.#at]!.count > this.#floor) this.#at += 1;
@@ -33,7 +39,7 @@ class Candidates {
     return least;
   }
 
-  /** Call when a subscriber's load has fallen to `count`. */
+  /** Notes that a subscriber's number of partitions has fallen to `count`. */
   lowered(count: number): void {
     if (count > this.#floor) return;
     this.#floor = count;

@@ -40,14 +40,17 @@ import {
 import { hasSameProtocolNames, hasSameProtocols, hasSameTopics, selectProtocol } from "./protocols.ts";
 import { Roster } from "./roster.ts";
 
-/** Lets members that start together share the first generation. */
+/**
+ * How long a new classic group waits before its first rebalance, so that members which start together share a
+ * generation.
+ */
 const initialRebalanceDelayMs = 100;
 
 export interface ClassicGroupOptions {
   readonly clock: Pick<Clock, "wallMs" | "monotonicMs">;
   readonly groupSizeMax: number;
   readonly memory: MemoryGate;
-  /** How much the shard lets a group of this size grow. */
+  /** Returns by how many bytes the shard lets a group of this size grow. */
   readonly freeBytes: (sizeBytes: number) => number;
   /** How many partitions the group has offsets for. */
   readonly partitionCount: (groupId: string) => number;
@@ -65,16 +68,16 @@ export class ClassicGroup {
   #protocolName: string;
   #leaderId: string;
   #assignmentBytes = 0;
-  /** Members whose join is parked. */
+  /** The number of members whose JoinGroup request is waiting for the rebalance. */
   #joiningCount = 0;
-  /** Cached; undefined once it may be too late. */
+  /** The cached time of the group's next timeout; undefined once a timeout may have come closer. */
   #deadlineMs: number | undefined;
   /** When the wait for joins, or for syncs, began. */
   #phaseStartMs: number;
   #isInitialDelay = false;
   #isDirty = false;
 
-  /** Loaded members get a full session timeout, and an interrupted rebalance starts again. */
+  /** Runs a stored classic group. Its members get a full session timeout, and an interrupted rebalance starts again. */
   constructor(group: Group, options: ClassicGroupOptions) {
     const { groupId, classic, metadata } = group;
     const isRebalancing = classic?.isRebalancing === true;
@@ -108,18 +111,24 @@ export class ClassicGroup {
     return this.#members.sizeBytes + this.#assignmentBytes;
   }
 
-  /** What counts against `classicGroupBytesMax`, which bounds the metadata and the assignments each. */
+  /**
+   * The size of the members' metadata or of their assignments, whichever is larger. `classicGroupBytesMax` bounds
+   * it.
+   */
   get limitedBytes(): number {
     return Math.max(this.#members.sizeBytes, this.#assignmentBytes);
   }
 
-  /** A monotonic time no later than the next timeout. Heartbeats only postpone it. */
+  /** A monotonic time no later than the group's next timeout. Heartbeats only postpone it. */
   get deadlineMs(): number {
     this.#deadlineMs ??= Math.min(this.#phaseDeadlineMs(), ...this.members.map(sessionDeadlineMs));
     return this.#deadlineMs;
   }
 
-  /** @param newId set if the sender is not a member yet. */
+  /**
+   * Handles a JoinGroup request.
+   * @param newId the id to give the sender, if it is not a member yet.
+   */
   join(request: JoinGroupRequest, newId: string | undefined): Promise<JoinedGroup> {
     const previous = newId === undefined ? this.#find(request) : this.#members.holderOf(request.instanceId);
     const member = joiningMember(newId ?? request.memberId, request, previous, this.#nowMs);
@@ -182,7 +191,10 @@ export class ClassicGroup {
     if (this.#state === "PreparingRebalance") throw rebalanceInProgress();
   }
 
-  /** Members may commit before they rejoin, but not between the join and the new assignment. */
+  /**
+   * Checks that a member may commit offsets now. Members may before they rejoin, but not between the join and the
+   * new assignment.
+   */
   checkCommit(sender: MemberGeneration, isTransactional: boolean): void {
     this.#authenticate(sender);
     // Kafka's producers do not expect this error, and the next owner waits for pending offsets anyway.
@@ -299,7 +311,10 @@ export class ClassicGroup {
     return hasSameProtocolNames(previous, member) || selectProtocol(this.members) === this.#protocolName;
   }
 
-  /** An unchanged join repeats a lost response, except that a stable group's leader uses it to reassign. */
+  /**
+   * Whether a join only repeats one whose response was lost. An unchanged join does, except that a stable group's
+   * leader uses it to reassign.
+   */
   #isRetriedJoin(previous: ClassicMember, member: ClassicMember): boolean {
     const canRepeat =
       this.#state === "CompletingRebalance" || (this.#state === "Stable" && member.memberId !== this.#leaderId);
@@ -319,7 +334,10 @@ export class ClassicGroup {
     this.#assignmentBytes -= member.assignment.length;
   }
 
-  /** The phase ends sooner if the member had the longest rebalance timeout. */
+  /**
+   * Updates the rebalance's deadline after a member has left. The phase ends sooner if that member had the longest
+   * rebalance timeout.
+   */
   #afterDeparture({ rebalanceTimeoutMs }: ClassicMember): void {
     if (!this.#members.hasRebalanceTimeout(rebalanceTimeoutMs)) this.#deadlineMs = undefined;
   }

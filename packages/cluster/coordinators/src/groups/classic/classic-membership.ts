@@ -53,7 +53,7 @@ export interface ClassicMembershipOptions extends Omit<ClassicGroupOptions, "fre
   readonly store: ReplicatedState<Groups, GroupRecord>;
   readonly topics: TopicCatalog;
   readonly mixed: () => ClassicAdapter;
-  /** Never repeats a value, on any coordinator. */
+  /** Returns a value for a member id, which never repeats on any coordinator. */
   readonly uniqueId: () => string;
 }
 
@@ -66,7 +66,7 @@ export class ClassicMembership {
   /** Group ids by the member ids that were issued but have not joined yet, oldest first. */
   readonly #pending = new Map<string, string>();
   #sizeBytes = 0;
-  /** Each group's `limitedBytes`. */
+  /** The size of each classic group that counts against `classicGroupBytesMax`. */
   readonly limitedBytes: EntityAmounts = new EntityAmounts();
 
   constructor(options: ClassicMembershipOptions) {
@@ -86,12 +86,12 @@ export class ClassicMembership {
     });
   }
 
-  /** The subscriptions, assignments and names of all members. */
+  /** The total size of the subscriptions, assignments and names of all classic members. */
   get sizeBytes(): number {
     return this.#sizeBytes;
   }
 
-  /** Undefined unless the group runs the classic protocol and has members. */
+  /** Returns a running classic group. Undefined unless the group runs the classic protocol and has members. */
   get(groupId: string): ClassicGroup | undefined {
     return this.#hosted.get(groupId)?.group;
   }
@@ -153,7 +153,10 @@ export class ClassicMembership {
     });
   }
 
-  /** Only a rejection waits for writes in flight, so a slow follower does not delay heartbeats. */
+  /**
+   * Handles a classic member's heartbeat. Only a rejection waits for writes in flight, so a slow follower does not
+   * delay heartbeats.
+   */
   async heartbeat(sender: MemberGeneration): Promise<void> {
     const { store } = this.#options;
     store.signal.throwIfAborted();
@@ -167,7 +170,7 @@ export class ClassicMembership {
     }
   }
 
-  /** The caller waits for the commit. */
+  /** Removes members from a classic group, with one outcome for each. The caller waits for the commit. */
   leave(groupId: string, members: readonly LeavingMember[]): Outcome<void>[] {
     const leaveAll = () =>
       members.map((member) =>
@@ -186,14 +189,20 @@ export class ClassicMembership {
     return group;
   }
 
-  /** A client whose id is evicted gets UNKNOWN_MEMBER_ID and asks for another. */
+  /**
+   * Issues a member id with which the client must join again. A client whose id is evicted gets UNKNOWN_MEMBER_ID
+   * and asks for another.
+   */
   #issue(groupId: string, memberId: string): JoinGroupResponse {
     if (this.#pending.size >= pendingMembersMax) this.#pending.delete(this.#pending.keys().next().value!);
     this.#pending.set(memberId, groupId);
     return { kind: "member-id-required", memberId };
   }
 
-  /** An abort ends only the caller's wait: the member keeps its place in the rebalance. */
+  /**
+   * Awaits the response to a join or sync. An abort ends only the caller's wait: the member keeps its place in the
+   * rebalance.
+   */
   async #respond<Response>(signal: AbortSignal, request: () => Promise<Response>): Promise<Response> {
     signal.throwIfAborted();
     const { promise, resolve, reject } = Promise.withResolvers<Response>();
@@ -208,7 +217,10 @@ export class ClassicMembership {
     }
   }
 
-  /** A group cannot roll back, so it changes only while the store accepts writes. */
+  /**
+   * Runs a change to a classic group, and stores it. A group cannot roll back, so it changes only while the store
+   * accepts writes.
+   */
   #change<Result>(group: ClassicGroup, change: () => Result): Result {
     this.#options.store.requireWritable();
     const result = change();
@@ -217,7 +229,10 @@ export class ClassicMembership {
     return result;
   }
 
-  /** Each write holds the whole group, so static members that restart together share one. */
+  /**
+   * Runs a change to a classic group, and stores it together with others. Each write holds the whole group, so
+   * static members that restart together share one.
+   */
   async #changeWithSharedWrite<Result>(group: ClassicGroup, change: () => Promise<Result>): Promise<Result> {
     const { store, clock } = this.#options;
     store.requireWritable();

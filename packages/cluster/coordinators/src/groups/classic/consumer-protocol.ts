@@ -19,7 +19,7 @@ const assignment = keyArray(
   keyStruct({ topicName: keyString, partitions: keyArray(int32, classicPartitionsMax) }),
   groupTopicsMax,
 );
-/** A nullable byte string, of which only the length is kept. */
+/** The schema of a member's user data: a nullable byte string, of which only the length is kept. */
 const userDataLength: schema.Schema<number> = {
   write: (writer) => writer.int32(0),
   read: (reader) => reader.view(Math.max(0, reader.int32())).length,
@@ -27,12 +27,15 @@ const userDataLength: schema.Schema<number> = {
 const subscriptionVersion1 = keyStruct({ topicNames: subscription, userDataLength, owned: assignment });
 const wholeAssignment = keyStruct({ topics: assignment, userDataLength });
 
-/** @returns undefined for another protocol type, or if the bytes are malformed. */
+/** Decodes a classic consumer's subscription. Undefined for another protocol type, or if the bytes are malformed. */
 export function decodeSubscription(protocolType: string, bytes: Uint8Array): readonly string[] | undefined {
   return tryDecode(protocolType, subscription, bytes);
 }
 
-/** @returns no partitions for another protocol type, or if the bytes are malformed. */
+/**
+ * Decodes a classic consumer's assignment. It has no partitions for another protocol type, or if the bytes are
+ * malformed.
+ */
 export function decodeAssignment(protocolType: string, bytes: Uint8Array): readonly NamedTopicPartitions[] {
   return tryDecode(protocolType, assignment, bytes) ?? [];
 }

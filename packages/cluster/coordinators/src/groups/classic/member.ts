@@ -11,17 +11,20 @@ const overheadBytes = 256;
 
 export interface ClassicMember extends Omit<StoredClassicMember, "subscription" | "protocolNames" | "assignment"> {
   readonly protocols: readonly GroupProtocol[];
-  /** From the last completed rebalance. */
+  /** The member's encoded assignment from the last completed rebalance. */
   assignment: Uint8Array;
-  /** Monotonic time. The session does not expire while a request is parked. */
+  /** The monotonic time of the member's last request. The session does not expire while a request is waiting. */
   lastSeenMs: number;
-  /** The member has not yet asked for the assignment of this generation. */
+  /** Whether the member has yet to ask for the assignment of this generation. */
   owesSync: boolean;
   join?: PromiseWithResolvers<JoinedGroup> | undefined;
   sync?: PromiseWithResolvers<SyncGroupResponse> | undefined;
 }
 
-/** @param previous the same member before it rejoined, or the static member that it replaces. */
+/**
+ * Builds a classic member from its JoinGroup request.
+ * @param previous the same member before it rejoined, or the static member that it replaces.
+ */
 export function joiningMember(
   memberId: string,
   request: JoinGroupRequest,
@@ -42,7 +45,10 @@ export function joiningMember(
   };
 }
 
-/** Only the selected protocol's metadata is stored. It stands in for the rest until the member rejoins. */
+/**
+ * Builds a classic member from its stored form. Only the selected protocol's metadata is stored, and it stands in
+ * for the rest until the member rejoins.
+ */
 export function loadedMember(
   { subscription, protocolNames, ...stored }: StoredClassicMember,
   nowMs: number,

@@ -3,7 +3,10 @@
 import { decodeSubscription } from "./consumer-protocol.ts";
 import type { ClassicMember } from "./member.ts";
 
-/** Each member votes for its first protocol that all support. @returns undefined if there is none. */
+/**
+ * Selects a classic group's assignment protocol. Each member votes for its first protocol that all support.
+ * @returns undefined if there is none.
+ */
 export function selectProtocol(members: readonly ClassicMember[]): string | undefined {
   const votes = new Map(members[0]?.protocols.map(({ name }) => [name, 0]));
   for (const candidate of votes.keys()) {
@@ -34,7 +37,10 @@ export function hasSameProtocols(before: ClassicMember, after: ClassicMember): b
   );
 }
 
-/** Also true if neither subscription can be decoded. */
+/**
+ * Whether a member subscribes to the same topics before and after it rejoined. Also true if neither subscription
+ * can be decoded.
+ */
 export function hasSameTopics(protocolType: string, before: ClassicMember, after: ClassicMember): boolean {
   const topicsOf = (member: ClassicMember) =>
     decodeSubscription(protocolType, member.protocols[0]!.metadata)?.toSorted().join();

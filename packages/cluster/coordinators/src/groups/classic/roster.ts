@@ -14,7 +14,7 @@ export class Roster {
     return this.#members.size;
   }
 
-  /** Without assignments. */
+  /** The total size of the members, without their assignments. */
   get sizeBytes(): number {
     return this.#bytes;
   }

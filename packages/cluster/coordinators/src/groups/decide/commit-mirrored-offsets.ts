@@ -10,8 +10,8 @@ import type { DecisionContext } from "./context.ts";
 import { subscriptionTest } from "./delete.ts";
 
 /**
- * In a migration in waves, the members read only some of the group's topics. This leaves out the partitions that they
- * read, unless the group has no offset there.
+ * Commits a mirror's offsets for a group that has members here, as in a migration of some topics at a time. It
+ * leaves out the partitions that they read, unless the group has no offset there.
  */
 export function commitUnreadOffsets(
   groups: Groups,

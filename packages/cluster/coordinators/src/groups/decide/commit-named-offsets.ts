@@ -12,7 +12,10 @@ import { checkCommit, checkCommitSize } from "./commit-offsets.ts";
 import type { DecisionContext } from "./context.ts";
 import { missingMember } from "./leave.ts";
 
-/** @param classic undefined unless the group has classic members. */
+/**
+ * Decides a Kafka client's commit of offsets by topic name.
+ * @param classic undefined unless the group has classic members.
+ */
 export function commitNamedOffsets(
   groups: Groups,
   classic: ClassicGroup | undefined,

@@ -49,7 +49,10 @@ export function commitOffsets(
   return { records, response };
 }
 
-/** An attempt that the client gave up on can arrive after the member's next commit. */
+/**
+ * Whether a commit is older than the member's stored one. An attempt that the client gave up on can arrive after
+ * the member's next commit.
+ */
 export function isOvertaken({ committer }: StoredOffset, stored: Pick<StoredOffset, "committer"> | undefined): boolean {
   return (
     committer !== undefined &&
@@ -58,7 +61,10 @@ export function isOvertaken({ committer }: StoredOffset, stored: Pick<StoredOffs
   );
 }
 
-/** @throws {ClusterError} INVALID_COMMIT_OFFSET_SIZE */
+/**
+ * Checks the number of offsets in one commit.
+ * @throws {ClusterError} INVALID_COMMIT_OFFSET_SIZE
+ */
 export function checkCommitSize(count: number): void {
   if (count <= commitOffsetsMax) return;
   throw new ClusterError(
@@ -67,7 +73,10 @@ export function checkCommitSize(count: number): void {
   );
 }
 
-/** @param member must own the partition, if given. */
+/**
+ * Checks that one offset may be committed.
+ * @param member must own the partition, if given.
+ */
 export function checkCommit(
   group: Group,
   member: CommitOffsetsRequest["member"],

@@ -17,10 +17,13 @@ import type { Group } from "../state.ts";
 import { epochOf } from "./rebalance.ts";
 import { storableClientId } from "./validate.ts";
 
-/** For a member that waits for another to give up partitions. */
+/** The heartbeat interval of a Kafka member that waits for another to give up partitions. */
 const reconcilingIntervalMs = 200;
 
-/** Kafka clients have one heartbeat in flight, so each counts as having seen the latest assignment. */
+/**
+ * Converts a Kafka consumer's heartbeat to Varve's own form. Kafka clients have one heartbeat in flight, so each
+ * counts as having seen the latest assignment.
+ */
 export function toHeartbeat(
   group: Group | undefined,
   request: ConsumerHeartbeatRequest,
@@ -32,7 +35,10 @@ export function toHeartbeat(
   return { groupId, memberId, memberEpoch, assignmentVersion, settings, owned, waitMs: 0, reason: undefined };
 }
 
-/** A Kafka client keeps its member id when it resubscribes after a static leave. */
+/**
+ * Returns the records that let a static member which has left rejoin under its old member id, as a Kafka client
+ * does when it resubscribes.
+ */
 export function resumeStaticMember(
   group: Group | undefined,
   { groupId, memberId, memberEpoch }: GroupHeartbeatRequest,
@@ -42,7 +48,10 @@ export function resumeStaticMember(
   return [{ kind: "current", groupId, memberId, value: { ...current, epoch: epochOf(group) } }];
 }
 
-/** @param versionBefore the member's assignment version when the request arrived. */
+/**
+ * Builds the response to a Kafka consumer's heartbeat.
+ * @param versionBefore the member's assignment version when the request arrived.
+ */
 export function consumerResponse(
   group: Group,
   request: ConsumerHeartbeatRequest,
@@ -67,7 +76,10 @@ export function consumerResponse(
   };
 }
 
-/** @returns undefined if there is nothing to update. */
+/**
+ * Applies the fields that a Kafka heartbeat sets to a member's stored settings. Undefined if there is nothing to
+ * update.
+ */
 function mergeSettings(
   stored: MemberSettings | undefined,
   request: ConsumerHeartbeatRequest,

@@ -4,7 +4,7 @@ import type { MemoryGate } from "@varve/runtime";
 import type { TopicCatalog } from "../topic-catalog.ts";
 
 export interface DecisionContext {
-  /** Wall clock. */
+  /** The current Unix time in milliseconds. */
   readonly nowMs: number;
   readonly topics: TopicCatalog;
   readonly memory: MemoryGate;

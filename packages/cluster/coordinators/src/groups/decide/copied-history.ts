@@ -12,7 +12,10 @@ import { isSubscribed, nextTopics } from "./subscribed-topics.ts";
 /** A copied topic counts as read again after this share of the offset retention, so that it lasts as long as the offsets. */
 const renewalShare = 0.1;
 
-/** Lists the topics as a member would find them that joined now, so also those that are newer than the last member. */
+/**
+ * A group's subscription history, for copying it. It lists the topics as a member that joined now would find them,
+ * so also those that are newer than the last member.
+ */
 export function historyOf(group: Group | undefined, context: DecisionContext): GroupHistory {
   if (group === undefined) return { topics: [], topicPattern: undefined };
   const members = [...group.members.values()];
@@ -30,7 +33,8 @@ export function historyOf(group: Group | undefined, context: DecisionContext): G
 }
 
 /**
- * Adds another group's history. Where both know a topic, the one that skips less holds. A repeat writes nothing.
+ * Adds another group's subscription history to this one's. Where both know a topic, the entry that skips fewer
+ * records wins. A repeat writes nothing.
  * @throws {ClusterError} INVALID_TOPIC_EXCEPTION, INVALID_REGULAR_EXPRESSION
  */
 export function addHistory(group: Group, history: GroupHistory, context: DecisionContext): GroupRecord[] {

@@ -7,8 +7,9 @@ import type { Group } from "../state.ts";
 import type { DecisionContext } from "./context.ts";
 
 /**
- * Only a join replaces the topic, or members that disagree during a deploy would cause a write with each
- * heartbeat. A later heartbeat may set the first one, since the feature level can rise while members run.
+ * Stores the dead-letter topic that a member's heartbeat names. Only a join replaces the topic, or members that
+ * disagree during a deploy would cause a write with each heartbeat. A later heartbeat may set the first one, since
+ * the feature level can rise while members run.
  * @param group has admitted the sender.
  */
 export function noteDeadLetterTopic(

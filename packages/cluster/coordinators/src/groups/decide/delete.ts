@@ -22,7 +22,10 @@ import type { DecisionContext } from "./context.ts";
 import { pendingTombstones } from "./pending-offsets.ts";
 import { isSubscribed } from "./subscribed-topics.ts";
 
-/** Deletes all the offsets or none. @throws {ClusterError} GROUP_SUBSCRIBED_TO_TOPIC, NON_EMPTY_GROUP */
+/**
+ * Deletes a group's offsets in the given partitions, all or none.
+ * @throws {ClusterError} GROUP_SUBSCRIBED_TO_TOPIC, NON_EMPTY_GROUP
+ */
 export function deleteOffsets(
   group: Group,
   topics: readonly TopicPartitions[],
@@ -33,7 +36,10 @@ export function deleteOffsets(
   return offsetDeletions(group, topics);
 }
 
-/** As `CoordinatorApi.deleteNamedOffsets`. */
+/**
+ * Deletes a group's offsets by topic name, with one outcome per partition. Implements
+ * `CoordinatorApi.deleteNamedOffsets`.
+ */
 export function deleteNamedOffsets(
   group: Group,
   partitions: readonly NamedPartition[],
@@ -64,7 +70,10 @@ function deletionGuard(group: Group, { topics }: DecisionContext): (topicId: Top
   };
 }
 
-/** A classic group counts as subscribed to every topic while its subscriptions are changing or unreadable. */
+/**
+ * Builds the test for whether a group subscribes to a topic. A classic group counts as subscribed to every topic
+ * while its subscriptions are changing or unreadable.
+ */
 export function subscriptionTest({ classic, topics }: Group, catalog: TopicCatalog): (topicId: TopicId) => boolean {
   if (classic === undefined) return (topicId) => isSubscribed(topics.get(topicId));
   const names = new Set(
@@ -86,7 +95,10 @@ function offsetDeletions(group: Group, topics: readonly TopicPartitions[]): Grou
   ];
 }
 
-/** @throws {ClusterError} NON_EMPTY_GROUP */
+/**
+ * Returns the tombstones that delete a group and its offsets.
+ * @throws {ClusterError} NON_EMPTY_GROUP
+ */
 export function deleteGroup(group: Group): GroupRecord[] {
   requireNoMembers(group);
   const { groupId } = group;
@@ -137,8 +149,9 @@ export function expireOffsets(
 }
 
 /**
- * The progress of a queue's redrives lasts as long as its dead-letter topic, or finished jobs would run again.
- * A pipeline's offsets last as long as its changelog, whose state is right only at those offsets.
+ * Whether a group's offsets may expire. The progress of a queue's redrives lasts as long as its dead-letter topic,
+ * or finished jobs would run again. A pipeline's offsets last as long as its changelog, whose state is right only
+ * at those offsets.
  */
 export function canExpire({ groupId }: Group, topics: DecisionContext["topics"]): boolean {
   const changelog = topics.changelogOf(groupId);
@@ -163,7 +176,10 @@ function offsetTombstones({ groupId, offsets }: Group, matches: (offset: Committ
     .map(({ topicName, id }) => ({ kind: "offset", groupId, topicName, partition: id.partition, value: undefined }));
 }
 
-/** A later subscription to a forgotten topic counts as the first one. */
+/**
+ * Returns the records that remove topics from a group's subscription history. A later subscription to one then
+ * counts as the first.
+ */
 function forgetTopics({ groupId, topics, metadata }: Group, matches: (topicId: TopicId) => boolean): GroupRecord[] {
   const kept = [...topics.values()].filter((topic) => !matches(topic.topicId));
   if (kept.length === topics.size) return [];

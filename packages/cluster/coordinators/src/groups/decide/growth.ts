@@ -5,14 +5,15 @@ import type { MemoryGate } from "@varve/runtime";
 import type { OffsetRecord } from "../records/record.ts";
 import { type Group, hasClassicMembers } from "../state.ts";
 
-/** This much metadata in a member's commit is essential, since a pipeline's notes vary in length. */
+/** How much metadata a member's commit may carry even when memory is short, since a pipeline's notes vary in length. */
 const freeMetadataLength = 512;
 
-/** A redrive's group with its member and its progress. */
+/** The estimated memory of the group that records a redrive, with its member and its progress. */
 const redriveGroupUse = { heapBytes: 4_000 };
 
 /**
- * The group that records a redrive's progress belongs to an existing queue or group, so it counts as a dependency.
+ * Checks that the node has memory for a new group. The group that records a redrive's progress belongs to an
+ * existing queue or group, so it counts as a dependency.
  * @param user known in the calls that a redrive makes. All other callers count as one user.
  * @throws {ClusterError} POLICY_VIOLATION
  */
@@ -23,7 +24,11 @@ export function requireMemoryForGroup(memory: MemoryGate, groupId: string, user 
   );
 }
 
-/** @param addition as in "another member". @throws {ClusterError} POLICY_VIOLATION */
+/**
+ * Checks that the node has memory for a group to grow.
+ * @param addition names it in the error, as in "another member".
+ * @throws {ClusterError} POLICY_VIOLATION
+ */
 export function requireMemoryToGrow(memory: MemoryGate, groupId: string, addition: string): void {
   throwIfRejected(memory.rejectionOfGrowth(`${addition} of group ${JSON.stringify(groupId)}`));
 }
@@ -34,8 +39,8 @@ export function partitionCountOf(group: Group | undefined): number {
 }
 
 /**
- * A restarted consumer joins as a new member, often before its predecessor's session has expired.
- * So two members for each of a group's partitions are essential.
+ * Checks that the node has memory for another member. A restarted consumer joins as a new member, often before its
+ * predecessor's session has expired, so two members for each of a group's partitions are essential.
  * @param memberCount without the joining member.
  * @throws {ClusterError} POLICY_VIOLATION
  */
@@ -50,8 +55,9 @@ export function requireMemoryForMember(
 }
 
 /**
- * A commit that only replaces offsets always passes. The first commit of a group with members in a partition
- * is essential, and so is a running redrive's progress. Without it, the same records would be processed again.
+ * Checks that the node has memory for a commit. One that only replaces offsets always passes. The first commit of
+ * a group with members in a partition is essential, and so is a running redrive's progress. Without it, the same
+ * records would be processed again.
  * @throws {ClusterError} POLICY_VIOLATION
  */
 export function requireMemoryForCommit(

@@ -14,13 +14,17 @@ import { holderOf, memberLabel, memberTombstones } from "./leave.ts";
 import { epochOf, rebalance } from "./rebalance.ts";
 import { topicIdsOf } from "./subscribed-topics.ts";
 
-/** See `Session`. A member is alive unless a field says otherwise. */
+/**
+ * What the coordinator's `Session` knows of whether a member is running. A member is alive unless a field says
+ * otherwise.
+ */
 interface Liveness {
   readonly isPresumedDead?: boolean;
   readonly isUnconfirmed?: boolean;
 }
 
 /**
+ * Decides whether a heartbeat's sender is or becomes a member of its group.
  * @param groups in which the sender's group does not run the classic protocol, or is empty.
  * @param livenessOf another member.
  */
@@ -53,7 +57,10 @@ export function admit(
   return replaceStaticMember(group, holder, memberId, settings, context);
 }
 
-/** Any epoch since the join is valid, because the responses that raised it may have been lost. */
+/**
+ * Checks the member epoch of a heartbeat. Any epoch since the join is valid, because the responses that raised it
+ * may have been lost.
+ */
 function checkEpoch(group: Group, { memberId, memberEpoch, assignmentVersion }: GroupHeartbeatRequest): void {
   const { epoch, joinedInEpoch, version } = group.current.get(memberId)!;
   if (
@@ -84,7 +91,10 @@ function addMember(group: Group, memberId: string, settings: MemberSettings, con
   ];
 }
 
-/** The new member inherits the target, so the others see a rebalance only if the subscription differs. */
+/**
+ * Lets a new member take the place of a static one. It inherits the target assignment, so the others see a
+ * rebalance only if the subscription differs.
+ */
 function replaceStaticMember(
   group: Group,
   oldId: string,

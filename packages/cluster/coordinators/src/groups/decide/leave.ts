@@ -23,7 +23,10 @@ export interface Removal {
   readonly detail: string;
 }
 
-/** Undefined if the group does not know the member, or a static member keeps its place. */
+/**
+ * The removal that a leaving member's heartbeat asks for. Undefined if the group does not know the member, or a
+ * static member keeps its place.
+ */
 export function removalByLeave(
   group: Group,
   { memberId, memberEpoch, reason }: GroupHeartbeatRequest,
@@ -34,7 +37,7 @@ export function removalByLeave(
   return removalOf(group, memberId, "member-left", reason ? `left: ${reason}` : "left");
 }
 
-/** Idempotent: leaving a group that does not know the member succeeds. */
+/** Handles a heartbeat that leaves a group. Idempotent: leaving a group that does not know the member succeeds. */
 export function leave(groups: Groups, request: GroupHeartbeatRequest, context: DecisionContext): GroupRecord[] {
   const { groupId, memberId } = request;
   const group = groups.get(groupId);

@@ -15,10 +15,10 @@ export interface OutputTransaction {
 }
 
 /**
- * Gives a commit the output topics of the offset that it replaces, and adds those of its own transaction.
- * A topic is dropped once a seek takes the group back to the offset from which it began to write there.
- * A transaction may write without advancing its offset, as when a window closes. So a commit of an
- * unchanged offset drops no topic.
+ * Gives an offset commit the output topics of the offset that it replaces, and adds those of its own transaction.
+ * A topic is dropped once a seek takes the group back to the offset from which it began to write there. A
+ * transaction may write without advancing its offset, as when a window closes. So a commit of an unchanged offset
+ * drops no topic.
  * @param transaction undefined for a commit outside a transaction.
  */
 export function withOutputs(group: Group, record: OffsetRecord, transaction?: OutputTransaction): OffsetRecord {

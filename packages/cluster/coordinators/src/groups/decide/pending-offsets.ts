@@ -9,7 +9,10 @@ import { type Group, offsetKey, type PendingOffset, pendingKey } from "../state.
 import { isOvertaken } from "./commit-offsets.ts";
 import { withOutputs } from "./output-starts.ts";
 
-/** Turns the records of a plain commit into pending ones. @throws {ClusterError} POLICY_VIOLATION */
+/**
+ * Turns the records of a plain commit into pending ones, which take effect if their transaction commits.
+ * @throws {ClusterError} POLICY_VIOLATION
+ */
 export function asPending(
   group: Group | undefined,
   commits: readonly OffsetRecord[],
@@ -53,7 +56,7 @@ export function endPending(
 ): GroupRecord[] {
   const { groupId, pending } = group;
   const records: GroupRecord[] = [];
-  /** By `offsetKey`: what other transactions wrote before the offset at hand. */
+  /** By `offsetKey`, the pending offsets that other transactions wrote before the offset at hand. */
   const earlier = new Map<string, PendingOffset[]>();
   for (const offset of pending.values()) {
     const { topicName, partition, producerId, value } = offset;

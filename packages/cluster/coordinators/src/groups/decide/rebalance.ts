@@ -24,7 +24,10 @@ export function epochOf(group: Group): number {
   return group.metadata?.epoch ?? 0;
 }
 
-/** @param members the membership in the new epoch. The caller writes the records that change it. */
+/**
+ * Starts a group's next epoch, and computes its members' target assignments.
+ * @param members the membership in the new epoch. The caller writes the records that change it.
+ */
 export function rebalance(
   group: Group,
   members: ReadonlyMap<string, MemberSettings>,
@@ -70,7 +73,7 @@ export function rebalance(
   return [...records, { kind: "group", groupId, value }];
 }
 
-/** Appends to a history and keeps it within its limits. */
+/** Appends a rebalance to a group's history, and keeps the history within its limits. */
 export function withRebalance(history: readonly Rebalance[], entry: Rebalance): Rebalance[] {
   return [...history, { ...entry, detail: entry.detail.slice(0, rebalanceDetailLengthMax).toWellFormed() }].slice(
     -rebalanceHistoryMax,

@@ -10,7 +10,10 @@ import { epochOf } from "./rebalance.ts";
 
 type Progress = Pick<GroupHeartbeatRequest, "groupId" | "memberId" | "assignmentVersion" | "owned">;
 
-/** @param request the member's latest heartbeat. */
+/**
+ * Moves a member's assignment one step toward its target.
+ * @param request the member's latest heartbeat.
+ */
 export function reconcile(group: Group, request: Progress): GroupRecord[] {
   const { groupId, memberId } = request;
   const current = group.current.get(memberId)!;

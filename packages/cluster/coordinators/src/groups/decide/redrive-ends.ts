@@ -33,7 +33,7 @@ export function redriveEndsOf(
   return merge(redriveTargets.map(({ id, endOffset }) => ({ ...id, endOffset })));
 }
 
-/** Adds the ends of the offset that a commit replaces, unless the commit counts no dead letter as done. */
+/** Keeps the `RedriveEnd`s of the offset that a commit replaces, unless the commit counts no dead letter as done. */
 export function withRedriveEnds(commit: OffsetRecord, earlier: readonly RedriveEnd[] | undefined): OffsetRecord {
   const { value } = commit;
   if (earlier === undefined || (value.offset <= 0 && value.metadata === "")) return commit;
@@ -48,7 +48,10 @@ export function hasCopiesFrom(ends: readonly RedriveEnd[] | undefined, id: Parti
   );
 }
 
-/** Keeps the highest end of each partition. To bound the list, later entries cover a topic, and the last all topics. */
+/**
+ * Merges a redrive's end offsets, keeping the highest of each partition. To bound the list, later entries cover a
+ * whole topic, and the last all topics.
+ */
 function merge(ends: readonly RedriveEnd[]): RedriveEnd[] {
   const merged = new Map<string, RedriveEnd>();
   for (let { topicId, partition, endOffset } of ends) {

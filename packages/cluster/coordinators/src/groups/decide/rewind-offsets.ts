@@ -63,7 +63,10 @@ export function rewoundOffsets(group: Group | undefined, rewind: OffsetRewind, t
 
 type Position = Pick<GroupOffset, "offset" | "metadata">;
 
-/** A redrive's metadata lists the dead letters above its offset that are done too, so a rewind clears it. */
+/**
+ * Returns the commit that takes a redrive's progress back. It clears the offset's metadata, which lists the dead
+ * letters above the offset that are done too.
+ */
 function rewoundRedrive(
   groupId: string,
   stored: GroupOffset,
@@ -101,7 +104,10 @@ function inputsOf({ groupId, offsets }: Group, rewind: GroupRewind, topics: Topi
     );
 }
 
-/** @param outputStart the offset from which the group may have written lost output, if it has. */
+/**
+ * Returns the commit that takes a group's offset back in one partition.
+ * @param outputStart the offset from which the group may have written lost output, if it has.
+ */
 function rewoundReader(
   groupId: string,
   stored: GroupOffset,

@@ -9,7 +9,10 @@ import type { DecisionContext } from "./context.ts";
 
 const keys = new WeakMap<Subscription, string>();
 
-/** Equal for equal subscriptions, which most members of a group have, so that each is resolved once. */
+/**
+ * A key that is equal for equal subscriptions. Most members of a group have the same, so it is resolved to topics
+ * only once.
+ */
 export function subscriptionKey(subscription: Subscription): string {
   if (!keys.has(subscription))
     keys.set(subscription, JSON.stringify([subscription.topicPattern, subscription.topicNames]));

@@ -19,7 +19,10 @@ import { assignors } from "./rebalance.ts";
 
 const unprintable = /[\p{Cc}\p{Cs}]/u;
 
-/** @throws {ClusterError} */
+/**
+ * Checks the fields of a group heartbeat.
+ * @throws {ClusterError}
+ */
 export function validateHeartbeat({ memberId, memberEpoch, settings, deadLetterTopic }: GroupHeartbeatRequest): void {
   if (deadLetterTopic !== undefined) validateTopicName(deadLetterTopic);
   checkId("member id", memberId);
@@ -28,12 +31,18 @@ export function validateHeartbeat({ memberId, memberEpoch, settings, deadLetterT
   else check(memberEpoch !== joinEpoch, "a heartbeat that joins must carry the member's settings");
 }
 
-/** Not for Kafka clients, which join without topics while their client-side pattern matches none. */
+/**
+ * Rejects a member without topics or a pattern. Kafka clients are not checked, since they join without topics
+ * while their client-side pattern matches none.
+ */
 export function requireSubscription({ topicNames, topicPattern }: MemberSettings): void {
   check(topicNames.length > 0 || topicPattern !== undefined, "a member must subscribe to topics or to a pattern");
 }
 
-/** @throws {ClusterError} */
+/**
+ * Checks the fields of a classic JoinGroup request.
+ * @throws {ClusterError}
+ */
 export function validateJoin({ instanceId, sessionTimeoutMs, protocolType, protocols }: JoinGroupRequest): void {
   if (instanceId !== undefined) checkId("instance id", instanceId);
   checkSessionTimeout(sessionTimeoutMs);
@@ -46,7 +55,10 @@ export function validateJoin({ instanceId, sessionTimeoutMs, protocolType, proto
   }
 }
 
-/** Kafka accepts any client id, so an unusual one is cleaned up instead of rejected. */
+/**
+ * Makes a client id fit for storing. Kafka accepts any client id, so an unusual one is cleaned up instead of
+ * rejected.
+ */
 export function storableClientId(clientId: string): string {
   return [...clientId.slice(0, groupIdLengthMax)].filter((character) => !unprintable.test(character)).join("");
 }

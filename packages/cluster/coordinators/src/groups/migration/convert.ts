@@ -23,15 +23,24 @@ import type { GroupRecord, StoredClassicGroup } from "../records/record.ts";
 import type { Group } from "../state.ts";
 import type { TopicCatalog } from "../topic-catalog.ts";
 
-/** Kafka Streams passes its tasks along with the partitions, so only its own leader can assign. */
+/**
+ * The classic protocol name of Kafka Streams. It passes its tasks along with the partitions, so only its own
+ * leader can assign.
+ */
 const streamsProtocolName = "stream";
-/** librdkafka copies this assignor's data from each subscription into the assignment, and never reads it there. */
+/**
+ * The name of the cooperative sticky assignor. librdkafka copies its data from each subscription into the
+ * assignment, and never reads it there.
+ */
 const stickyProtocolName = "cooperative-sticky";
 
 type ClassicOffer = ClientIdentity &
   Pick<ClassicMember, "instanceId" | "sessionTimeoutMs" | "rebalanceTimeoutMs" | "protocols">;
 
-/** @throws {ClusterError} INCONSISTENT_GROUP_PROTOCOL if such a member cannot be in a mixed group. */
+/**
+ * Derives consumer-protocol settings for a classic member.
+ * @throws {ClusterError} INCONSISTENT_GROUP_PROTOCOL if such a member cannot be in a mixed group.
+ */
 export function classicSettings(
   groupId: string,
   protocolType: string,
@@ -66,8 +75,9 @@ export function ownedPartitions(protocols: readonly GroupProtocol[], topics: Top
 }
 
 /**
- * Works in any phase of a classic rebalance. A cooperative member may still process a partition that
- * its last assignment lacks, so what it owned when it last joined counts as being revoked.
+ * Converts a classic group to the consumer protocol, in any phase of its rebalance. A cooperative member may still
+ * process a partition that its last assignment lacks, so what it owned when it last joined counts as being
+ * revoked.
  * @throws {ClusterError} INCONSISTENT_GROUP_PROTOCOL
  */
 export function toConsumerProtocol(
@@ -109,7 +119,8 @@ export function toConsumerProtocol(
 }
 
 /**
- * The group as it prepares a classic rebalance, which elects a leader and restores the members' own assignor.
+ * Converts a group back to a classic one that is preparing a rebalance, which elects a leader and restores the
+ * members' own assignor.
  * @param group has only classic members, all in the group's epoch, which becomes the generation.
  */
 export function asClassicGroup(group: Group, { nowMs }: DecisionContext): StoredClassicGroup {
@@ -149,7 +160,7 @@ export function toClassicProtocol(group: Group, classic: StoredClassicGroup, con
   ];
 }
 
-/** A protocol that every list has. */
+/** An assignment protocol that every member offers, if there is one. */
 export function sharedProtocol(offers: readonly (readonly string[])[]): string | undefined {
   return offers[0]?.find((name) => offers.every((names) => names.includes(name)));
 }

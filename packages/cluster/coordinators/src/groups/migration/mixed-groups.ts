@@ -70,7 +70,10 @@ export class MixedGroups implements ClassicAdapter {
     classic.release(groupId);
   }
 
-  /** @param newId set if the sender is not a member yet. */
+  /**
+   * Handles a classic member's JoinGroup in a group that runs the consumer protocol.
+   * @param newId set if the sender is not a member yet.
+   */
   join(group: Group, request: JoinGroupRequest, newId: string | undefined): JoinedGroup {
     const { membership, groups, context } = this.#options;
     const { groupId, protocolType, protocols } = request;
@@ -114,7 +117,10 @@ export class MixedGroups implements ClassicAdapter {
     };
   }
 
-  /** @throws {ClusterError} REBALANCE_IN_PROGRESS if the member has a step to take. */
+  /**
+   * Handles a classic member's heartbeat in a group that runs the consumer protocol.
+   * @throws {ClusterError} REBALANCE_IN_PROGRESS if the member has a step to take.
+   */
   heartbeat(group: Group, sender: MemberGeneration): void {
     const { groupId, memberId, generation } = sender;
     authenticate(group, sender);
@@ -136,7 +142,10 @@ export class MixedGroups implements ClassicAdapter {
     this.#options.membership.accept(groupId, records);
   }
 
-  /** @returns whether the group has returned to the classic protocol. */
+  /**
+   * Returns a group to the classic protocol if it can.
+   * @returns whether it has.
+   */
   #downgrade(group: Group): boolean {
     const { membership, classic, context } = this.#options;
     if (this.#tooLarge.has(group.metadata!)) return false;
@@ -167,7 +176,10 @@ function authenticate(group: Group, sender: MemberGeneration): MemberSettings {
   return settings;
 }
 
-/** Otherwise the group could not return to the classic protocol. */
+/**
+ * Rejects a classic member that shares no protocol with the other classic members, since the group could then not
+ * return to the classic protocol.
+ */
 function requireSharedProtocol({ groupId, members }: Group, replacedId: string, settings: MemberSettings): void {
   const others = [...members].filter(([memberId, other]) => memberId !== replacedId && isClassic(other));
   const offers = [settings, ...others.map(([, other]) => other)].map((each) => each.classicProtocols!);

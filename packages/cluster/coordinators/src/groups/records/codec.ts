@@ -290,7 +290,10 @@ export function encode(record: GroupRecord): StoredRecord {
   };
 }
 
-/** @throws {ClusterError} INVALID_RECORD; UNSUPPORTED_VERSION for a record of a newer release. */
+/**
+ * Decodes a record of the offsets topic.
+ * @throws {ClusterError} INVALID_RECORD; UNSUPPORTED_VERSION for a record of a newer release.
+ */
 export function decode({ key, value }: StoredRecord): GroupRecord {
   const type = schema.prefixOf(key);
   const found = layouts.find(

@@ -57,7 +57,10 @@ export function toOffsetValue(value: StoredOffset): OffsetValue {
   };
 }
 
-/** @throws {ClusterError} INVALID_RECORD */
+/**
+ * Converts a decoded offset record to its form in memory.
+ * @throws {ClusterError} INVALID_RECORD
+ */
 export function fromOffsetValue(stored: OffsetValue): StoredOffset {
   if (stored.topicId === undefined)
     throw new ClusterError("INVALID_RECORD", "an offset record lacks the topic id that Varve always writes");

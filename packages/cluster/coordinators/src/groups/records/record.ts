@@ -26,14 +26,14 @@ export interface RedriveEnd {
 }
 
 export interface StoredOffset {
-  /** Distinguishes a recreated topic from an earlier one with the same name. */
+  /** The id of the offset's topic, which distinguishes a recreated topic from an earlier one with the same name. */
   readonly topicId: TopicId;
-  /** Negative if a Kafka client has reset the position. */
+  /** The committed offset. It is negative if a Kafka client has reset the position. */
   readonly offset: Offset;
   readonly leaderEpoch: number | undefined;
   readonly metadata: string;
   readonly commitTimeMs: number;
-  /** Undefined unless a member committed with a sequence number. */
+  /** The member that committed the offset, and its sequence number. Undefined unless it sent one. */
   readonly committer: { readonly memberId: string; readonly sequence: number } | undefined;
   /** The topics that hold transactional output for the records below `offset`, oldest first. */
   readonly outputs?: readonly OutputStart[] | undefined;
@@ -46,7 +46,7 @@ export interface GroupMetadata {
   readonly rebalances: readonly Rebalance[];
   /** While the group is empty, the pattern that its last member subscribed to. */
   readonly lastPattern: string | undefined;
-  /** Where the members write dead letters. It outlasts them, as their letters do. */
+  /** The topic to which the members write dead letters. The setting outlasts them, as their letters do. */
   readonly deadLetterTopic?: string | undefined;
 }
 
@@ -55,15 +55,18 @@ export interface GroupTopic {
   readonly topicId: TopicId;
   readonly topicName: string;
   readonly partitionCount: number;
-  /** See `AssignedTopic.firstAddedPartition`. */
+  /**
+   * The first partition that was created after the group subscribed. Without a committed offset, it and later ones
+   * are read from their start.
+   */
   readonly firstAddedPartition: number;
   /** When the last subscriber left; undefined while there is one. */
   readonly unsubscribedAtMs: number | undefined;
 }
 
-/** What a member holds now, on its way to its target. */
+/** The partitions that a member holds now, on its way to its target assignment. */
 export interface CurrentAssignment {
-  /** `staticLeaveEpoch` while a static member is stopped. */
+  /** The member's epoch, which is `staticLeaveEpoch` while a static member is stopped. */
   readonly epoch: number;
   readonly joinedInEpoch: number;
   readonly version: number;
@@ -83,11 +86,11 @@ export interface StoredClassicMember extends MemberIdentity, ClientIdentity {
 export interface StoredClassicGroup {
   readonly protocolType: string;
   readonly generation: number;
-  /** Empty if there is none, as is `leaderId`. */
+  /** The group's selected assignment protocol. Empty if there is none, as `leaderId` is without a leader. */
   readonly protocolName: string;
   readonly leaderId: string;
   readonly changedAtMs: number;
-  /** The assignments are those of an earlier generation, or are about to be replaced. */
+  /** Whether the assignments are those of an earlier generation, or are about to be replaced. */
   readonly isRebalancing: boolean;
   readonly members: readonly StoredClassicMember[];
 }
@@ -98,7 +101,7 @@ export interface OffsetPlace {
   readonly partition: number;
 }
 
-/** A commit, as opposed to a deletion. */
+/** A record that commits an offset, as opposed to deleting one. */
 export interface OffsetRecord extends OffsetPlace {
   readonly kind: "offset";
   readonly value: StoredOffset;

@@ -11,7 +11,8 @@ import type { Space, UnreadSpace } from "./unread-space.ts";
 const heapBytesOf = { group: 2_500, partition: 600 };
 
 /**
- * How full the shard is for one group; see `queueFills`. A group is not held back for a larger one.
+ * How full a coordinator shard is for one group, as a ratio to its limits; see `queueFills`. A group is not held
+ * back for a larger one.
  * @param unread without it, only the stored state counts.
  */
 export function shardFillOf(state: ShardState, groupId: string, unread?: UnreadSpace): number {
@@ -73,7 +74,10 @@ export function usageOf({ groups, ledger }: ShardState, groupId: string): QueueU
   return { partitions, stateBytes: group?.bytes ?? 0, entryBytes, noteBytes };
 }
 
-/** A shard's total without what single queues have beyond the overfull stage, for which the others must not pay. */
+/**
+ * A shard's total use of a limit, less what single queues have beyond the overfull stage. The other queues must
+ * not be held back for that excess.
+ */
 function sharedTotal<Group>(
   total: number,
   groups: ReadonlyMap<string, Group>,

@@ -195,7 +195,11 @@ function* blocksFrom({ blocks }: StoredPartition, start: number): Iterable<Queue
   for (const index of blocks.keysFrom(start)) yield { index, bytes: blocks.get(index)! };
 }
 
-/** @param leadersHeedFill whether every leader acts on the fill that a write returns, so that none must be rejected. */
+/**
+ * Decides a leader's write of queue state.
+ * @param leadersHeedFill whether every leader acts on the fill that a write returns, so that none must be
+ * rejected.
+ */
 export function writeState(
   state: ShardState,
   { groupId, id, stateEpoch, blocks }: QueueStateWrite,

@@ -8,7 +8,8 @@ import type { ShardState } from "./state.ts";
 const namesMax = 16;
 
 /**
- * The records that add a topic to a group's deleted ones. A gateway's queue ends with its topic, and needs none.
+ * The records that add a topic to the deleted topics that a group has read. A gateway's queue ends with its topic,
+ * and needs none.
  * @param name `unknownTopicName` if the topic was deleted before this coordinator loaded.
  */
 export function rememberDeleted(state: ShardState, groupId: string, name: string): QueueRecord[] {
@@ -19,7 +20,10 @@ export function rememberDeleted(state: ShardState, groupId: string, name: string
   return [recordOf(groupId, known.length > namesMax ? [unknownTopicName, ...known.slice(-namesMax)] : all)];
 }
 
-/** The records for a group that begins to read a topic, which is taken to replace any whose name is unknown. */
+/**
+ * The records that remove a topic from a group's deleted ones when the group begins to read it. The topic is taken
+ * to replace any whose name is unknown.
+ */
 export function forgetDeleted(state: ShardState, groupId: string, name: string): QueueRecord[] {
   const names = state.groups.get(groupId)?.deletedTopics ?? [];
   const kept = names.filter((each) => each !== name && each !== unknownTopicName);

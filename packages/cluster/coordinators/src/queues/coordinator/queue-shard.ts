@@ -377,8 +377,9 @@ export class QueueShard {
   }
 
   /**
-   * An existing queue may always read another partition, since a rejection would end its workers.
-   * @throws {ClusterError} POLICY_VIOLATION if the node has no memory for a new group.
+   * Checks that the node has memory for a queue that is new. An existing queue may always read another partition,
+   * since a rejection would end its workers.
+   * @throws {ClusterError} POLICY_VIOLATION
    */
   #requireMemory(groupId: string): void {
     if (this.#replicated.state.groups.has(groupId)) return;

@@ -53,7 +53,7 @@ interface Layouts {
   outcome: [NoteKey, Note];
   progress: [NoteKey, Note];
   log: [NoteKey, Note];
-  /** A note of any kind under a key that later notes use again; see `NoteSlots`. */
+  /** The record of a job's result, progress or log under a key that later ones use again; see `NoteSlots`. */
   slot: [{ readonly slot: number }, { readonly kind: NoteKind; readonly key: NoteKey; readonly note: Note }];
 }
 

@@ -6,7 +6,7 @@ import type { ShardState } from "./state.ts";
 
 export interface Space {
   bytes: number;
-  /** A number of ledger entries. */
+  /** The number of jobs whose id or outcome the coordinator will have to track. */
   entries: number;
 }
 
@@ -16,7 +16,10 @@ interface GroupSpace extends Space {
 
 const none: Readonly<Space> = { bytes: 0, entries: 0 };
 
-/** Nothing here is stored: every state write repeats its partition's figures, so a new coordinator soon has them. */
+/**
+ * The space that leaders have announced for delayed jobs which they have accepted but not read. Nothing here is
+ * stored: every state write repeats its partition's figures, so a new coordinator soon has them.
+ */
 export class UnreadSpace {
   readonly total: Space = { ...none };
   readonly #groups = new Map<string, GroupSpace>();
@@ -30,7 +33,7 @@ export class UnreadSpace {
       this.#set(groupId, id, { bytes: unreadBytes, entries: unreadEntries });
   }
 
-  /** Call after the state of groups or topics was deleted. */
+  /** Forgets the announced space of deleted groups and topics. Call after their state was deleted. */
   forgetDeleted({ groups }: ShardState): void {
     for (const [groupId, { partitions }] of this.#groups) {
       for (const { id } of partitions.values())

@@ -188,7 +188,7 @@ export class LedgerKeeper {
   }
 
   /**
-   * The bytes of entries that count against `entryBytesMax`. No wait frees the entries of delayed jobs, so
+   * The bytes of job ids and outcomes that count against `entryBytesMax`. No wait frees those of delayed jobs, so
    * unfinished jobs never take the whole limit. `shardFillOf` bounds them, by rejecting new jobs.
    */
   get #limitedBytes(): number {

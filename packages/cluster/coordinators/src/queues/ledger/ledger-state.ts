@@ -71,7 +71,7 @@ export interface LedgerGroup {
   readonly partitions: Map<string, LedgerPartition>;
   entryBytes: number;
   noteBytes: number;
-  /** The number of entries whose jobs have not ended. */
+  /** The number of the group's tracked jobs that have not ended. */
   unfinished: number;
 }
 
@@ -103,7 +103,7 @@ export class LedgerState {
   noteBytes = 0;
   /** The part of `entryBytes` and `noteBytes` that objects take, rather than typed arrays. */
   heapBytes = 0;
-  /** The number of entries whose jobs have not ended. */
+  /** The number of this shard's tracked jobs that have not ended. */
   unfinished = 0;
   /**
    * Finds where a job's outcome is kept, by the hash of the job's id. It omits jobs that were dropped as

@@ -11,15 +11,17 @@ interface SlottedNote extends Note {
   partition: LedgerPartition | undefined;
 }
 
-/** The slots that are used in turn, as a multiple of the notes. The spare ones keep the search short. */
+/**
+ * How many record keys (slots) are used in turn, as a multiple of the stored results, progress values and logs.
+ * The spare ones keep the search for a free slot short.
+ */
 const slotsPerNote = 1.25;
 
 /**
- * With a key per job, each finished job would leave a tombstone that every load reads for a day. A shorter
- * `delete.retention.ms` would make a lagging mirror miss deletions. So a note is stored under a slot number,
- * and the next note in that slot supersedes its tombstone.
- *
- * Invariant: a note keeps its key until it is deleted, or compaction could bring an older value back.
+ * Stores jobs' results, progress and logs (notes) under slot numbers that later notes reuse. With a key per job,
+ * each finished job would leave a tombstone that every load reads for a day, and a shorter `delete.retention.ms`
+ * would make a lagging mirror miss deletions. The next note in a slot supersedes its tombstone. Invariant: a note
+ * keeps its key until it is deleted, or compaction could bring an older value back.
  */
 export class NoteSlots {
   readonly #ledger: LedgerState;

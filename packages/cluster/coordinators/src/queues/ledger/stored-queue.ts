@@ -71,7 +71,10 @@ export function listedJobs(state: ShardState, key: PartitionKey): (offset: numbe
   };
 }
 
-/** Whether the job at an offset that the queue has read is packed, and gets its ledger entry only when it is unpacked. */
+/**
+ * Whether the job at an offset that the queue has read is stored in packed form, and is tracked by the coordinator
+ * only once it is unpacked.
+ */
 export function isUnregistered(state: ShardState, key: PartitionKey, offset: number): boolean {
   const index = blockOf(offset) + 1;
   const bytes = storedPartition(state, key)?.blocks.get(index);

@@ -73,7 +73,10 @@ export class Admission {
     while (this.#newParents.length > 0) this.#options.flows.checkChildren(this.#newParents.pop()!);
   }
 
-  /** Call when a job waits for a retry. A later job with the same deduplication id, if any, replaces it now. */
+  /**
+   * Lets a later job with the same deduplication id, if any, replace the job at `offset`. Call when that job
+   * starts to wait for a retry.
+   */
   retried(offset: number): void {
     const { store, edits, observer } = this.#options;
     const next = store.index.rules
@@ -219,7 +222,10 @@ export class Admission {
     }
   }
 
-  /** Adds the ready jobs of `added` to their key's backlog, if it has or needs one. @returns whether it has. */
+  /**
+   * Packs the ready jobs of `added` into their key's backlog, if the key has or needs one.
+   * @returns whether it has one.
+   */
   #packBlocked(added: NewJob, admission: JobAdmission, job: Job, rules: JobRules | undefined): boolean {
     const { store, packing } = this.#options;
     const { offset, count = 1 } = added;

@@ -11,7 +11,10 @@ import { ClusterError, invariant } from "@varve/model";
  */
 export const blockIndexesPerLog: number = 2 ** 46;
 
-/** `rewind` acts once the dropped blocks are this many times the remaining ones, which bounds its share of the writes. */
+/**
+ * A FIFO's entries move back to its first blocks (`rewind`) once the dropped blocks are this many times the
+ * remaining ones. That bounds the move's share of the writes.
+ */
 const rewindFactor = 8;
 
 const noBytes = new Uint8Array(0);

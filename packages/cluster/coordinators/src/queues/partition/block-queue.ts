@@ -11,7 +11,7 @@ const byteFactors = Array.from({ length: wordBytes }, (_, at) => 256 ** at);
 export class BlockQueue {
   /** The distances between the ascending numbers, as varints. */
   #words: number[] = [];
-  /** The positions in `#words`, in bytes. */
+  /** The byte position in `#words` at which the next distance is read. */
   #readAt = 0;
   #writeAt = 0;
   /** The lowest and the highest of the ascending numbers, or -1 if there are none. */

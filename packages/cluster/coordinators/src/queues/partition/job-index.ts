@@ -73,7 +73,7 @@ export class JobIndex {
   readonly #refill: Refill;
   #delayedCount = 0;
   #blockedCount = 0;
-  /** The block at which `#rebuildKeys` continues, after the rules per key have changed. */
+  /** The block of offsets at which `#rebuildKeys` continues, after the rules per key have changed. */
   #rebuildFrom: number | undefined;
 
   constructor(keyWindow: KeyWindow, refill: Refill) {
@@ -401,7 +401,10 @@ export class JobIndex {
     this.#rebuildFrom = undefined;
   }
 
-  /** A worker's filter has rejected the front of a backlog, but may accept the packed jobs behind it. */
+  /**
+   * Passes over the first job of a key's backlog, which a worker's filter has rejected. The filter may accept the
+   * packed jobs behind it.
+   */
   #passOverFront(job: Job): void {
     if (this.keys.isFree(job.keyHash)) this.#refillBehind(job.offset, 1, true);
     // In its key's line, the job is offered to that worker again once the key is free.

@@ -9,13 +9,13 @@ import type { Backlog } from "./key-backlogs.ts";
 import type { NewJob } from "./new-job.ts";
 import { isPackable, isPackableRetry, type PackedJob } from "./packed-block.ts";
 
-/** A retry that is due sooner than this stays in the index. */
+/** A retry that is due sooner than this is not packed, and stays in the job index. */
 const packedWaitMsMin = 5_000;
 
 /**
- * Packs new delayed jobs, masses of retries and the backlogs of keys, and unpacks them when it is their turn or they are about
- * to be changed. Invariant: an unfinished job is either packed or in the index, and only a job in the index is
- * changed or finished.
+ * Moves jobs that must wait long into a compact *packed* form: new delayed jobs, masses of retries and the
+ * backlogs of keys. It unpacks them when it is their turn or they are about to be changed. Invariant: an
+ * unfinished job is either packed or in the index, and only a job in the index is changed or finished.
  */
 export class JobPacking {
   /** While the index has this many jobs that do not wait, due jobs stay packed, and count as delayed. */
@@ -68,7 +68,7 @@ export class JobPacking {
       if (job.state === "blocked" && !index.backlogs.add(job, nowMs)) this.unpack(job.offset);
   }
 
-  /** See `Refill`. */
+  /** Unpacks the next jobs of a key's backlog into the index. See `Refill`. */
   refill(backlog: Backlog, isOptional: boolean): void {
     if (isOptional && !this.#hasCapacity) return;
     const { index, packed } = this.#store;

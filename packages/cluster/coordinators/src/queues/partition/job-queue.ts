@@ -416,7 +416,10 @@ export class JobQueue {
     return statusOf(this.#store, this.times, end, now);
   }
 
-  /** @param needsDelayed if false, the result may lack delayed jobs, which saves going through them. */
+  /**
+   * Lists up to `limit` unfinished jobs from the offset `from` on.
+   * @param needsDelayed if false, the result may lack delayed jobs, which saves going through them.
+   */
   peek(from: number, limit: number, needsDelayed = true): JobSummary[] {
     const jobs: JobSummary[] = [];
     const needsPacked = needsDelayed || this.#store.packed.blockedCount > 0;

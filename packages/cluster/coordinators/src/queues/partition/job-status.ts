@@ -13,17 +13,17 @@ import type { Timekeeper } from "./timekeeper.ts";
 export type JobsStatus = Omit<QueuePartitionStatus, "heldBack" | "problems" | "lastError">;
 
 export interface JobCounts {
-  /** All unfinished jobs that the queue has read. */
+  /** The number of unfinished jobs that the queue has read. */
   readonly jobs: number;
-  /** The jobs that are not packed. */
+  /** The number of jobs that are in the job index, rather than in the compact, packed form. */
   readonly indexed: number;
-  /** The delayed and blocked jobs that are not packed. */
+  /** The number of delayed and blocked jobs that are not in the compact, packed form. */
   readonly waiting: number;
-  /** The delayed jobs that are not packed. */
+  /** The number of delayed jobs that are not in the compact, packed form. */
   readonly delayed: number;
-  /** The blocked jobs, packed or not. */
+  /** The number of jobs that wait for other jobs, packed or not. */
   readonly blocked: number;
-  /** A lower bound on the keys that have blocked jobs. */
+  /** A lower bound on the number of record keys that have blocked jobs. */
   readonly blockedKeys: number;
   readonly locked: number;
   readonly dead: number;

@@ -17,7 +17,7 @@ import { PackedJobs } from "./packed-jobs.ts";
 import { StoredForms } from "./stored-forms.ts";
 
 const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
-/** The details of a stored job that only waits. */
+/** The lock and failure fields of a stored job that only waits, and so has neither. */
 const unlocked = {
   owner: 0,
   chosenLock: undefined,
@@ -44,7 +44,7 @@ export class JobStore {
   readonly keyWindow: KeyWindow = new KeyWindow();
   /** The unfinished jobs. After changing a job's stored fields, call `touch`, or the change is never written. */
   index: JobIndex;
-  /** The delayed and blocked jobs that are not in `index`. */
+  /** The delayed and blocked jobs that are kept in a compact form, outside `index`. */
   packed: PackedJobs = new PackedJobs();
   /** The current Unix time, as of the queue's latest clock update. Jobs that finish get it as their end time. */
   nowMs = 0;

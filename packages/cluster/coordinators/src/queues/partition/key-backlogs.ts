@@ -5,14 +5,15 @@ import { BlockQueue } from "./block-queue.ts";
 import { blockOf, type Job } from "./job-table.ts";
 
 /**
- * The packed jobs of one key and one priority. Invariant: the job at `frontOffset` is in the index, was never
- * delivered, and precedes them all. So no job can overtake them, if more are unpacked when that job leaves.
+ * The blocked jobs of one record key and one priority that are kept in packed form. Invariant: the job at
+ * `frontOffset` is in the index, was never delivered, and precedes them all. So no job can overtake them, if more
+ * are unpacked when that job leaves.
  */
 export interface Backlog {
   readonly keyHash: number;
   readonly priority: number;
   frontOffset: number;
-  /** The numbers of the blocks that have its jobs. Entries may be stale or repeated. */
+  /** The numbers of the blocks that have this backlog's jobs. Entries may be stale or repeated. */
   readonly blocks: BlockQueue;
   lastBlock: number;
 }
@@ -24,7 +25,7 @@ export interface Backlog {
 export type Refill = (backlog: Backlog, isOptional: boolean) => void;
 
 interface BackedUpKey {
-  /** One for each priority. */
+  /** The key's backlogs, one for each priority. */
   backlogs: readonly Backlog[];
   /** The Unix time at which a job of the key was last locked, or else its backlog began. */
   servedMs: number;

@@ -20,7 +20,10 @@ export class KeyGate {
   /** Whether a job that one worker's filter rejects still blocks the later jobs of its key for that worker. */
   #ordersAcrossViews = false;
 
-  /** @param unblock makes a blocked job ready. */
+  /**
+   * Creates the checks of order and limits per record key.
+   * @param unblock makes a blocked job ready.
+   */
   constructor(jobs: JobTable, rules: RuleIndex, window: KeyWindow, unblock: (job: Job) => void) {
     this.#jobs = jobs;
     this.#rules = rules;

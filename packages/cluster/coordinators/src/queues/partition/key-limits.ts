@@ -42,7 +42,10 @@ export class KeyLimits {
    */
   readonly #deliveries = new Map<number, number>();
 
-  /** @param unblock makes a blocked job ready. */
+  /**
+   * Creates the limits per record key.
+   * @param unblock makes a blocked job ready.
+   */
   constructor(
     bounds: KeyBounds,
     jobs: JobTable,

@@ -67,7 +67,10 @@ export class KeyOrder {
    */
   readonly #openBatches = new Map<number, OpenBatch>();
 
-  /** @param unblock makes a blocked job ready. */
+  /**
+   * Creates the order per record key.
+   * @param unblock makes a blocked job ready.
+   */
   constructor(jobs: JobTable, rules: RuleIndex, unblock: (job: Job) => void) {
     this.#jobs = jobs;
     this.#rules = rules;

@@ -8,7 +8,7 @@ import { blockOffsets, type Job } from "./job-table.ts";
 export interface PackedJob {
   readonly job: Job;
   readonly rules: RetryRules | undefined;
-  /** Whether the job keeps its result, but has no entry in the coordinator's ledger until it is unpacked. */
+  /** Whether the job keeps its result, but is not tracked by the coordinator until it is unpacked. */
   readonly isUnregistered: boolean;
 }
 
@@ -19,15 +19,18 @@ const bitmapAt = 1;
 const fieldsAt = bitmapAt + blockOffsets / 8;
 const hasBase = 128;
 const widthMax = 7;
-/** Added to a retry option, whose lowest value is -1, so that 0 can stand for an absent one. */
+/**
+ * The bias that is added to a packed job's retry option, whose lowest value is -1, so that 0 can stand for an
+ * absent one.
+ */
 const optionBias = 2;
 const tracking = { none: 0, registered: 1, unregistered: 2 };
-/** Added to the tracking field of a job that is due, and waits in its key's backlog. */
+/** The flag, in a packed job's tracking field, for a job that is due and waits in its key's backlog. */
 const blockedFlag = 4;
-/** The tracking field also holds the job's delivery count, times this factor. */
+/** The factor by which a packed job's delivery count is stored in its tracking field. */
 const deliveryFactor = 8;
 
-/** The fields of a row, in their stored order. Each is a safe integer. */
+/** The fields of a packed job's row, in their stored order. Each is a safe integer. */
 const fields: readonly ((packed: PackedJob) => number)[] = [
   ({ job }) => job.dueMs,
   ({ job }) => job.keyHash,
@@ -42,14 +45,18 @@ const fields: readonly ((packed: PackedJob) => number)[] = [
   ({ rules }) => (rules?.backoffMsMax ?? -optionBias) + optionBias,
 ];
 
-/** Whether a waiting job was never delivered, does not expire before it is due, and no other job depends on it. */
+/**
+ * Whether a waiting job may be packed: it was never delivered, does not expire before it is due, and no other job
+ * depends on it.
+ */
 export function isPackable(job: Job, rules: JobRules | undefined): boolean {
   return job.deliveryCount === 0 && isPackableRetry(job, rules);
 }
 
 /**
- * Like `isPackable`, but the job may have been delivered. A job whose lock has expired is excluded, because its worker
- * may still acknowledge it. The caller must not pack a job that holds its key.
+ * Whether a job that may have been delivered can be packed; otherwise as `isPackable`. A job whose lock has
+ * expired is excluded, because its worker may still acknowledge it. The caller must not pack a job that holds its
+ * key.
  */
 export function isPackableRetry(job: Job, rules: JobRules | undefined): boolean {
   if (job.excused > 0 || job.keepsKeyPlace) return false;
@@ -113,7 +120,10 @@ export class PackedBlock {
   #rowsAt = fieldsAt;
   #rowBytes = 0;
 
-  /** @throws {RangeError} if the bytes are malformed. */
+  /**
+   * Opens the packed jobs of one block of offsets.
+   * @throws {RangeError} if the bytes are malformed.
+   */
   constructor(block: number, bytes: Uint8Array) {
     this.#bytes = bytes;
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

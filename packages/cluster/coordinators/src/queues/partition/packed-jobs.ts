@@ -7,7 +7,10 @@ import { hasPackedJob, PackedBlock, type PackedJob, packJobs } from "./packed-bl
 import { SweptHeap } from "./swept-heap.ts";
 
 interface Block {
-  /** Never changed in place, because a coordinator on the same node keeps the same bytes. */
+  /**
+   * The block's packed jobs. The bytes are never changed in place, because a coordinator on the same node keeps
+   * the same ones.
+   */
   readonly bytes: Uint8Array;
   readonly size: number;
   readonly blockedCount: number;
@@ -16,7 +19,7 @@ interface Block {
 }
 
 const stepBlocks = 4_096;
-/** Rewriting a block costs about as much as indexing this many jobs. */
+/** The cost of rewriting a block of packed jobs, as the number of jobs that could be indexed instead. */
 const rewriteCostJobs = 64;
 
 export class PackedJobs {

@@ -10,15 +10,15 @@ import type { NewJob } from "./new-job.ts";
 
 export interface UnreadCost {
   jobs: number;
-  /** The jobs that will not be packed. */
+  /** The number of unread delayed jobs that will not be kept in packed form. */
   waiting: number;
-  /** The jobs that will have a ledger entry while they wait. */
+  /** The number of unread delayed jobs that the coordinator will track while they wait. */
   entries: number;
   blocks: number;
-  /** The leader's memory. */
+  /** The heap that the unread delayed jobs will take at their leader. */
   heapBytes: number;
   bufferBytes: number;
-  /** The coordinator's space. */
+  /** The space that the unread delayed jobs will take at their coordinator. */
   storedBytes: number;
 }
 
@@ -44,7 +44,10 @@ const storedBytesOf = { job: 40, dueTime: 4, key: 4, expiry: 4, priority: 1, pac
 /** The headers of jobs on which other jobs depend. */
 const linkHeaders: readonly string[] = [queueHeaders.deduplicationId, queueHeaders.flow];
 
-/** Keeps sums per range of offsets instead of jobs. A range counts until all its jobs are read, or all are due. */
+/**
+ * Estimates what a queue's unread delayed jobs will cost. It keeps sums per range of offsets instead of jobs, and
+ * a range counts until all its jobs are read, or all are due.
+ */
 export class UnreadDelays {
   readonly total: UnreadCost = { ...noCost };
   #ranges: Range[] = [];

@@ -6,7 +6,7 @@ import { transactionPartitionCountMax } from "../limits.ts";
 import { type ActiveTransaction, activeOf, isSameProducer, type TransactionEntry } from "../state.ts";
 import { type DecisionContext, requireCurrent, requireNotCompleting, type Transition } from "./context.ts";
 
-/** The first partition begins the transaction. Responds with its number. */
+/** Adds partitions to a transaction, which the first of them begins. Responds with the transaction's number. */
 export function addPartitions(
   found: TransactionEntry | undefined,
   sender: TransactionalProducer,
@@ -37,7 +37,7 @@ export function addPartitions(
   return { entry: { ...entry, phase, transactionNumber, ended, updateTimeMs: nowMs }, response: transactionNumber };
 }
 
-/** Responds with the transaction's number. */
+/** Checks that partitions are in the open transaction, and responds with the transaction's number. */
 export function verify(
   found: TransactionEntry | undefined,
   request: VerifyRequest,

@@ -5,14 +5,14 @@ import { ClusterError } from "@varve/model";
 import { exhaustedEpoch, isCompleting, isSameProducer, type TransactionEntry } from "../state.ts";
 
 export interface DecisionContext {
-  /** Wall clock. */
+  /** The current Unix time in milliseconds. */
   readonly nowMs: number;
-  /** An unused producer id. Set if the entry `mayNeedProducerId`. */
+  /** An unused producer id. It is set if `mayNeedProducerId` is true for the transactional id's entry. */
   readonly spareProducerId: number | undefined;
 }
 
 export interface Transition<Response> {
-  /** The same object if nothing changed. */
+  /** The transactional id's entry after the decision, which is the same object if nothing changed. */
   readonly entry: TransactionEntry;
   readonly response: Response;
 }
@@ -27,7 +27,7 @@ export function newProducer({ spareProducerId }: DecisionContext): ProducerIdent
   return { producerId: spareProducerId, producerEpoch: 0 };
 }
 
-/** `producer` itself, or a new one if its epochs are used up. */
+/** Returns `producer` itself, or a new producer id if its epochs are used up. */
 export function usable(producer: ProducerIdentity, context: DecisionContext): ProducerIdentity {
   return producer.producerEpoch < exhaustedEpoch ? producer : newProducer(context);
 }
@@ -40,7 +40,10 @@ export function isCurrent({ producer }: TransactionEntry, sender: ProducerIdenti
   return isSameProducer(producer, sender) && producer.producerEpoch < exhaustedEpoch;
 }
 
-/** @throws {ClusterError} INVALID_PRODUCER_ID_MAPPING, INVALID_PRODUCER_EPOCH, PRODUCER_FENCED */
+/**
+ * Checks that the sender is the transactional id's current producer.
+ * @throws {ClusterError} INVALID_PRODUCER_ID_MAPPING, INVALID_PRODUCER_EPOCH, PRODUCER_FENCED
+ */
 export function requireCurrent(entry: TransactionEntry | undefined, sender: TransactionalProducer): TransactionEntry {
   if (entry !== undefined && isCurrent(entry, sender)) return entry;
   const id = JSON.stringify(sender.transactionalId);
@@ -62,7 +65,10 @@ export function fenced(transactionalId: string): ClusterError {
   );
 }
 
-/** @throws {ClusterError} CONCURRENT_TRANSACTIONS */
+/**
+ * Checks that the previous transaction's markers are all written.
+ * @throws {ClusterError} CONCURRENT_TRANSACTIONS
+ */
 export function requireNotCompleting(entry: TransactionEntry | undefined): void {
   if (entry === undefined || !isCompleting(entry.phase)) return;
   throw new ClusterError("CONCURRENT_TRANSACTIONS", "the previous transaction's markers are still being written");

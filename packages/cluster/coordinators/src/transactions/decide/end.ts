@@ -13,7 +13,7 @@ import {
   usable,
 } from "./context.ts";
 
-/** Responds with the identity for the next transaction. */
+/** Commits or aborts a transaction at its producer's request. Responds with the identity for the next transaction. */
 export function end(
   found: TransactionEntry | undefined,
   request: EndTransactionRequest,
@@ -87,7 +87,7 @@ export function abortByCoordinator(entry: TransactionEntry, nowMs: number): Tran
   return { ...entry, producer, previous: entry.producer, phase, updateTimeMs: nowMs };
 }
 
-/** Call once all markers are committed. */
+/** Marks a transaction as complete. Call once all its markers are committed. */
 export function complete(entry: TransactionEntry, nowMs: number): TransactionEntry {
   invariant(isCompleting(entry.phase), "a transaction completed without a decided outcome");
   const state = entry.phase.state === "PrepareCommit" ? "CompleteCommit" : "CompleteAbort";

@@ -5,7 +5,10 @@ import { isSameProducer, type TransactionEntry } from "../state.ts";
 import { bumped, type DecisionContext, fenced, newProducer, type Transition, usable } from "./context.ts";
 import { abortByCoordinator } from "./end.ts";
 
-/** The producer can start a transaction only after any active one has completed. */
+/**
+ * Gives a producer its id and epoch, and fences earlier holders of its transactional id. It can start a
+ * transaction only after any active one has completed.
+ */
 export function init(
   entry: TransactionEntry | undefined,
   { transactionalId, timeoutMs, current, producerKey }: InitTransactionsRequest,
