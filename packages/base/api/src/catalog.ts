@@ -154,10 +154,10 @@ export interface HostedTable {
   get(key: string): CatalogEntry | undefined;
   list(query: CatalogQuery): CatalogPage;
   /**
-   * As `CatalogApi.write`, but applied before it returns, never retried, and fenced: it commits only
-   * if no later leader has loaded the shard.
-   * @throws {ClusterError} also NOT_COORDINATOR (unloaded; the outcome is unknown) and
-   * COORDINATOR_NOT_AVAILABLE (nothing changed; try again later).
+   * Applies changes to the table as `CatalogApi.write` does, but before it returns and without retries. The write
+   * is fenced: it commits only if no later leader has loaded the shard.
+   * @throws {ClusterError} also NOT_COORDINATOR (unloaded; the outcome is unknown) and COORDINATOR_NOT_AVAILABLE
+   * (nothing changed; try again later).
    */
   write(changes: readonly CatalogChange[]): Promise<CatalogWriteResult>;
   /**

@@ -219,7 +219,7 @@ export class Scheduler implements CatalogService {
         names.delete(name);
         if (names.size === 0) this.#waiting.delete(partition);
         yield name;
-        // It is back, so the partition's batch is full.
+        // The schedule is waiting again, so the partition's batch is full.
         if (this.#waiting.get(partition)?.has(name)) return;
       }
     }

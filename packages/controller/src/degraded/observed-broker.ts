@@ -1,4 +1,4 @@
-// The input of a verdict.
+// What the controller knows of each broker when it judges which ones are degraded.
 
 import type { NodeObservations } from "@varve/api";
 import type { DemotionCause, NodeId } from "@varve/model";

@@ -46,7 +46,7 @@ async function findJob(search: Search, position: JobPosition | undefined, timest
   const { shard, groupId, jobId } = search;
   const job = position === undefined ? unknownJob : await describeAt(search, position);
   if (jobId === "" && job.state === "deadLettered") {
-    // Its redrive may be among the unread records.
+    // The job's redriven copy may be among the unread records.
     const [outcome] = await inspectAtLeaders(
       search.context,
       { groupId, partitions: [{ id: position!.id, offset: undefined }], jobId, redrivenOffset: position!.offset },

@@ -128,9 +128,9 @@ export class Journal {
       isStarved: () => this.#committer.isStarved,
       isSettled: () => this.#committer.isSettled,
       onSynced: (partition) => {
-        // Its frames stay in the journal meanwhile.
+        // The partition's frames stay in the journal while its recovery point waits.
         this.#committer.queueRecoveryPoint(partition, partition.writesFrames && this.#flusher.hasDirty);
-        // Its acks are waiting for this recovery point.
+        // The partition's acks are waiting for this recovery point.
         if (partition.isDirect && partition.hasLiveFrames) this.#committer.commitRecoveryPoints();
       },
       onFreed: () => {

@@ -40,7 +40,10 @@ export class LogChanges {
     return { code: "KAFKA_STORAGE_ERROR", message: `${this.#key}: ${why}; appends resume once that is resolved` };
   }
 
-  /** @throws {ClusterError} if the log is offline. */
+  /**
+   * Checks that the log is online.
+   * @throws {ClusterError} if it is offline.
+   */
   checkOnline(): void {
     if (this.offline !== undefined) throw new ClusterError(this.offline.code, this.offline.message);
   }

@@ -190,7 +190,7 @@ class SegmentRepair {
   ): Promise<void> {
     const state = this.#state;
     this.#check();
-    // Their restart points hold positions in the original.
+    // The restart points of these snapshots hold byte positions in the original segment.
     await dropSnapshots(state, (offset) => offset > base && offset < end);
     await rebuildsDone(state);
     await state.context.files.forget(path);

@@ -95,7 +95,7 @@ export class ClusterView {
           signal,
         );
       } catch (error) {
-        // Its writer may have replaced it since the listing.
+        // The manifest's writer may have replaced it since the listing.
         if (!(error instanceof RemoteObjectError)) throw error;
         failure = { key, error };
       }

@@ -97,7 +97,7 @@ async function* readBlocks(
   const reads: Promise<Uint8Array>[] = [];
   for (const [at, block] of blocks.entries()) {
     const read = client.getBlock(key, block, anySignal([signal]));
-    // Its error surfaces when its turn comes, or never.
+    // A read's error surfaces when the read is awaited in its turn, or never.
     read.catch(() => {});
     reads.push(read);
     for (const next of reads.splice(0, at === blocks.length - 1 ? reads.length : reads.length - readAheadBlocks)) {

@@ -1,4 +1,4 @@
-// A reading of both clocks.
+// A reading of the wall clock and the monotonic clock.
 
 /** One moment on both clocks. Due times use wall time, since producers set them. Locks use monotonic time. */
 export interface Instant {

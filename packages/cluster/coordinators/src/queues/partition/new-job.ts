@@ -110,7 +110,7 @@ export function traitsOf(headers: readonly RecordHeader[]): JobTraits {
   if (headers.length === 0) return noTraits;
   const priorityText = headerText(headers, queueHeaders.priority) ?? "0";
   const expiryText = headerText(headers, queueHeaders.expiresAt);
-  // Adding avoids -0.
+  // Adding 0 turns -0 into 0.
   const priority = /^-?\d{1,3}$/.test(priorityText) ? Number(priorityText) + 0 : Number.NaN;
   if (!(Math.abs(priority) <= jobPriorityMax)) {
     const expected = `a whole number from -${jobPriorityMax} to ${jobPriorityMax}`;

@@ -50,7 +50,7 @@ async function replaceWithCopy(state: LogState): Promise<boolean> {
     if (!(error instanceof DiskError) || (isCopied && !isTransient(error))) throw error;
     logger.warn("truncating a segment in place; a fetch in flight may fail its checksum", { file: path, error });
     await unlinkIfExists(disk, temporary).catch((unlinkError: unknown) => {
-      // The next start deletes it.
+      // The next startup deletes the leftover copy.
       if (!isTransient(unlinkError)) throw unlinkError;
     });
     return false;
