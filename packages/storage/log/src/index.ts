@@ -5,6 +5,7 @@ export { HighWatermarkCheckpoint } from "./directory/high-watermark-checkpoint.t
 export { DataDirectoryError, type DataDirectoryProblem, identityFile } from "./directory/identity.ts";
 export * from "./log.ts";
 export type * from "./log-repair.ts";
+export type * from "./log-store.ts";
 export type * from "./log-tiering.ts";
 export type * from "./producer-usage.ts";
 export { openTransactionsMax } from "./producers/append-rules.ts";

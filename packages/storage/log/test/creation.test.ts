@@ -4,7 +4,7 @@ import { CorruptionError, partitionKey } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { DiskOnly, MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
-import type { LogStore, LogStoreOptions } from "../src/log.ts";
+import type { LogStore, LogStoreOptions } from "../src/log-store.ts";
 import {
   append,
   appendDurably,

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { readRecoveryPoints } from "../src/directory/checkpoint.ts";
 import { scanJournal } from "../src/journal/scan.ts";
 import { commitMsMax } from "../src/journal/stall-detector.ts";
-import type { LogStoreOptions } from "../src/log.ts";
+import type { LogStoreOptions } from "../src/log-store.ts";
 import type { JournaledLog } from "../src/partition-log/journaled-log.ts";
 import {
   append,

@@ -5,7 +5,7 @@ import { sleep } from "@varve/runtime";
 import type { DiskOnly, MachinePorts } from "@varve/sim";
 import { expect, test, vi } from "vitest";
 import { ballastFile } from "../src/deferral/ballast-file.ts";
-import type { LogStore } from "../src/log.ts";
+import type { LogStore } from "../src/log-store.ts";
 import {
   append,
   appendDurably,

@@ -3,7 +3,8 @@
 import { defaults, type Offset, type PartitionId, type TopicConfig, topicConfigTable, toTopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { type DiskOnly, diskOnly, type MachinePorts } from "@varve/sim";
-import type { LogStore, LogStoreOptions, PartitionLog } from "../src/log.ts";
+import type { PartitionLog } from "../src/log.ts";
+import type { LogStore, LogStoreOptions } from "../src/log-store.ts";
 import { openLogStore } from "../src/store/open-store.ts";
 import type { LogPorts } from "../src/store/opened-directory.ts";
 import { fileSystem } from "./file-system.ts";

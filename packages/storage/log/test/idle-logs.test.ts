@@ -6,7 +6,7 @@ import type { DiskOnly, MachinePorts } from "@varve/sim";
 import { expect, test, vi } from "vitest";
 import { deferredFileBytesMax } from "../src/deferral/deferred-writes.ts";
 import { settledMarkerFile } from "../src/deferral/settled-marker.ts";
-import type { LogStore, LogStoreOptions } from "../src/log.ts";
+import type { LogStore, LogStoreOptions } from "../src/log-store.ts";
 import { fileSystem } from "./file-system.ts";
 import { append, appendDurably, batch, contents, machine, open, partition, topicConfig } from "./harness.ts";
 

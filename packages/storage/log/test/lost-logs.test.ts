@@ -4,7 +4,7 @@ import { CorruptionError, type Offset } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { DiskOnly, MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
-import type { LogStore } from "../src/log.ts";
+import type { LogStore } from "../src/log-store.ts";
 import { appendDurably, batch, machine, open, partition, topicConfig } from "./harness.ts";
 
 const [first, second] = [partition(0), partition(1)];

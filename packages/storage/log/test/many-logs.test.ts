@@ -8,7 +8,8 @@ import { evictionCandidatesMax, unusedFilesMax } from "../src/descriptors/write-
 import { CommitBuffer } from "../src/journal/commit-buffer.ts";
 import { JournalPartition } from "../src/journal/journal-partition.ts";
 import { defaultTuning } from "../src/journal-tuning.ts";
-import type { LogStore, PartitionLog } from "../src/log.ts";
+import type { PartitionLog } from "../src/log.ts";
+import type { LogStore } from "../src/log-store.ts";
 import { scrubbedLogBytesMin, scrubFirstMs, scrubStepMs, unusedFileCheckMs } from "../src/store/maintenance.ts";
 import { append, appendDurably, at, batch, contents, machine, open, partition, topicConfig } from "./harness.ts";
 

@@ -3,7 +3,7 @@
 
 import type { DiskOnly, MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
-import type { LogStore } from "../src/log.ts";
+import type { LogStore } from "../src/log-store.ts";
 import { append, appendDurably, at, batch, contents, machine, open, partition, topicConfig } from "./harness.ts";
 import { crashSeed, drawCrashing } from "./history/crash.ts";
 import { mapAll } from "./history/mapped-reads.ts";

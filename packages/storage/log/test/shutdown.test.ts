@@ -3,7 +3,7 @@
 import { sleep } from "@varve/runtime";
 import { type DiskOnly, healthyDisk, type MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
-import type { LogStore, LogStoreOptions } from "../src/log.ts";
+import type { LogStore, LogStoreOptions } from "../src/log-store.ts";
 import type { JournaledLog } from "../src/partition-log/journaled-log.ts";
 import {
   append,

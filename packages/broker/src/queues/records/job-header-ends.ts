@@ -1,5 +1,6 @@
 // Notes, for each leadership, how far its log may have the job headers that a queue must find ahead of its reads.
 // The batches are checked as they are appended, while they are in memory. Otherwise every backlog would be read twice.
+// A batch that is compressed or has many small records is not opened, and counts as having the headers.
 
 import { invariant, type Offset, queueHeaders } from "@varve/model";
 import type { Leadership, LeadershipListener } from "@varve/partition";

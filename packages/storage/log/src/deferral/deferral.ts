@@ -77,7 +77,7 @@ export class Deferral {
    * Ends the recovering phase. From now on, work is deferred only if the ballast file has reserved disk space for
    * it.
    */
-  serve(options: ServingOptions): void {
+  endRecovery(options: ServingOptions): void {
     invariant(this.#state.kind === "recovering", "a store finished its recovery twice");
     const mayResize = () => this.#state.kind === "serving" && this.#hasManyLogs;
     const ballast = new Ballast({ ...options, ports: this.#ports, writes: this.writes, mayResize });
@@ -89,7 +89,7 @@ export class Deferral {
    * Creates the ballast file if the store has many logs. Call before the first append.
    * @param hasDirtyLogs whether opening the logs has changed their files without syncing them.
    */
-  async start(hasDirtyLogs: boolean): Promise<void> {
+  async createBallast(hasDirtyLogs: boolean): Promise<void> {
     const { marker, ballast } = this.#serving;
     if (hasDirtyLogs) await marker.revoke();
     await ballast.adjust();
@@ -153,13 +153,13 @@ export class Deferral {
   }
 
   /** Stops resizing the ballast file, and deletes it. Call once every log is closed, so that no work is deferred. */
-  async finish(): Promise<void> {
+  async removeBallast(): Promise<void> {
     await this.stop();
     if (this.#hasManyLogs) await removeBallast(this.#ports.disk);
   }
 
   /** Resolves when the settled marker's I/O has finished. */
-  close(): Promise<void> {
+  awaitMarker(): Promise<void> {
     return this.#serving.marker.close();
   }
 

@@ -1,7 +1,7 @@
 // A segment's file for writing, which gives up its descriptor on request and reopens on demand.
 //
 // A file with unsynced writes is synced before its descriptor is closed, and a failure of that sync
-// fails every later call: the kernel may not report the write-back error to a new descriptor.
+// fails every later sync and reopening: the kernel may not report the write-back error to a new descriptor.
 
 import { invariant } from "@varve/model";
 import { type Clock, type Disk, DiskError, type DiskFile } from "@varve/runtime";
@@ -96,6 +96,7 @@ export class WriteFile implements DiskFile {
     return this.#calls.size === 0 && this.#reservations === 0 && !this.#isClosed;
   }
 
+  /** Whether this process has written to the file since its last sync. What an earlier process wrote does not count. */
   get isDirty(): boolean {
     return this.#changes > (this.#syncedChanges ?? 0);
   }
@@ -144,7 +145,7 @@ export class WriteFile implements DiskFile {
 
   sync(): Promise<void> {
     const isSynced = !this.isOpen && this.#failure === undefined && this.#syncedChanges === this.#changes;
-    return isSynced && !this.isDeferred ? Promise.resolve() : this.#use(() => this.#sync());
+    return isSynced && !this.isDeferred ? Promise.resolve() : this.#use(() => this.#sync(this.#handle));
   }
 
   /** Closes the file once the running calls have ended. Discards any deferred appends. */
@@ -162,7 +163,7 @@ export class WriteFile implements DiskFile {
   /** Gives up the descriptor of an idle file. Never rejects: the next call reports a failure. */
   evict(): Promise<void> {
     const handle = this.#handle;
-    const eviction = (this.isDirty ? this.#sync() : Promise.resolve())
+    const eviction = (this.isDirty ? this.#sync(handle) : Promise.resolve())
       .finally(() => handle.close())
       .catch((error: unknown) => {
         this.#failure ??= error;
@@ -180,11 +181,11 @@ export class WriteFile implements DiskFile {
     return this.#state.kind === "released" ? this.#state.eviction : undefined;
   }
 
-  async #sync(): Promise<void> {
+  async #sync(handle: DiskFile): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure;
     const changes = this.#changes;
     try {
-      await this.#handle.sync();
+      await handle.sync();
     } catch (error) {
       this.#failure ??= error;
       throw error;

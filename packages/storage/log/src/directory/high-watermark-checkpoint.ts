@@ -5,7 +5,8 @@ import { CorruptionError, type Offset, type PartitionId, type TopicId } from "@v
 import { DiskError, forEachInSlices, type Ports, type Timer } from "@varve/runtime";
 import { isTransient } from "../io/disk-errors.ts";
 import { readTextFile, replaceTextFile } from "../io/text-file.ts";
-import type { LogStore, PartitionLog } from "../log.ts";
+import type { PartitionLog } from "../log.ts";
+import type { LogStore } from "../log-store.ts";
 import { parse, render } from "./checkpoint.ts";
 
 const fileName = "replication-offset-checkpoint";

@@ -3,7 +3,7 @@
 import { ClusterError, type NodeId, uuidToText } from "@varve/model";
 import { type Disk, DiskError, type DiskLock, type Entropy } from "@varve/runtime";
 import { readTextFile, replaceTextFile } from "../io/text-file.ts";
-import type { LogStoreIdentity } from "../log.ts";
+import type { LogStoreIdentity } from "../log-store.ts";
 
 export const identityFile = "meta.properties";
 /** The newest format of the data directory. It is bumped when older releases must not open what a newer one wrote. */

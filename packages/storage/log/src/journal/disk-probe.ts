@@ -2,7 +2,7 @@
 
 import { type Disk, DiskError } from "@varve/runtime";
 import { openOrCreate, temporarySuffix } from "../io/files.ts";
-import { journalDirectory } from "./ring.ts";
+import { journalDirectory } from "./ring-files.ts";
 import type { StallDetector } from "./stall-detector.ts";
 
 /** The file that tests an idle disk. Every release ignores it, and the next probe reuses one that a crash has left. */

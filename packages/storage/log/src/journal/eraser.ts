@@ -6,7 +6,8 @@ import { isTransient } from "../io/disk-errors.ts";
 import { unlessUnreadable } from "../io/partial-read.ts";
 import type { JournalTuning } from "../journal-tuning.ts";
 import { alignCommit } from "./frame.ts";
-import type { Ring, RingFile } from "./ring.ts";
+import type { Ring } from "./ring.ts";
+import type { RingFile } from "./ring-files.ts";
 
 export interface EraserOptions {
   readonly clock: Clock;

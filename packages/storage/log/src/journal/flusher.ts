@@ -8,7 +8,8 @@ import type { SyncScope } from "../layout/position.ts";
 import { Backlog } from "./backlog.ts";
 import type { CommitPacer } from "./commit-pacer.ts";
 import type { JournalPartition } from "./journal-partition.ts";
-import type { Ring, RingFile } from "./ring.ts";
+import type { Ring } from "./ring.ts";
+import type { RingFile } from "./ring-files.ts";
 
 export interface FlusherOptions {
   readonly clock: Clock;

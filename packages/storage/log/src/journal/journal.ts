@@ -4,7 +4,7 @@
 import type { Compression, Failure, Generation, Offset, PartitionId } from "@varve/model";
 import type { Clock, Disk, DiskError, Logger, Metrics, Timer } from "@varve/runtime";
 import type { JournalTuning } from "../journal-tuning.ts";
-import type { CommitTotals } from "../log.ts";
+import type { CommitTotals } from "../log-store.ts";
 import { CommitPacer } from "./commit-pacer.ts";
 import { Committer } from "./committer.ts";
 import type { Control } from "./committer-options.ts";

@@ -14,7 +14,7 @@ import {
   hasValidChecksum,
   readFrameHeader,
 } from "./frame.ts";
-import { journalDirectory, listRing } from "./ring.ts";
+import { journalDirectory, listRing } from "./ring-files.ts";
 
 const readBytes = 1_048_576;
 /** A journal file that starts with this many zeros, two blocks, is taken to be unused. */

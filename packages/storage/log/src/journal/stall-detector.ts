@@ -3,7 +3,7 @@
 
 import type { Failure } from "@varve/model";
 import type { Clock, Logger, Timer } from "@varve/runtime";
-import type { CommitTotals } from "../log.ts";
+import type { CommitTotals } from "../log-store.ts";
 
 /**
  * A commit that takes longer than this counts as a disk stall. SSD garbage collection or kernel writeback can

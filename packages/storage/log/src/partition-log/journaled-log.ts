@@ -18,7 +18,6 @@ import type {
   CleaningProgress,
   CommittedReadResult,
   EpochEnd,
-  ExpiryGate,
   PartitionLog,
   ProducerState,
   ReadResult,
@@ -26,6 +25,7 @@ import type {
   WriteClass,
 } from "../log.ts";
 import type { OffsetRange, RepairSource } from "../log-repair.ts";
+import type { ExpiryGate } from "../log-store.ts";
 import type { LogTiering } from "../log-tiering.ts";
 import type { ScrubStep, SegmentedLog } from "../segmented-log/segmented-log.ts";
 import { JournalView } from "./journal-view.ts";

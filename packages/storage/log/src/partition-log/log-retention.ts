@@ -3,7 +3,7 @@
 import { ClusterError, type Offset, partitionKey } from "@varve/model";
 import type { Journal } from "../journal/journal.ts";
 import type { JournalPartition } from "../journal/journal-partition.ts";
-import type { ExpiryGate } from "../log.ts";
+import type { ExpiryGate } from "../log-store.ts";
 import type { SegmentedLog } from "../segmented-log/segmented-log.ts";
 import type { LogChanges } from "./log-changes.ts";
 

@@ -10,7 +10,7 @@ import { parseDirectoryName } from "../directory/partition-directory.ts";
 import { quarantine } from "../directory/quarantine.ts";
 import { unlinkIfExists } from "../io/files.ts";
 import { readTextFile, replaceTextFile } from "../io/text-file.ts";
-import { journalDirectory } from "../journal/ring.ts";
+import { journalDirectory } from "../journal/ring-files.ts";
 
 export const lostLogsFile = "lost-partitions";
 /** The most logs that are reported as lost one by one. With more, the whole data directory counts as lost. */

@@ -9,7 +9,7 @@ import { quarantine } from "../directory/quarantine.ts";
 import { mapConcurrently } from "../io/map-concurrently.ts";
 import { isCorruption, readWithRetries } from "../io/read-retries.ts";
 import { Fold, type RecoveryPlan } from "../journal/fold.ts";
-import { journalDirectory } from "../journal/ring.ts";
+import { journalDirectory } from "../journal/ring-files.ts";
 import { replayRuns, type Scan, type ScanPorts, scanJournal } from "../journal/scan.ts";
 import type { Trusted } from "../layout/position.ts";
 import { openSegmentedLog } from "../segmented-log/disk-segmented-log.ts";

@@ -5,7 +5,7 @@ import { type Counter, type Ports, TimeSlicer } from "@varve/runtime";
 import { KeyMap } from "../compaction/key-map.ts";
 import type { PassResources } from "../compaction/pass.ts";
 import { isTransient } from "../io/disk-errors.ts";
-import type { CompactionGate } from "../log.ts";
+import type { CompactionGate } from "../log-store.ts";
 import type { JournaledLog } from "../partition-log/journaled-log.ts";
 
 export interface LogCleanerOptions extends Pick<Ports, "clock" | "entropy" | "logger" | "metrics"> {

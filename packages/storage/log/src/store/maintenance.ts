@@ -6,7 +6,7 @@ import { type Clock, deletionTimeMs, type Logger, stepBudgetMs, type Timer, turn
 import type { WriteFiles } from "../descriptors/write-files.ts";
 import { isTransient } from "../io/disk-errors.ts";
 import { isUnreadable } from "../io/read-retries.ts";
-import type { CompactionGate, ExpiryGate } from "../log.ts";
+import type { CompactionGate, ExpiryGate } from "../log-store.ts";
 import type { JournaledLog } from "../partition-log/journaled-log.ts";
 import { unreadableMsMax } from "../segments/state/unreadable-end.ts";
 import type { LogCleaner } from "./log-cleaner.ts";

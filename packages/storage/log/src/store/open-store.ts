@@ -15,7 +15,7 @@ import { type CleanMarker, readCleanMarker, removeCleanMarker } from "../directo
 import { readGenerations, writeGenerations } from "../directory/generation-history.ts";
 import { generateIdentity, lockDirectory, readIdentity, writeIdentity } from "../directory/identity.ts";
 import { listPartitionDirectories } from "../directory/partition-directory.ts";
-import type { LogStore, LogStoreOptions } from "../log.ts";
+import type { LogStore, LogStoreOptions } from "../log-store.ts";
 import { quarantineDataDirectory } from "../recovery/lost-logs.ts";
 import { openClean, type Recovery, type RecoveryOptions, recover } from "../recovery/recovery.ts";
 import { createSegmentContext, releaseHandles } from "../segments/state/context.ts";

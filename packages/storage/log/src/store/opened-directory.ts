@@ -3,7 +3,7 @@
 import type { Compression, Generation } from "@varve/model";
 import type { Clock, Disk, DiskLock, Entropy, Logger, Metrics } from "@varve/runtime";
 import type { LogStartPoint } from "../directory/checkpoint.ts";
-import type { LogStoreIdentity, LogStoreOptions } from "../log.ts";
+import type { LogStoreIdentity, LogStoreOptions } from "../log-store.ts";
 import type { Recovery } from "../recovery/recovery.ts";
 import type { SegmentContext } from "../segments/state/context.ts";
 

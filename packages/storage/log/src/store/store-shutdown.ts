@@ -6,7 +6,7 @@ import { writeCleanMarker } from "../directory/clean-marker.ts";
 import { settleUnlessFatal } from "../io/disk-errors.ts";
 import { logsAtOnce } from "../io/map-concurrently.ts";
 import type { Journal } from "../journal/journal.ts";
-import type { LogStore } from "../log.ts";
+import type { LogStore } from "../log-store.ts";
 import type { JournaledLog } from "../partition-log/journaled-log.ts";
 import { clearLostLogs } from "../recovery/lost-logs.ts";
 import { releaseHandles } from "../segments/state/context.ts";
@@ -56,7 +56,7 @@ export class StoreShutdown {
     await creator.clear();
     const logs = [...this.#options.logs.values()];
     await closeAll(logs, logsAtOnce(ports.disk, logs.length));
-    await opened.context.deferral.finish();
+    await opened.context.deferral.removeBallast();
     await journal.close();
     const lastLsn = journal.nextLsn - 1;
     for (const { partition } of logs)

@@ -17,8 +17,9 @@ import { markDirectoryIncomplete } from "../directory/partition-directory.ts";
 import { isTransient } from "../io/disk-errors.ts";
 import { Journal } from "../journal/journal.ts";
 import { defaultTuning } from "../journal-tuning.ts";
-import type { CompactionGate, ExpiryGate, LogStore, LogStoreIdentity, PartitionLog, WriteClass } from "../log.ts";
+import type { PartitionLog, WriteClass } from "../log.ts";
 import type { OffsetRange } from "../log-repair.ts";
+import type { CompactionGate, ExpiryGate, LogStore, LogStoreIdentity } from "../log-store.ts";
 import { JournaledLog } from "../partition-log/journaled-log.ts";
 import type { JournaledLogOptions } from "../partition-log/options.ts";
 import type { RecoveredLog } from "../recovery/recovery.ts";
@@ -84,7 +85,7 @@ export class JournaledLogStore implements LogStore {
       onRetry: () => this.#resumeWrites(),
       onFailure,
     });
-    this.#deferral.serve({
+    this.#deferral.endRecovery({
       generation: opened.generation,
       freeBytesMin: options.diskFreeBytesMin,
       hasSpaceFor: (files) => this.#space.rejection === undefined && this.#space.freeFiles > files,
@@ -203,7 +204,7 @@ export class JournaledLogStore implements LogStore {
 
   /** Starts background work, once the data directory is ready for appends. */
   async startBackgroundTasks(): Promise<void> {
-    await this.#deferral.start([...this.#logs.values()].some(({ segments }) => segments.isDirty));
+    await this.#deferral.createBallast([...this.#logs.values()].some(({ segments }) => segments.isDirty));
     if (this.#failure !== undefined) throw this.#failure;
     await this.#space.check();
     this.#journal.startBackgroundTasks();
@@ -338,7 +339,7 @@ export class JournaledLogStore implements LogStore {
       else this.#fail(cause);
     }
     await this.#raisingFormat?.catch(() => {});
-    await this.#deferral.close();
+    await this.#deferral.awaitMarker();
     if (this.#failure !== undefined) throw this.#failure;
     this.#state = "closed";
     await this.#opened.lock.release();

@@ -4,7 +4,7 @@ import type { TopicConfig } from "@varve/model";
 import { BatchBuilder, type FinishOptions, readRecords } from "@varve/record";
 import type { MachinePorts } from "@varve/sim";
 import { KeyMap } from "../../src/compaction/key-map.ts";
-import type { LogStore, LogStoreOptions } from "../../src/log.ts";
+import type { LogStore, LogStoreOptions } from "../../src/log-store.ts";
 import type { JournaledLog } from "../../src/partition-log/journaled-log.ts";
 import { openLogStore } from "../../src/store/open-store.ts";
 import { append, partition, storeOptions } from "../harness.ts";

@@ -6,7 +6,7 @@ import { sleep } from "@varve/runtime";
 import type { MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
 import { KeyMap } from "../../src/compaction/key-map.ts";
-import type { LogStore } from "../../src/log.ts";
+import type { LogStore } from "../../src/log-store.ts";
 import type { JournaledLog } from "../../src/partition-log/journaled-log.ts";
 import { append, at, machine, partition } from "../harness.ts";
 import { batchesOf, compression, readAll } from "../segments/harness.ts";

@@ -18,7 +18,7 @@ import {
 } from "@varve/sim";
 import { isTransient } from "../../src/io/disk-errors.ts";
 import type { JournalTuning } from "../../src/journal-tuning.ts";
-import type { LogStore, LogStoreOptions } from "../../src/log.ts";
+import type { LogStore, LogStoreOptions } from "../../src/log-store.ts";
 import type { JournaledLog } from "../../src/partition-log/journaled-log.ts";
 import { openLogStore } from "../../src/store/open-store.ts";
 import { fileSystem } from "../file-system.ts";

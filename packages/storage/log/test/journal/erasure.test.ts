@@ -4,7 +4,8 @@ import { sleep } from "@varve/runtime";
 import type { DiskOnly, MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
 import { defaultTuning } from "../../src/journal-tuning.ts";
-import type { LogStoreOptions, PartitionLog } from "../../src/log.ts";
+import type { PartitionLog } from "../../src/log.ts";
+import type { LogStoreOptions } from "../../src/log-store.ts";
 import {
   append,
   appendDurably,

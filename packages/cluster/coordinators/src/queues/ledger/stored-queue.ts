@@ -7,7 +7,7 @@ import type { PartitionKey } from "../coordinator/records.ts";
 import type { ShardState, StoredPartition } from "../coordinator/state.ts";
 import { decodeBlock, offsetsIn } from "../partition/block-codec.ts";
 import { decodeHead, type Head, headIndex } from "../partition/head-codec.ts";
-import { blockOf } from "../partition/job-table.ts";
+import { blockOf } from "../partition/job-rows.ts";
 import { hasPackedJob } from "../partition/packed-block.ts";
 import type { Located } from "./ledger-state.ts";
 

@@ -6,9 +6,9 @@ import { afterInterruption, backoffMsOf, countsExpiries, excusedAfterExpiry, isE
 import { isAwaited } from "./early-accepts.ts";
 import type { Instant } from "./instant.ts";
 import type { JobFailure } from "./job-failures.ts";
+import type { Job } from "./job-rows.ts";
 import { withRetryRules } from "./job-rules.ts";
 import type { JobStore } from "./job-store.ts";
-import type { Job } from "./job-table.ts";
 import { newLock, unknownOwner } from "./locks.ts";
 import type { Timekeeper } from "./timekeeper.ts";
 

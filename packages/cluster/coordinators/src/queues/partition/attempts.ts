@@ -7,7 +7,7 @@
 // With `share.lock.expiry=count`, every delivery counts, and `excused` only records that a lock has expired.
 
 import type { QueueSettings } from "@varve/model";
-import type { Job } from "./job-table.ts";
+import type { Job } from "./job-rows.ts";
 
 type Deliveries = Pick<Job, "deliveryCount" | "excused">;
 

@@ -1,6 +1,7 @@
 // Accepts that arrived before the earlier jobs of the same key had finished.
 
-import type { Job, JobTable } from "./job-table.ts";
+import type { Job } from "./job-rows.ts";
+import type { JobTable } from "./job-table.ts";
 import type { Locks } from "./locks.ts";
 
 /** The members of `JobIndex` that `EarlyAccepts` reads. */

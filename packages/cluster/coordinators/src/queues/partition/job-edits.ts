@@ -5,8 +5,8 @@ import { expiredJobCause } from "@varve/model";
 import type { Acknowledgements } from "./acknowledgements.ts";
 import type { JobEndings } from "./job-endings.ts";
 import { type JobPacking, jobsIn, stepEnd } from "./job-packing.ts";
+import type { Job } from "./job-rows.ts";
 import type { JobStore } from "./job-store.ts";
-import type { Job } from "./job-table.ts";
 
 export class JobEdits {
   readonly #store: JobStore;

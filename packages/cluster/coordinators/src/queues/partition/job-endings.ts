@@ -2,8 +2,8 @@
 
 import type { JobEnding, JobEntry } from "@varve/api";
 import type { Flows } from "./flows.ts";
+import type { Job } from "./job-rows.ts";
 import type { JobStore } from "./job-store.ts";
-import type { Job } from "./job-table.ts";
 
 /**
  * The events that queue metrics count. "expired" means that a lock expired, and "outlived" that the job

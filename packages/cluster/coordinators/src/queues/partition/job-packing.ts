@@ -2,9 +2,9 @@
 
 import { droppedJobsPerStep, queueLimits, stepJobs } from "../limits.ts";
 import type { JobQueueObserver } from "./job-endings.ts";
+import { blockOf, type Job } from "./job-rows.ts";
 import type { JobRules } from "./job-rules.ts";
 import type { JobStore } from "./job-store.ts";
-import { blockOf, type Job } from "./job-table.ts";
 import type { Backlog } from "./key-backlogs.ts";
 import type { NewJob } from "./new-job.ts";
 import { isPackable, isPackableRetry, type PackedJob } from "./packed-block.ts";

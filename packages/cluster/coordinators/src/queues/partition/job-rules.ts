@@ -1,7 +1,7 @@
 // What few jobs have besides their entry in the table: their own retry options, a deduplication id, or a place in a flow.
 
 import type { ChildFailureRule, QueueSettings } from "@varve/model";
-import type { Job } from "./job-table.ts";
+import type { Job } from "./job-rows.ts";
 
 export interface RetryRules {
   readonly attempts?: number | undefined;

@@ -5,8 +5,8 @@ import type { Offset } from "@varve/model";
 import type { MemoryUse } from "@varve/runtime";
 import type { Instant } from "./instant.ts";
 import { jobsIn } from "./job-packing.ts";
+import type { Job } from "./job-rows.ts";
 import type { JobStore } from "./job-store.ts";
-import type { Job } from "./job-table.ts";
 import type { Timekeeper } from "./timekeeper.ts";
 
 /** The part of a queue partition's status that follows from its jobs alone. The broker adds the rest. */

@@ -8,7 +8,7 @@ import { type Bookkeeping, decodeHead, emptyBookkeeping, encodeHead, type Head, 
 import type { Instant } from "./instant.ts";
 import { JobHistory } from "./job-history.ts";
 import { JobIndex } from "./job-index.ts";
-import { blockOf, type Job } from "./job-table.ts";
+import { blockOf, type Job } from "./job-rows.ts";
 import type { Refill } from "./key-backlogs.ts";
 import { KeyWindow } from "./key-window.ts";
 import { type Lock, newLock, orphanedLock, reservedLock, unknownOwner } from "./locks.ts";

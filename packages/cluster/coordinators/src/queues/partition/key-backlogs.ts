@@ -2,7 +2,7 @@
 // queue and keep it from reading the jobs of other keys.
 
 import { BlockQueue } from "./block-queue.ts";
-import { blockOf, type Job } from "./job-table.ts";
+import { blockOf, type Job } from "./job-rows.ts";
 
 /**
  * The blocked jobs of one record key and one priority that are kept in packed form. Invariant: the job at

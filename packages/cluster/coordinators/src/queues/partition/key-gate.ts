@@ -2,8 +2,9 @@
 
 import type { QueueSettings } from "@varve/model";
 import { queueLimits } from "../limits.ts";
+import type { Job } from "./job-rows.ts";
 import type { RuleIndex } from "./job-rules.ts";
-import type { Job, JobTable } from "./job-table.ts";
+import type { JobTable } from "./job-table.ts";
 import { KeyLimits } from "./key-limits.ts";
 import { type KeyBatching, KeyOrder } from "./key-order.ts";
 import { KeyPauses } from "./key-pauses.ts";

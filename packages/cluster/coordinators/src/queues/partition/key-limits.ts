@@ -2,8 +2,9 @@
 // front of the queue. Each event that may free one slot of a key brings back one of its jobs.
 
 import { addCount } from "./counts.ts";
+import type { Job } from "./job-rows.ts";
 import type { RuleIndex } from "./job-rules.ts";
-import type { Job, JobTable } from "./job-table.ts";
+import type { JobTable } from "./job-table.ts";
 import type { KeyPauses } from "./key-pauses.ts";
 import type { KeyWindow } from "./key-window.ts";
 import { OffsetHeap } from "./offset-heap.ts";

@@ -1,8 +1,9 @@
 // Order per key: the jobs of one key run one after another, or as one batch at one worker.
 
 import { addCount } from "./counts.ts";
+import type { Job } from "./job-rows.ts";
 import type { RuleIndex } from "./job-rules.ts";
-import type { Job, JobTable } from "./job-table.ts";
+import type { JobTable } from "./job-table.ts";
 import { KeyLine } from "./key-line.ts";
 
 /**

@@ -2,8 +2,8 @@
 // holds each field as its distance from the block's lowest value, in as few bytes as the block needs.
 // Layout: docs/formats/queue-state.md.
 
+import { blockOffsets, type Job } from "./job-rows.ts";
 import type { JobRules, RetryRules } from "./job-rules.ts";
-import { blockOffsets, type Job } from "./job-table.ts";
 
 export interface PackedJob {
   readonly job: Job;

@@ -2,7 +2,7 @@
 // bytes, and only their blocks are indexed.
 
 import { BlockMap } from "./block-map.ts";
-import { blockOf, blockOffsets } from "./job-table.ts";
+import { blockOf, blockOffsets } from "./job-rows.ts";
 import { hasPackedJob, PackedBlock, type PackedJob, packJobs } from "./packed-block.ts";
 import { SweptHeap } from "./swept-heap.ts";
 

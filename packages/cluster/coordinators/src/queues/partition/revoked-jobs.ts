@@ -2,7 +2,7 @@
 // stays, and with it the job's key, until the worker acknowledges the job or the lock expires.
 
 import { invariant, type Revocation } from "@varve/model";
-import { blockOf, type Job } from "./job-table.ts";
+import { blockOf, type Job } from "./job-rows.ts";
 import { type Lock, Locks } from "./locks.ts";
 
 export interface RevokedJob {

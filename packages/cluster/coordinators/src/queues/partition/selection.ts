@@ -1,6 +1,7 @@
 // Which jobs an acquire request may lock.
 
-import type { Job, JobTable } from "./job-table.ts";
+import type { Job } from "./job-rows.ts";
+import type { JobTable } from "./job-table.ts";
 import type { KeyBacklogs } from "./key-backlogs.ts";
 import type { KeyGate } from "./key-gate.ts";
 import type { KeyBatching } from "./key-order.ts";

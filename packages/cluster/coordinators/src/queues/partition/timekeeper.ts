@@ -3,8 +3,8 @@
 
 import { blockScanJobs, stepJobs } from "../limits.ts";
 import type { Instant } from "./instant.ts";
+import { blockOf, blockOffsets, type Job } from "./job-rows.ts";
 import type { JobStore } from "./job-store.ts";
-import { blockOf, blockOffsets, type Job } from "./job-table.ts";
 
 /** How long no worker must have asked for jobs before a queue partition is recorded as idle. */
 const idleAfterMs = 60_000;

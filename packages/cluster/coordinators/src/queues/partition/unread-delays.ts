@@ -4,8 +4,8 @@ import { queueHeaders } from "@varve/model";
 import type { RecordHeader } from "@varve/record";
 import { blockOverheadBytes } from "../coordinator/state.ts";
 import { queueLimits } from "../limits.ts";
+import { blockOf } from "./job-rows.ts";
 import { heapBytesOf } from "./job-status.ts";
-import { blockOf } from "./job-table.ts";
 import type { NewJob } from "./new-job.ts";
 
 export interface UnreadCost {
