@@ -1,6 +1,6 @@
 // Parses and classifies `host:port` and `[v6]:port` addresses.
 
-/** The host; undefined when the text is neither form. */
+/** Returns the host of a `host:port` or `[v6]:port` address, or undefined if the text is neither. */
 export function hostOf(address: string): string | undefined {
   const match = /^(?:\[([0-9a-fA-F:.]+)\]|([^:\s@/]+)):([0-9]{1,5})$/.exec(address);
   if (match === null || Number(match[3]) > 65_535) return undefined;
@@ -12,20 +12,27 @@ export function isWildcard(host: string): boolean {
   return /^[0:.]+$/.test(host);
 }
 
-/** What `varve up` and test clusters allow as push endpoints, and as the sources of mirrors. */
+/**
+ * The host names of the local machine. `varve up` and test clusters allow them as push endpoints and mirror
+ * sources.
+ */
 export const loopbackHosts: readonly string[] = ["localhost", "127.0.0.1", "[::1]"];
 
 export function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || /^127\.[0-9]{1,3}\.[0-9]{1,3}\.[0-9]{1,3}$/.test(host);
 }
 
-/** `address`, with the host of `reachable` if its own is a wildcard. The port stays. */
+/** Replaces a wildcard host in `address`, such as `0.0.0.0`, by the host of `reachable`. The port stays. */
 export function replaceWildcard(address: string, reachable: string): string {
   if (!isWildcard(hostOf(address) ?? "")) return address;
   return reachable.slice(0, reachable.lastIndexOf(":")) + address.slice(address.lastIndexOf(":"));
 }
 
-/** @param entries each HOST, HOST:PORT or *.DOMAIN. @param host an IPv6 address is in brackets. */
+/**
+ * Whether an allowlist has this host and port.
+ * @param entries each HOST, HOST:PORT or *.DOMAIN.
+ * @param host an IPv6 address is in brackets.
+ */
 export function isListedHost(entries: readonly string[], host: string, port: number): boolean {
   const texts = [host.toLowerCase(), `${host.toLowerCase()}:${port}`];
   return entries

@@ -23,6 +23,6 @@ export const amqpHeaders = {
   deaths: "varve.via.amqp.deaths",
   amqp091: "varve.via.amqp.091",
   amqp10: "varve.via.amqp.10",
-  /** Followed by the name of an application's header that would be mistaken for one of Varve's. */
+  /** The prefix that is put before the name of an application's header if it would be mistaken for one of Varve's. */
   escaped: "varve.via.amqp.header.",
 } as const;

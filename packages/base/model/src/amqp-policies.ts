@@ -8,7 +8,10 @@ export interface AmqpPolicy {
   readonly virtualHost: string;
   readonly name: string;
   readonly isOperator: boolean;
-  /** Undefined if it uses syntax that JavaScript lacks. */
+  /**
+   * Matches the queue or exchange names that the policy covers. Undefined if the regex uses syntax that JavaScript
+   * lacks.
+   */
   readonly pattern: { test(name: string): boolean } | undefined;
   readonly applyTo: string;
   readonly priority: number;
@@ -23,7 +26,10 @@ const scopes: Readonly<Record<AmqpPolicyTarget, readonly string[]>> = {
 const streamKeys = ["max-age", "stream-max-segment-size-bytes", "stream-filter-size-bytes", "initial-cluster-size"];
 const quorumKeys = ["delivery-limit", "dead-letter-strategy", "target-group-size"];
 const mirroringKeys = ["ha-mode", "ha-params", "ha-sync-mode"];
-/** RabbitMQ passes over a whole policy that has a key of another queue type. */
+/**
+ * For each kind of target, the policy keys that belong to other queue types. RabbitMQ ignores a whole policy that
+ * has one.
+ */
 const foreignKeys: Readonly<Record<AmqpPolicyTarget, readonly string[]>> = {
   exchange: [],
   classic: [...streamKeys, ...quorumKeys, "max-in-memory-length", "max-in-memory-bytes"],
@@ -46,8 +52,9 @@ export function foreignPolicyKeysOf({ definition }: AmqpPolicy, target: AmqpPoli
 }
 
 /**
- * Of one virtual host: the matching operator policy and policy with the highest priority, in that order.
- * A policy for mirrored queues applies to a quorum queue that has no other, since every queue is replicated here.
+ * Picks, among one virtual host's policies, the operator policy and the ordinary policy that match with the
+ * highest priority, in that order. A policy for mirrored queues applies to a quorum queue that has no other, since
+ * every queue is replicated here.
  */
 export function matchingPolicies(
   policies: readonly AmqpPolicy[],
@@ -62,7 +69,10 @@ export function matchingPolicies(
   return [true, false].flatMap((isOperator) => matches.find((policy) => policy.isOperator === isOperator) ?? []);
 }
 
-/** The arguments that the matching policies add or override. The lowest limit applies. */
+/**
+ * Returns the queue or exchange arguments that the matching policies add or override. For a limit, the lowest
+ * value applies.
+ */
 export function policyArguments(
   matches: readonly AmqpPolicy[],
   target: AmqpPolicyTarget,
@@ -83,7 +93,10 @@ export function policyArguments(
   return added;
 }
 
-/** A negative limit is none. A value that is no number is passed on, so that the broker rejects it. */
+/**
+ * Returns the strictest of several limits; a negative one means unlimited. A value that is not a number wins, so
+ * that the broker rejects it.
+ */
 function lowest(values: readonly unknown[]): unknown {
   const rank = (value: unknown) => (typeof value !== "number" ? -1 : value < 0 ? Number.MAX_VALUE : value);
   return values.filter((value) => value !== undefined).sort((one, other) => rank(one) - rank(other))[0];

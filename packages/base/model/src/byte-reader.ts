@@ -2,12 +2,15 @@
 
 import { readInt16, readInt32, readInt64, readUint32, readUint64 } from "./integers.ts";
 
-/** Every method throws the subclass's `error` on malformed input. */
+/**
+ * Reads big-endian values from a byte array in sequence. Every method throws the subclass's `error` on malformed
+ * input.
+ */
 export abstract class ByteReader {
   declare protected readonly source: Uint8Array;
-  /** An index into the source, as is `limit`. */
+  /** The index in the source of the next byte to read. */
   declare position: number;
-  /** Where the input ends. A subclass may lower it while it reads a nested value. */
+  /** The index in the source at which the input ends. A subclass may lower it while it reads a nested value. */
   declare protected limit: number;
 
   constructor(bytes: Uint8Array, start: number = 0, end: number = bytes.length) {
@@ -53,12 +56,15 @@ export abstract class ByteReader {
     return readUint32(this.source, this.advance(4));
   }
 
-  /** Values outside ±(2^53 - 1) are rounded. */
+  /** Reads a signed 64-bit integer. Values outside ±(2^53 - 1) are rounded. */
   int64(): number {
     return readInt64(this.source, this.advance(8));
   }
 
-  /** @throws {ClusterError} INVALID_REQUEST above 2^53 - 1. */
+  /**
+   * Reads an unsigned 64-bit integer.
+   * @throws {ClusterError} INVALID_REQUEST above 2^53 - 1.
+   */
   uint64(): number {
     return readUint64(this.source, this.advance(8));
   }
@@ -77,7 +83,7 @@ export abstract class ByteReader {
     return this.source.subarray(this.advance(length), this.position);
   }
 
-  /** @returns the position before the move. */
+  /** Skips `length` bytes, and returns the position at which they start. */
   advance(length: number): number {
     const start = this.position;
     if (length < 0 || length > this.limit - start) throw this.truncated(length);

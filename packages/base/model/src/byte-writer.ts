@@ -12,7 +12,10 @@ export class ByteWriter {
   #start = 0;
   #end = 0;
 
-  /** @param chunkBytes the smallest buffer that it allocates. */
+  /**
+   * Creates an empty writer.
+   * @param chunkBytes the smallest buffer that the writer allocates.
+   */
   constructor(chunkBytes = 64) {
     this.#chunkBytes = chunkBytes;
     this.#buffer = new Uint8Array(chunkBytes);
@@ -23,17 +26,17 @@ export class ByteWriter {
     this.#start = this.#end;
   }
 
-  /** The output, without a copy. It pins the whole buffer. */
+  /** Returns the bytes written so far, without a copy. The view keeps the whole buffer alive. */
   view(): Uint8Array {
     return this.#buffer.subarray(this.#start, this.#end);
   }
 
-  /** A copy of the output. */
+  /** Returns a copy of the bytes written so far. */
   toBytes(): Uint8Array {
     return this.#buffer.slice(this.#start, this.#end);
   }
 
-  /** Like `int16` and `int32`, it also takes the unsigned range. */
+  /** Writes one byte. Like `int16` and `int32`, it accepts signed and unsigned values. */
   int8(value: number): void {
     const at = this.#reserve(1);
     this.#buffer[at] = value;
@@ -54,7 +57,10 @@ export class ByteWriter {
     this.int32(Number(value & 0xffff_ffffn));
   }
 
-  /** An int64 from a number. @throws {RangeError} unless it is an integer. */
+  /**
+   * Writes a number as an int64.
+   * @throws {RangeError} unless it is an integer.
+   */
   long(value: number): void {
     if (!Number.isInteger(value)) throw new RangeError(`${value} is not an integer`);
     const at = this.#reserve(8);
@@ -67,13 +73,16 @@ export class ByteWriter {
     this.int32(float.getInt32(4));
   }
 
-  /** @throws {RangeError} as `uuidFromText`. */
+  /**
+   * Writes a UUID, given as 22 base64url characters, as 16 bytes.
+   * @throws {RangeError} if the text is malformed.
+   */
   uuid(text: string): void {
     const at = this.#reserve(16);
     uuidFromText(text, this.#buffer, at);
   }
 
-  /** @param value up to 2^53 - 1. */
+  /** Writes an unsigned 64-bit integer of at most 2^53 - 1. */
   uint64(value: number): void {
     const at = this.#reserve(8);
     writeUint64(this.#buffer, at, value);
@@ -90,7 +99,10 @@ export class ByteWriter {
     this.#buffer.set(bytes, at);
   }
 
-  /** Call it before reading `#buffer`, which it may replace. @returns where the reserved bytes start. */
+  /**
+   * Reserves the next `length` bytes of output, and returns where they start. Call it before reading `#buffer`,
+   * which it may replace.
+   */
   #reserve(length: number): number {
     if (this.#end + length > this.#buffer.length) {
       const output = this.view();

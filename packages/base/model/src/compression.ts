@@ -1,6 +1,6 @@
 // The port that supplies checksums and compression codecs to record batches.
 
-/** Codecs by Kafka's number in a batch's attributes, bits 0–2. */
+/** The compression codecs, indexed by Kafka's number for each in bits 0–2 of a batch's attributes. */
 export const codecs = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
 /** A compression codec for record batches. */
 export type Codec = (typeof codecs)[number];
@@ -8,9 +8,10 @@ export type Codec = (typeof codecs)[number];
 export interface Compression {
   /** CRC-32C (Castagnoli) of `bytes`, unsigned. Source: RFC 3720, appendix B.4. */
   crc32c(bytes: Uint8Array): number;
-  /** @returns fresh bytes in Kafka's framing of `codec`. */
+  /** Compresses `bytes` into a new array, in Kafka's framing of `codec`. */
   compress(codec: Exclude<Codec, "none">, bytes: Uint8Array): Uint8Array;
   /**
+   * Decompresses bytes that are in Kafka's framing of `codec`.
    * @param outputBytesMax decompression stops at this size, which bounds memory for any input.
    * @throws {DecompressionError} on corrupt input, trailing bytes, or output over the limit.
    */
@@ -28,7 +29,7 @@ export interface Compression {
    */
   decompressInPieces?(codec: Exclude<Codec, "none">, bytes: Uint8Array): Iterable<Uint8Array>;
   /**
-   * An upper bound on the output, read from the framing at little cost.
+   * Returns an upper bound on the decompressed size, read from the codec's framing at little cost.
    * @throws {DecompressionError} if the framing is corrupt.
    */
   decompressedBytesBound?(codec: Exclude<Codec, "none">, bytes: Uint8Array): number;

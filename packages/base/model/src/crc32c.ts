@@ -5,7 +5,10 @@ export const crc32cPolynomial = 0x82f63b78;
 
 const tables = /* @__PURE__ */ buildTables();
 
-/** Eight tables of 256 in one array: table k, entry i is the checksum of byte i followed by k zero bytes. */
+/**
+ * Builds the CRC lookup tables, eight of 256 entries in one array. Entry i of table k is the checksum of byte i
+ * followed by k zero bytes.
+ */
 function buildTables(): Int32Array {
   const built = new Int32Array(8 * 256);
   for (let byte = 0; byte < 256; byte++) {
@@ -22,7 +25,7 @@ function buildTables(): Int32Array {
   return built;
 }
 
-/** @returns the checksum of `bytes[from, to)`, unsigned. */
+/** Computes the unsigned CRC-32C of `bytes[from, to)` in plain JavaScript. */
 export function crc32cInScript(bytes: Uint8Array, from = 0, to: number = bytes.length): number {
   const t = tables;
   let crc = -1;

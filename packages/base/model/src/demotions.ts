@@ -12,12 +12,15 @@
 export const demotionCauses = ["silent", "stall", "link", "operator", "disk", "cpu", "clock"] as const;
 export type DemotionCause = (typeof demotionCauses)[number];
 
-/** Whether a write that waits for such a broker stops, rather than slows. */
+/**
+ * Whether a broker that was demoted for this cause would block the writes that wait for it, rather than just slow
+ * them.
+ */
 export function isBlockingCause(cause: DemotionCause): boolean {
   return cause === "silent" || cause === "stall" || cause === "link";
 }
 
-/** Sorts the most harmful cause first. */
+/** Orders the causes of a broker's demotion, the most harmful first. */
 export function compareCauses(one: DemotionCause, other: DemotionCause): number {
   return demotionCauses.indexOf(one) - demotionCauses.indexOf(other);
 }
@@ -30,6 +33,6 @@ export interface Demotion {
   readonly evidence: string;
   /** How long the broker must be healthy before it is readmitted; 0 if an operator has demoted it. */
   readonly quietMs: number;
-  /** The broker holds its ISR seats for now, because another broker is about to stop. */
+  /** Whether the demoted broker is allowed in its ISRs for now, because another broker is about to stop. */
   readonly isRecalled: boolean;
 }

@@ -10,7 +10,7 @@ import { transactionErrors } from "./error-rows/transaction.ts";
 
 export interface ErrorRow {
   readonly code: number;
-  /** The same request may succeed later, unchanged. */
+  /** Whether a request that failed with this error may succeed later, unchanged. */
   readonly retriable: boolean;
   readonly about: string;
 }

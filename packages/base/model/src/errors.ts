@@ -12,7 +12,10 @@ export type ErrorReason =
   | "message.timestamp.after.max.ms"
   /** The leader rejected the batch before appending it. Other storage errors can follow an append. */
   | "disk-full"
-  /** The holder of an instance id has sent no heartbeat to this coordinator, so its session may yet time out. */
+  /**
+   * The member that holds a group instance id has sent no heartbeat to this coordinator, so its session may yet
+   * time out.
+   */
   | "holder-unconfirmed"
   /** A dead letter came from a topic that its queue or group does not read. */
   | "orphaned-letter"
@@ -68,13 +71,13 @@ export interface Failure {
   readonly details?: ErrorDetails;
 }
 
-/** Converts any thrown value. Anything but a `ClusterError` becomes UNKNOWN_SERVER_ERROR. */
+/** Converts any thrown value to a `Failure`. Anything but a `ClusterError` becomes UNKNOWN_SERVER_ERROR. */
 export function toFailure(error: unknown): Failure {
   if (error instanceof ClusterError) return failureOf(error);
   return { code: "UNKNOWN_SERVER_ERROR", message: error instanceof Error ? error.message : String(error) };
 }
 
-/** Converts a `ClusterError` and rethrows anything else, so that handlers cannot swallow bugs. */
+/** Converts a `ClusterError` to a `Failure`, and rethrows anything else, so that handlers cannot swallow bugs. */
 export function failureOf(error: unknown): Failure {
   if (!(error instanceof ClusterError)) throw error;
   const { code, message, details } = error;

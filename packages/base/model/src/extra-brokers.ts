@@ -4,18 +4,24 @@
 import type { NodeId } from "./ids.ts";
 
 export const brokersPerNodeMax = 64;
-/** A node with a larger id runs one broker. */
+/** The largest `node.id` of a node that runs several brokers. A node with a larger id runs only one. */
 export const multiBrokerNodeIdMax = 9_999;
 
-/** Below `data.dir`. It holds the data directory of each extra broker, named by its position. */
+/**
+ * The subdirectory of `data.dir` that holds the data directories of a node's second and later brokers, named by
+ * position.
+ */
 export const extraBrokersDirectory = "extra-brokers";
 
-/** An arbitrary prefix, away from the round numbers that operators choose for `node.id`. */
+/**
+ * The base of the ids of a node's second and later brokers. It is arbitrary, and far from the round numbers that
+ * operators choose for `node.id`.
+ */
 const extraIdBase = 47_000_000;
 
 /**
- * The second broker of node 3 is 47000302.
- * @param position from 1.
+ * Returns the id of a node's broker at `position`, from 1. The first has the node's id; the second of node 3 is
+ * 47000302.
  */
 export function brokerIdOf(nodeId: NodeId, position: number): NodeId {
   return position === 1 ? nodeId : extraIdBase + 100 * nodeId + position;
@@ -34,7 +40,7 @@ export function countNodes(brokerIds: Iterable<NodeId>): number {
   return new Set(Array.from(brokerIds, nodeOfBroker)).size;
 }
 
-/** Why these distinct brokers cannot replicate one partition; undefined if they can. */
+/** Returns an error message if two of these brokers run on the same node, and so cannot both replicate a partition. */
 export function sharedNodeProblem(brokerIds: readonly NodeId[]): string | undefined {
   const brokerOfNode = new Map<NodeId, NodeId>();
   for (const id of brokerIds) {

@@ -8,206 +8,294 @@ import { baseBatchBytesMax, parseTopicConfig } from "./config/topic-config.ts";
 import { ClusterError } from "./errors.ts";
 import { catalogTopicName, queueTopicName, transactionTopicName } from "./internal-topics.ts";
 
+/** For each feature, the level that a cluster must reach before it may use that feature. */
 export const featureLevels = {
-  /** Replicated logs. A cluster without a feature level record is at this level. */
+  /** The first feature level, with replicated logs. A cluster without a feature level record is at this level. */
   base: 1,
-  /** Log compaction, and consumer groups, whose offsets topic is compacted. */
+  /** The feature level that adds log compaction, and consumer groups, whose offsets topic is compacted. */
   compaction: 2,
-  /** Named listeners in broker records, which Kafka clients need to find the brokers. */
+  /** The feature level that adds named listeners in broker records, which Kafka clients need to find the brokers. */
   namedListeners: 2,
-  /** Manual replica assignments, and the Kafka topic settings that have no effect. */
+  /** The feature level that adds manual replica assignments, and the Kafka topic settings that have no effect. */
   kafkaAdmin: 2,
-  /** Generations in broker records, which reveal a restored data directory. */
+  /** The feature level that adds generations in broker records, which reveal a restored data directory. */
   brokerGenerations: 3,
-  /** Users, ACLs and quotas. */
+  /** The feature level that adds users, ACLs and quotas. */
   security: 3,
-  /** Transaction markers, the transaction topic, and offsets committed in transactions. */
+  /** The feature level that adds transaction markers, the transaction topic, and offsets committed in transactions. */
   transactions: 4,
-  /** The queue topic. */
+  /** The feature level that adds queues, and the internal topic of their state. */
   queues: 4,
-  /** Retention by age asks the queue coordinators first, and keeps unfinished jobs. */
+  /** From this feature level on, retention by age asks the queue coordinators first, and keeps unfinished jobs. */
   queueRetention: 5,
-  /** Classic members in a group of the consumer protocol, which a rolling switch between the two needs. */
+  /**
+   * The feature level that adds classic members in a group of the consumer protocol, which a rolling switch
+   * between the two needs.
+   */
   mixedGroups: 5,
-  /** Quotas for client ids. */
+  /** The feature level that adds quotas for client ids. */
   clientQuotas: 5,
-  /** The records of balancing plans and decommissioned brokers, and the calls that serve them. */
+  /**
+   * The feature level that adds the records of balancing plans and decommissioned brokers, and the calls that
+   * serve them.
+   */
   balancing: 5,
-  /** Heartbeats name the brokers that hang, and those lose ISR seats and leaderships early. */
+  /**
+   * From this feature level on, heartbeats name the brokers that hang, and those lose ISR seats and leaderships
+   * early.
+   */
   silenceReports: 5,
-  /** Followers serve fetches, so leaders may redirect clients to them. */
+  /** From this feature level on, followers serve fetches, so leaders may redirect clients to them. */
   followerReads: 5,
-  /** Producer keys in the records of the transaction topic. */
+  /** The feature level that adds producer keys in the records of the transaction topic. */
   producerKeys: 5,
-  /** Every broker reads batches of any compression ratio, so the SDK may write them. */
+  /** From this feature level on, every broker reads batches of any compression ratio, so the SDK may write them. */
   anyCompressionRatio: 5,
-  /** Settings of the cluster, of brokers and of groups in the metadata. */
+  /** The feature level that adds settings of the cluster, of brokers and of groups in the metadata. */
   settings: 5,
-  /** A rate limit in the state of a partition that is being reassigned, and long lists of throttled replicas. */
+  /**
+   * The feature level that adds a rate limit in the state of a partition that is being reassigned, and long lists
+   * of throttled replicas.
+   */
   moveThrottles: 5,
-  /** Job ids, priorities, expiry, filters, pauses, rate limits and locks of any duration, with their stored state. */
+  /**
+   * The feature level that adds job ids, priorities, expiry, filters, pauses, rate limits and locks of any
+   * duration, with their stored state.
+   */
   jobs: 5,
-  /** The catalog topic. */
+  /** The feature level that adds the catalog topic. */
   catalog: 5,
-  /** Schedules in the catalog. */
+  /** The feature level that adds schedules in the catalog. */
   schedules: 5,
-  /** The calls by which a node with the HTTP API reads the others' versions, disks and counters. */
+  /**
+   * The feature level that adds the calls by which a node with the HTTP API reads the others' versions, disks and
+   * counters.
+   */
   nodeFigures: 5,
-  /** The protocol gateways: their shared writer, their calls between nodes, and ACLs on key prefixes. */
+  /**
+   * The feature level that adds the protocol gateways: their shared writer, their calls between nodes, and ACLs on
+   * key prefixes.
+   */
   protocolGateways: 5,
-  /** Tiered topics, and their manifests in the catalog. */
+  /** The feature level that adds tiered topics, and their manifests in the catalog. */
   tieredStorage: 5,
-  /** Access keys in user records. */
+  /** The feature level that adds access keys in user records. */
   accessKeys: 5,
-  /** The topic settings of the Pulsar gateway. */
+  /** The feature level that adds the topic settings of the Pulsar gateway. */
   pulsarSettings: 6,
-  /** The catalog tables of Pulsar's tenants, namespaces and exclusive producers. */
+  /** The feature level that adds the catalog tables of Pulsar's tenants, namespaces and exclusive producers. */
   pulsarAdmin: 6,
-  /** The schema registry's settings `compatibilityPolicy` and `protobufMapEntries`. */
+  /** The feature level that adds the schema registry's settings `compatibilityPolicy` and `protobufMapEntries`. */
   registrySettings: 6,
-  /** The size limit that a gateway gives its topic, which waits for queues. */
+  /** The feature level that adds the size limit that a gateway gives its topic, which waits for queues. */
   defaultSizeLimits: 6,
-  /** The complete copies of a cancelled or replaced move count as added replicas that are no targets. */
+  /**
+   * From this feature level on, the complete copies of a cancelled or replaced move count as added replicas that
+   * are no targets.
+   */
   abandonedReplicas: 6,
-  /** The purges of FIFO queues in the catalog, which void deduplication ids. */
+  /** From this feature level on, the catalog records the purges of FIFO queues, which void deduplication ids. */
   fifoPurges: 6,
-  /** The recent purges and deletions of SQS queues in the catalog, for `sqs.strict`. */
+  /** The feature level that adds the recent purges and deletions of SQS queues in the catalog, for `sqs.strict`. */
   sqsCooldowns: 6,
-  /** SNS topics and subscriptions in the catalog. */
+  /** The feature level that adds SNS topics and subscriptions in the catalog. */
   snsTopics: 6,
-  /** Pub/Sub's schemas and IAM policies in the catalog. */
+  /** The feature level that adds Pub/Sub's schemas and IAM policies in the catalog. */
   pubsubSchemas: 6,
-  /** Revoked locks, early accepts and the places of dead letters in a queue's state, and the calls that use them. */
+  /**
+   * The feature level that adds revoked locks, early accepts and the places of dead letters in a queue's state,
+   * and the calls that use them.
+   */
   jobHandovers: 6,
-  /** A bucket's manifest says where the catalog's began. */
+  /** From this feature level on, a tiered manifest in the object store says where the catalog's manifest began. */
   manifestOrigins: 6,
-  /** A queue's state reserves offsets, whose first deliveries wait for no write. */
+  /** From this feature level on, a queue's state reserves offsets, whose first deliveries wait for no write. */
   queueReservations: 6,
-  /** The default delivery limit in the declaration of an AMQP quorum queue. */
+  /** The feature level that adds the default delivery limit in the declaration of an AMQP quorum queue. */
   quorumDeliveryLimits: 6,
-  /** Priorities in the claims of a queue's AMQP consumers. */
+  /** The feature level that adds priorities in the claims of a queue's AMQP consumers. */
   consumerPriorities: 6,
-  /** A temporary queue's entry says whether its group is yet to start. */
+  /** From this feature level on, a temporary queue's entry says whether its group is yet to start. */
   temporaryQueueStarts: 6,
-  /** A listing of only the locked jobs that no connection holds. */
+  /** The feature level that adds a listing of only the locked jobs that no connection holds. */
   unheldJobs: 6,
-  /** Every broker honours `ifOwner` in acquires, and the claims on the topics of deleted queues. */
+  /**
+   * From this feature level on, every broker honours `ifOwner` in acquires, and the claims on the topics of
+   * deleted queues.
+   */
   queueOwners: 6,
-  /** The test `lists` in a queue's filter, by which one record serves several temporary AMQP queues. */
+  /**
+   * The feature level that adds the test `lists` in a queue's filter, by which one record serves several temporary
+   * AMQP queues.
+   */
   listFilters: 6,
-  /** Every node accepts a node's certificate from its extra brokers, and places one replica per node. */
+  /**
+   * From this feature level on, every node accepts a node's certificate from its extra brokers, and places one
+   * replica per node.
+   */
   extraBrokers: 6,
-  /** AMQP dead letters wait for their targets in a topic of their own. */
+  /** From this feature level on, AMQP dead letters wait for their targets in a topic of their own. */
   waitingLetters: 6,
-  /** AMQP's stream queues, consistent-hash and local-random exchanges, declared virtual hosts and policies. */
+  /**
+   * The feature level that adds AMQP's stream queues, consistent-hash and local-random exchanges, declared virtual
+   * hosts and policies.
+   */
   amqpManagement: 6,
-  /** Flows, deduplication modes, retry options per job, limits per key, job logs, history and declared policies. */
+  /**
+   * The feature level that adds flows, deduplication modes, retry options per job, limits per key, job logs,
+   * history and declared policies.
+   */
   jobRules: 6,
-  /** The calls of backups and restores, and the topic setting `restore.id`. */
+  /** The feature level that adds the calls of backups and restores, and the topic setting `restore.id`. */
   backups: 6,
-  /** Mirrors, and their topic settings. */
+  /** The feature level that adds mirrors, and their topic settings. */
   mirrors: 6,
-  /** The metadata remembers the ids of deleted topics, and a standby deletes its copies of them. */
+  /**
+   * From this feature level on, the metadata remembers the ids of deleted topics, and a standby deletes its copies
+   * of them.
+   */
   deletedTopics: 7,
-  /** A mirror copies changelogs and repartition topics by cuts, and a coordinator tells it when its commits are complete. */
+  /**
+   * From this feature level on, a mirror copies a pipeline's changelog and repartition topics only up to
+   * consistent snapshots of its source, and a coordinator tells it when its commits are complete.
+   */
   mirroredPipelines: 7,
-  /** A mirror gives a group the start of each log until its offsets can be copied. */
+  /** From this feature level on, a mirror gives a group the start of each log until its offsets can be copied. */
   provisionalOffsets: 7,
-  /** A standby deletes the groups and offsets that its source has deleted. */
+  /** From this feature level on, a standby deletes the groups and offsets that its source has deleted. */
   deletedOffsets: 7,
-  /** A returning cluster lowers the offsets of groups that have read or written what it discards. */
+  /**
+   * From this feature level on, a former primary that returns as a mirror lowers the offsets of groups that have
+   * read or written records which it discards.
+   */
   rewoundGroups: 7,
-  /** Pausing and removing a mirror, and promoting some of its topics. */
+  /** The feature level that adds pausing and removing a mirror, and promoting some of its topics. */
   mirrorActions: 7,
-  /** A mirror's OAuth login, the host name of its source's certificates, and its map of principals. */
+  /**
+   * The feature level that adds a mirror's OAuth login, the host name of its source's certificates, and its map of
+   * principals.
+   */
   mirrorLogins: 7,
-  /** The schema registry stores the source of an imported version, and who set the mode IMPORT. */
+  /**
+   * From this feature level on, the schema registry stores the source of an imported version, and who set the mode
+   * IMPORT.
+   */
   importedSchemas: 7,
-  /** A queue's state has the deadlines of a fenced node's locks, and of those of reserved and cancelled jobs. */
+  /**
+   * From this feature level on, a queue's state has the deadlines of a fenced node's locks, and of those of
+   * reserved and cancelled jobs.
+   */
   orphanedLocks: 7,
-  /** The catalog notes that the topics of schedules were searched after a promotion or a restore. */
+  /**
+   * From this feature level on, the catalog notes that the topics of schedules were searched after a promotion or
+   * a restore.
+   */
   copiedTicks: 7,
-  /** The times of the last backups in the metadata, and the cluster's setting `backup.max.age.ms`. */
+  /**
+   * The feature level that adds the times of the last backups in the metadata, and the cluster's setting
+   * `backup.max.age.ms`.
+   */
   backupTimes: 7,
-  /** The cursors of pages and subscriptions hold leader epochs. */
+  /** From this feature level on, the cursors of pages and subscriptions hold leader epochs. */
   cursorEpochs: 7,
-  /** The receipts of deliveries over HTTP, SQS and Pub/Sub hold leader epochs. */
+  /** From this feature level on, the receipts of deliveries over HTTP, SQS and Pub/Sub hold leader epochs. */
   receiptEpochs: 7,
-  /** A promoted or restored topic starts at `successorEpochMin` or above. */
+  /** From this feature level on, a promoted or restored topic starts at `successorEpochMin` or above. */
   successorEpochs: 7,
-  /** The paused keys of a queue. */
+  /** The feature level that adds the paused keys of a queue. */
   pausedKeys: 7,
-  /** A queue's state has the times that a job passes on to its replacement: a postponement and a longest wait. */
+  /**
+   * From this feature level on, a queue's state has the times that a job passes on to its replacement: a
+   * postponement and a longest wait.
+   */
   inheritedWaits: 7,
-  /** A queue's state has one entry for a run of equal jobs, instead of one for each job. */
+  /** From this feature level on, a queue's state has one entry for a run of equal jobs, instead of one for each job. */
   storedRuns: 7,
-  /** With ACLs enforced, a user needs a right in its AMQP virtual host, and a new host needs a prefix of its own. */
+  /**
+   * From this feature level on, with ACLs enforced, a user needs a right in its AMQP virtual host, and a new host
+   * needs a prefix of its own.
+   */
   virtualHostRights: 7,
-  /** With ACLs enforced, a new schedule cannot take a name that other users' grants reserve. */
+  /**
+   * From this feature level on, with ACLs enforced, a new schedule cannot take a name that other users' grants
+   * reserve.
+   */
   reservedScheduleNames: 7,
-  /** The pattern of an AMQP policy may start with a lookahead, which an older node cannot compile. */
+  /**
+   * From this feature level on, the pattern of an AMQP policy may start with a lookahead, which an older node
+   * cannot compile.
+   */
   policyLookaheads: 7,
-  /** With ACLs enforced, a Deny in the `Policy` of an SQS queue or an SNS topic is applied or rejected. */
+  /**
+   * From this feature level on, with ACLs enforced, a Deny in the `Policy` of an SQS queue or an SNS topic is
+   * applied or rejected.
+   */
   policyDenies: 7,
-  /** The catalog lists the SNS copies that their queues have yet to take. */
+  /** From this feature level on, the catalog lists the SNS copies that their queues have yet to take. */
   snsOutbox: 7,
-  /** The data directory has the marker that lets crash recovery skip the fsyncs of idle logs. */
+  /**
+   * From this feature level on, the data directory has the marker that lets crash recovery skip the fsyncs of idle
+   * logs.
+   */
   settledMarker: 7,
-  /** Demotions in broker records, and the cluster's setting `auto.demotion.enable`. */
+  /** The feature level that adds demotions in broker records, and the cluster's setting `auto.demotion.enable`. */
   demotions: 8,
-  /** Blocks of queue state with packed delayed jobs. */
+  /** The feature level that adds blocks of queue state with packed delayed jobs. */
   packedJobs: 8,
-  /** Records that cancel a job, with the header `varve.job.cancel`. */
+  /** The feature level that adds records that cancel a job, with the header `varve.job.cancel`. */
   cancelRecords: 8,
-  /** The results, progress and logs of jobs are stored under keys that are used again. */
+  /** From this feature level on, the results, progress and logs of jobs are stored under keys that are used again. */
   noteSlots: 8,
-  /** A queue remembers the names of its deleted topics. */
+  /** From this feature level on, a queue remembers the names of its deleted topics. */
   deletedQueueTopics: 8,
-  /** The schema registry packs the ids of erased schemas into pages. */
+  /** From this feature level on, the schema registry packs the ids of erased schemas into pages. */
   erasedSchemaPages: 8,
-  /** The catalog stores the limits that its tables declare. */
+  /** From this feature level on, the catalog stores the limits that its tables declare. */
   tableLimits: 8,
-  /** The topic setting `restore.origins`. */
+  /** The feature level that adds the topic setting `restore.origins`. */
   restoreOrigins: 8,
-  /** Brokers exchange memory reports with all nodes, and not only with their successors. */
+  /** From this feature level on, brokers exchange memory reports with all nodes, and not only with their successors. */
   memoryRounds: 8,
-  /** A consumer group stores the name of its dead-letter topic. */
+  /** From this feature level on, a consumer group stores the name of its dead-letter topic. */
   groupDeadLetters: 8,
-  /** The catalog has the holds by which retention waits for absent MQTT sessions. */
+  /** From this feature level on, the catalog has the holds by which retention waits for absent MQTT sessions. */
   sessionHolds: 8,
 } as const;
 
-/** The run-time settings that a node does not know below a level. */
+/** Maps each run-time setting that older nodes do not know to the feature level that it needs. */
 export const settingLevels: ReadonlyMap<string, number> = new Map<string, number>([
   ["backup.max.age.ms", featureLevels.backupTimes],
   ["auto.demotion.enable", featureLevels.demotions],
 ]);
 
-/** Both bounds are inclusive. */
+/** The lowest and highest feature level at which a node can run, both inclusive. */
 export interface FeatureLevelRange {
   readonly min: number;
   readonly max: number;
 }
 
-/** The levels at which this version can run. */
+/** The feature levels at which this version can run. */
 export const supportedFeatureLevels: FeatureLevelRange = {
   min: featureLevels.base,
   max: Math.max(...Object.values(featureLevels)),
 };
 
-/** The range of a node that predates feature levels and so reports none. */
+/** The feature level range that is assumed for a node that predates feature levels and so reports none. */
 export const baseFeatureLevels: FeatureLevelRange = { min: featureLevels.base, max: featureLevels.base };
 
-/** A topic config key, or one value or list item of it, that older nodes cannot replay. */
+/**
+ * A topic setting, or one value or list item of it, that is allowed only from a feature level on, since older
+ * nodes cannot replay it.
+ */
 export interface ConfigGate {
   readonly level: number;
   readonly key: string;
   readonly value?: string;
-  /** Gates only numbers larger than this. */
+  /** If set, only values larger than this need the feature level. */
   readonly above?: number;
-  /** Gates only values with more characters than this. */
+  /** If set, only values with more characters than this need the feature level. */
   readonly longerThan?: number;
-  /** Gates only this topic. */
+  /** If set, the setting needs the feature level only on this topic. */
   readonly topicName?: string;
 }
 
@@ -245,7 +333,7 @@ const configGates: readonly ConfigGate[] = [
   ...Object.keys(inertTopicConfigTable).map((key) => ({ level: featureLevels.kafkaAdmin, key })),
 ];
 
-/** The first gate that `config` does not pass in a cluster at `clusterLevel`. */
+/** Finds the first rule by which a setting in a topic's `config` needs a higher feature level than `clusterLevel`. */
 export function closedGate(
   config: ReadonlyMap<string, string>,
   clusterLevel: number,
@@ -273,7 +361,10 @@ export function isKeyGated(key: string, clusterLevel: number): boolean {
   );
 }
 
-/** @param cause names the nodes that hold the level back. */
+/**
+ * Builds the error for a topic setting that needs a higher feature level than the cluster has.
+ * @param cause names the nodes that hold the level back.
+ */
 export function gateError(
   topicName: string,
   { level, key, value, above, longerThan }: ConfigGate,
@@ -287,6 +378,7 @@ export function gateError(
 }
 
 /**
+ * Checks that the cluster has reached the feature level that a feature needs.
  * @param feature as in "a throttled move".
  * @throws {ClusterError} UNSUPPORTED_VERSION while the cluster is below `level`.
  */
@@ -296,7 +388,10 @@ export function requireFeature(feature: string, level: number, clusterLevel: num
   throw new ClusterError("UNSUPPORTED_VERSION", `${problem}: upgrade every node, and check feature.level.max`);
 }
 
-/** @throws {ClusterError} UNSUPPORTED_VERSION when `node` (as in "broker 3") cannot run at `clusterLevel`. */
+/**
+ * Checks that a node supports the cluster's feature level.
+ * @throws {ClusterError} UNSUPPORTED_VERSION when `node` (as in "broker 3") cannot run at `clusterLevel`.
+ */
 export function requireFeatureLevel(node: string, { min, max }: FeatureLevelRange, clusterLevel: number): void {
   if (min <= clusterLevel && clusterLevel <= max) return;
   const problem =

@@ -4,33 +4,36 @@
 export const flowJobsMax = 1_000;
 
 /**
- * What a parent does when a child does not succeed. With "wait" it waits for a dead-lettered child to be redriven,
- * and fails on any other ending.
+ * What a parent job does when one of its child jobs does not succeed. With "wait" it waits for a dead-lettered
+ * child to be redriven, and fails on any other ending.
  */
 export const childFailureRules = ["wait", "fail", "continue"] as const;
 export type ChildFailureRule = (typeof childFailureRules)[number];
 
-/** Indexes count from the root, which has 0. */
+/** A job's place in its flow, which is a tree of dependent jobs. Jobs are indexed from the root, which has 0. */
 export interface FlowNode {
   readonly index: number;
-  /** Jobs in the whole flow. */
+  /** The number of jobs in the whole flow. */
   readonly size: number;
-  /** Undefined for the root. */
+  /** The index of the job's parent in its flow. Undefined for the root. */
   readonly parent: number | undefined;
   readonly onChildFailure: ChildFailureRule;
   readonly children: readonly number[];
 }
 
 const syntax = /^(\d{1,3})\/(\d{1,4});(\d{0,3});(\w+);([\d,]*)$/;
-/** Fits a parent of all other jobs. */
+/** The most characters in a job's flow header. It is enough for a parent of all other jobs in the largest flow. */
 export const flowNodeLengthMax: number = 32 + 4 * flowJobsMax;
 
-/** As in `1/4;0;wait;2,3`. */
+/** Formats a job's place in its flow as a header value, such as `1/4;0;wait;2,3`. */
 export function printFlowNode({ index, size, parent, onChildFailure, children }: FlowNode): string {
   return `${index}/${size};${parent ?? ""};${onChildFailure};${children}`;
 }
 
-/** Undefined if the text is malformed, or could form a cycle. */
+/**
+ * Parses the header that gives a job's place in its flow. Undefined if the text is malformed, or could form a
+ * cycle.
+ */
 export function parseFlowNode(text: string): FlowNode | undefined {
   const fields = text.length > flowNodeLengthMax ? null : syntax.exec(text);
   if (fields === null) return undefined;

@@ -1,9 +1,12 @@
 // Identifies one opening of a data directory.
 
-/** Two copies of a directory count up separately, so they reuse numbers but not salts. */
+/**
+ * Identifies one opening of a data directory. Two copies of a directory count up separately, so they reuse numbers
+ * but not salts.
+ */
 export interface Generation {
-  /** Counts the openings, from 1. */
+  /** How many times the data directory has been opened, from 1. */
   readonly number: number;
-  /** 32 random bits. */
+  /** 32 random bits, which distinguish copies of a data directory that have reached the same number. */
   readonly salt: number;
 }

@@ -2,16 +2,19 @@
 
 import { ClusterError } from "./errors.ts";
 
-/** Characters in a group id, member id, instance id or client id. */
+/** The most characters in a group id, member id, instance id or client id. */
 export const groupIdLengthMax = 255;
-/** UTF-8 bytes of metadata on one committed offset, as Kafka's `offset.metadata.max.bytes`. */
+/** The most UTF-8 bytes of metadata on one committed offset, as Kafka's `offset.metadata.max.bytes`. */
 export const offsetMetadataBytesMax = 4096;
-/** Offsets in one commit request. */
+/** The most offsets in one commit request. */
 export const commitOffsetsMax = 10_000;
 export const sessionTimeoutMsMin = 1_000;
 export const sessionTimeoutMsMax = 1_800_000;
 
-/** @throws {ClusterError} INVALID_GROUP_ID */
+/**
+ * Checks a group id's length and characters.
+ * @throws {ClusterError} INVALID_GROUP_ID
+ */
 export function validateGroupId(groupId: string): void {
   if (groupId.length === 0 || groupId.length > groupIdLengthMax) {
     throw new ClusterError(

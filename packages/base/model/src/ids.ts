@@ -18,11 +18,17 @@ export function partitionKey(id: PartitionId): string {
   return `${id.topicId}-${id.partition}`;
 }
 
-/** Finds repeated partitions. It is faster than a set of their keys, which must be built and hashed. */
+/**
+ * A set of partitions, for finding duplicates. It is faster than a set of string keys, which must be built and
+ * hashed.
+ */
 export class SeenPartitions {
   readonly #byTopic = new Map<TopicId, Set<number>>();
 
-  /** @returns false if the partition was added before. */
+  /**
+   * Adds a partition to the set.
+   * @returns false if it was already there.
+   */
   add({ topicId, partition }: PartitionId): boolean {
     const seen = this.#byTopic.get(topicId);
     if (seen?.has(partition)) return false;
@@ -36,7 +42,7 @@ const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789
 const digitOf: ReadonlyMap<number, number> = new Map(
   [...alphabet].map((letter, digit) => [letter.charCodeAt(0), digit]),
 );
-/** Scratch space. Concatenation would allocate a string per character. */
+/** A reused buffer for the characters of a UUID's text. Concatenation would allocate a string per character. */
 const letters: number[] = [];
 
 /** 16 bytes → 22 characters of unpadded base64url, as Kafka prints a UUID. @throws {RangeError} on another length. */
@@ -73,7 +79,10 @@ export function uuidFromText(text: string, bytes: Uint8Array = new Uint8Array(16
   return bytes;
 }
 
-/** @throws {RangeError} as `uuidFromText`. */
+/**
+ * Validates text as a topic id.
+ * @throws {RangeError} unless it is 22 base64url characters that encode 16 bytes.
+ */
 export function toTopicId(text: string): TopicId {
   uuidFromText(text);
   return text as TopicId;

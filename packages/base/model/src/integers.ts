@@ -18,12 +18,18 @@ export function readUint32(bytes: Uint8Array, at: number): number {
   return readInt32(bytes, at) >>> 0;
 }
 
-/** Values outside ±(2^53 - 1) are rounded. Callers check with `Number.isSafeInteger`. */
+/**
+ * Reads a big-endian int64 as a number. Values outside ±(2^53 - 1) are rounded. Callers check with
+ * `Number.isSafeInteger`.
+ */
 export function readInt64(bytes: Uint8Array, at: number): number {
   return readInt32(bytes, at) * high + readUint32(bytes, at + 4);
 }
 
-/** @throws {ClusterError} INVALID_REQUEST above 2^53 - 1, which `writeUint64` never writes. */
+/**
+ * Reads a big-endian uint64 as a number.
+ * @throws {ClusterError} INVALID_REQUEST above 2^53 - 1, which `writeUint64` never writes.
+ */
 export function readUint64(bytes: Uint8Array, at: number): number {
   const value = readUint32(bytes, at) * high + readUint32(bytes, at + 4);
   if (!Number.isSafeInteger(value)) throw new ClusterError("INVALID_REQUEST", `a number above 2^53 - 1 at byte ${at}`);
@@ -35,7 +41,7 @@ export function writeInt16(into: Uint8Array, at: number, value: number): void {
   into[at + 1] = value;
 }
 
-/** @param value int32 or uint32. */
+/** Writes a signed or unsigned 32-bit integer, big-endian. */
 export function writeInt32(into: Uint8Array, at: number, value: number): void {
   into[at] = value >>> 24;
   into[at + 1] = value >>> 16;
@@ -43,7 +49,7 @@ export function writeInt32(into: Uint8Array, at: number, value: number): void {
   into[at + 3] = value;
 }
 
-/** @param value a safe integer. */
+/** Writes a safe integer as a big-endian int64. */
 export function writeInt64(into: Uint8Array, at: number, value: number): void {
   writeInt32(into, at, Math.floor(value / high));
   writeInt32(into, at + 4, value >>> 0);

@@ -1,6 +1,6 @@
 // The names of the topics that Varve keeps for itself. The compacted ones store coordinator state.
 
-/** Consumer groups and committed offsets. */
+/** The internal topic that stores consumer groups and their committed offsets. */
 export const offsetsTopicName = "__consumer_offsets";
 export const transactionTopicName = "__transaction_state";
 export const queueTopicName = "__share_group_state";
@@ -13,7 +13,7 @@ export const internalTopicNames: readonly string[] = [
   catalogTopicName,
 ];
 
-/** What is lost with each internal topic. */
+/** Describes, for messages to the user, what would be lost with each internal topic. */
 export const internalTopicContents: ReadonlyMap<string, string> = new Map([
   [offsetsTopicName, "every consumer group and its offsets"],
   [transactionTopicName, "every open transaction"],
@@ -21,7 +21,10 @@ export const internalTopicContents: ReadonlyMap<string, string> = new Map([
   [catalogTopicName, "all schedules, schemas and gateway state"],
 ]);
 
-/** False for a user's topic of such a name from an older release, which is never compacted. */
+/**
+ * Whether a topic is one of the internal topics that store coordinator state. False for a user's topic of such a
+ * name from an older release, which is never compacted.
+ */
 export function isStateTopic(name: string, config: { readonly "cleanup.policy": readonly string[] }): boolean {
   return internalTopicNames.includes(name) && config["cleanup.policy"].includes("compact");
 }

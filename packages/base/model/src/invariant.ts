@@ -12,6 +12,7 @@ export class CorruptionError extends Error {
   readonly position: number;
 
   /**
+   * Creates an error that says where stored data is corrupt.
    * @param file path relative to the data directory.
    * @param position byte at which the corruption starts.
    */
@@ -23,7 +24,7 @@ export class CorruptionError extends Error {
 }
 
 /**
- * Kept on in production.
+ * Asserts a condition, also in production.
  * @param message a function on hot paths, where formatting the text costs more than the check.
  * @throws {InvariantError} when `condition` does not hold.
  */

@@ -1,6 +1,6 @@
 // Concatenates byte arrays.
 
-/** @returns a new array. */
+/** Concatenates byte arrays into a new array. */
 export function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
   const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
   let at = 0;

@@ -3,14 +3,17 @@
 
 import type { TopicId } from "./ids.ts";
 
-/** Six bytes as text. */
+/** The start of the id of every topic that was mirrored from Kafka: six bytes, as base64url text. */
 const prefix = "kafkaCpy";
 
 export function kafkaCopyTopicId(fresh: TopicId): TopicId {
   return (prefix + fresh.slice(prefix.length)) as TopicId;
 }
 
-/** Whether the transactional batches of any producer id open transactions in this topic. */
+/**
+ * Whether the topic was mirrored from Kafka. In such a topic, transactional batches open transactions whatever
+ * their producer id.
+ */
 export function holdsKafkaTransactions(topicId: TopicId): boolean {
   return topicId.startsWith(prefix);
 }

@@ -1,13 +1,15 @@
 // The steps in a topic's leader epochs, by which readers tell a promoted or restored cluster's records from lost ones.
 
 /**
- * A mirror's leader epoch stays above the source's, and a promotion starts above both. This many elections
- * may pass in the source, or in the old cluster after a promotion, before it reaches the other's epochs.
+ * The gap by which a mirror's leader epochs stay above its source's, and a promoted topic's start above both. This
+ * many elections may pass in the source, or in the old cluster after a promotion, before it reaches the other's
+ * epochs.
  */
 export const epochMargin = 10_000;
 
 /**
- * A promotion or a restore takes a topic to at least this epoch, from `featureLevels.successorEpochs`. The ids that
- * clients get for records from here on include the epoch. Ids of earlier records stay as they were issued.
+ * The lowest leader epoch of a topic after a mirror's promotion or a restore, from
+ * `featureLevels.successorEpochs`. The ids that clients get for records from this epoch on include the epoch. Ids
+ * of earlier records stay as they were issued.
  */
 export const successorEpochMin = 1_000_000;

@@ -1,20 +1,23 @@
 // The topics that a pipeline with state owns, and the warnings about changes that harm state or tables.
 
-/** Marks a topic that a pipeline with state has created for itself. */
+/** Identifies a changelog or repartition topic that a stateful stream pipeline has created for itself. */
 export interface PipelineTopic {
-  /** The id of the pipeline, and of its group. */
+  /** The id of the pipeline, which is also that of its consumer group. */
   readonly id: string;
   readonly role: "changelog" | "repartition";
 }
 
-/** What a topic would be by its name alone. An application may give such a name to a topic of its own. */
+/**
+ * Reads a topic name as `<pipeline>.changelog` or `<pipeline>.repartition`. A match is no proof: an application
+ * may give such a name to a topic of its own.
+ */
 export function parsePipelineTopic(name: string): PipelineTopic | undefined {
   const dot = name.lastIndexOf(".");
   const role = name.slice(dot + 1);
   return dot > 0 && (role === "changelog" || role === "repartition") ? { id: name.slice(0, dot), role } : undefined;
 }
 
-/** As in "the changelog of pipeline revenue". */
+/** Describes a pipeline's topic for a message, as in "the changelog of pipeline revenue". */
 export function pipelineTopicText({ id, role }: PipelineTopic): string {
   return `the ${role === "changelog" ? role : "repartition topic"} of pipeline ${id}`;
 }
@@ -24,7 +27,10 @@ export function pipelineDeletionWarning(name: string, owner: PipelineTopic): str
   return `${name} is ${pipelineTopicText(owner)}; deleting it loses ${loss}. To start the pipeline over, call \`rebuildState\``;
 }
 
-/** Warns of adding partitions to a topic that is compacted, or belongs to a pipeline. Undefined for any other. */
+/**
+ * Returns a warning against adding partitions to a topic that is compacted, or belongs to a pipeline. Undefined
+ * for any other topic.
+ */
 export function topicGrowthWarning(
   name: string,
   owner: PipelineTopic | undefined,
@@ -36,7 +42,7 @@ export function topicGrowthWarning(
   return `adding partitions moves keys, and ${name} is compacted: it keeps their old rows in the old partitions, where a later value or tombstone does not delete them. Copy it to a new topic instead`;
 }
 
-/** Warns of adding partitions to an input of a pipeline with state. */
+/** Returns a warning against adding partitions to an input topic of a stateful pipeline. */
 export function inputGrowthWarning(name: string, pipelineId: string): string {
   return `adding partitions moves keys, and pipeline ${pipelineId} keeps state for ${name}: it stops, unless that input is repartitioned (\`repartition: true\`, or \`groupBy\`)`;
 }

@@ -31,9 +31,9 @@ const dateTime =
   /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d)(?:\.(\d+))?)?)?(?: ?(?:Z|UTC|GMT)|(?<=:.*) ?([+-])(\d\d)(?::?(\d\d))?)?$/i;
 
 /**
- * Takes `start`, `end`, `@42`, `now`, `-1h30m`, `2026-05-01T12:00:00Z` (UTC without a zone), or
- * milliseconds since the Unix epoch.
- * @param name names the flag or parameter in the problem.
+ * Parses a position in a log: `start`, `end`, `@42`, `now`, `-1h30m`, `2026-05-01T12:00:00Z` (UTC without a zone),
+ * or milliseconds since the Unix epoch.
+ * @param name the flag or parameter to name in an error message.
  */
 export function parseLogPlace(
   name: string,

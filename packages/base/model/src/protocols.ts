@@ -9,17 +9,23 @@ export type SubjectProtocolName = "mqtt" | "nats" | "redis" | "zeromq" | "amqp" 
 export type ProtocolName = SubjectProtocolName | "sqs" | "pubsub" | "pulsar" | "registry" | "management";
 
 export interface ProtocolDescriptor {
-  /** Also the prefix of its settings. */
+  /** The protocol's name, which is also the prefix of its settings. */
   readonly name: ProtocolName;
-  /** Its default topic, if that is not its name. */
+  /** The topic that stores the protocol's messages by default, if that is not named after the protocol. */
   readonly topic?: string;
   readonly title: string;
   readonly defaultPort: number;
-  /** Between the levels of a subject, and of a key in the default topic. One ASCII character. */
+  /** The ASCII character between the levels of a subject, and of a record key in the protocol's default topic. */
   readonly separator: string;
-  /** Its clients name topics themselves, so it has no default topic, and routes do not apply. */
+  /**
+   * True if the protocol's clients name topics themselves. It then has no default topic, and `gateway.routes` does
+   * not apply.
+   */
   readonly lacksSubjects?: boolean;
-  /** `varve up --enable all` does not open it, since it is newer than that choice and its port may be taken. */
+  /**
+   * True if `varve up --enable all` does not open this protocol, since it is newer than that flag and its port may
+   * be taken.
+   */
   readonly isLeftOutOfAll?: boolean;
   /** The protocol has no TLS, so its listener is in plaintext on any cluster. */
   readonly lacksTls?: boolean;

@@ -11,14 +11,14 @@ export function fullPulsarName(name: string): string {
   return name.includes("/") ? pulsarScheme + name : `${pulsarScheme}${pulsarDefaultNamespace}/${name}`;
 }
 
-/** What the plain topics of a namespace start with, as `shop.eu.` for `shop/eu`. */
+/** Returns the prefix of the Varve topic names in a Pulsar namespace, such as `shop.eu.` for `shop/eu`. */
 export function pulsarTopicPrefixOf(namespace: string): string {
   return namespace === pulsarDefaultNamespace ? "" : `${namespace.replace("/", ".")}.`;
 }
 
 /**
- * The other topic whose Pulsar name or namespace `topic` takes with this setting. That topic need not exist.
- * @returns undefined if the setting is no alias.
+ * If this topic setting gives `topic` the Pulsar name or namespace that would belong to another topic, returns
+ * that topic's name. That topic need not exist.
  */
 export function aliasedTopicOf(topic: string, key: string, value: string): string | undefined {
   if (value === "") return undefined;

@@ -128,12 +128,18 @@ export function revocationText(ending: Revocation): string {
   return `the job was ${ending}`;
 }
 
-/** The part of an UNSTABLE_OFFSET_COMMIT message by which a client learns where the job is. */
+/**
+ * Builds the part of an UNSTABLE_OFFSET_COMMIT message that tells a client where its job is stored behind an open
+ * transaction.
+ */
 export function heldBackJobText(topic: string, partition: number, offset: number): string {
   return `the job at ${topic}-${partition} offset ${offset} is stored behind an open transaction`;
 }
 
-/** Reads `heldBackJobText` from an error message. */
+/**
+ * Extracts a job's topic, partition and offset from an error message that says it is stored behind an open
+ * transaction.
+ */
 export function parseHeldBackJob(message: string): { topic: string; partition: number; offset: number } | undefined {
   const match = /the job at (\S+)-(\d+) offset (\d+) is stored behind an open transaction/.exec(message);
   return match === null ? undefined : { topic: match[1]!, partition: Number(match[2]), offset: Number(match[3]) };

@@ -1,10 +1,10 @@
 // The kinds of memory in which a read may return batches.
 
 /**
- * - `owned`: ordinary memory, which the caller may keep.
- * - `pooled`: a chunk may be leased, and the caller releases each chunk once.
- * - `mapped`: as `pooled`, but a chunk may also map a file. This is for callers that only pass the
- *   bytes to a socket, which takes them from the file: the chunk itself has no content.
- *   A mapped chunk starts exactly at the requested offset, and holds no empty batch.
+ * The kind of memory in which a log read returns its buffers of batches. `owned` is ordinary memory, which the
+ * caller may keep. `pooled` buffers may be leased, and the caller releases each once. `mapped` is like `pooled`,
+ * but a buffer may also map a file. This is for callers that only pass the bytes to a socket, which takes them
+ * from the file: the buffer itself has no content. A mapped buffer starts exactly at the requested offset, and
+ * holds no empty batch.
  */
 export type ReadMemory = "owned" | "pooled" | "mapped";

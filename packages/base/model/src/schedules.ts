@@ -1,11 +1,11 @@
 // The headers, limits and defaults of schedules. See docs/schedules.md.
 
-/** The broker adds these to each record of a schedule. */
+/** The headers that the broker adds to each record that a schedule produces. */
 export const scheduleHeaders = {
   name: "varve.schedule",
-  /** When the record was due, as Unix time in decimal milliseconds. */
+  /** The header with the time at which the scheduled record was due, in decimal Unix milliseconds. */
   tick: "varve.schedule.tick",
-  /** "1" if a user asked for this record. `tick` is then the time of the request. */
+  /** The header that is "1" if a user triggered the schedule by hand. `tick` is then the time of the request. */
   manual: "varve.schedule.manual",
 } as const;
 
@@ -13,18 +13,18 @@ export const scheduleLimits = {
   nameLengthMax: 200,
   cronLengthMax: 200,
   everyMsMin: 100,
-  /** Of key, value and headers. */
+  /** The most bytes in the key, value and headers of a schedule's record together. */
   recordBytesMax: 262_144,
   headersMax: 100,
-  /** Below this, an ordinary delay would count as a missed tick. */
+  /** The shortest grace period of a schedule. With less, an ordinary delay would count as a missed tick. */
   graceMsMin: 1_000,
   catchUpMax: 1_000,
   previewTicksMax: 100,
   pageSchedulesMax: 500,
-  /** Per cluster, as is `bytesMax`. */
+  /** The most schedules in a cluster. `bytesMax` is also per cluster. */
   schedulesMax: 100_000,
   bytesMax: 67_108_864,
-  /** Of both, for a user who may not alter the cluster. */
+  /** The fraction of `schedulesMax` and `bytesMax` that is available to a user who may not alter the cluster. */
   ownerShare: 0.125,
 } as const;
 

@@ -4,7 +4,10 @@ export function outOfSequenceMessage(producerId: number, epoch: number, sent: nu
   return `producer ${producerId} sends sequence ${sent}, the log expects ${expected} of epoch ${epoch}`;
 }
 
-/** The sequence that the leader expects next. Every release has worded the message this way. */
+/**
+ * Extracts, from the message of an out-of-order sequence error, the sequence that the leader expects next. Every
+ * release has worded the message this way.
+ */
 export function expectedSequenceIn(message: string): number | undefined {
   const digits = /, the log expects (\d+) of epoch /.exec(message)?.[1];
   return digits === undefined ? undefined : Number(digits);

@@ -11,7 +11,10 @@ export function posixWord(text: string): string {
   return `$'${text.replaceAll(/[`'\\\p{Cc}]/gu, escaped)}'`;
 }
 
-/** A command in backticks, such as `varve queue peek mailer --dead`, whose name cannot pass for a flag or for code. */
+/**
+ * Formats a suggested command in backticks, such as `varve queue peek mailer --dead`. `name` is written so that it
+ * cannot pass for a flag or for shell code.
+ */
 export function commandAdvice(command: string, name: string, ...flags: readonly string[]): string {
   const words = name.startsWith("-") ? [...flags, "--", name] : [name, ...flags];
   return `\`varve ${command} ${words.map(posixWord).join(" ")}\``;

@@ -4,11 +4,14 @@ const blockLengthMax = 512;
 
 export class SortedList<Item> {
   size = 0;
-  /** None is empty. */
+  /** The items in order, divided into short blocks. No block is empty. */
   #blocks: Item[][] = [];
   readonly #isBefore: (one: Item, other: Item) => boolean;
 
-  /** @param isBefore a strict total order: of two different items, one is before the other. */
+  /**
+   * Creates an empty list.
+   * @param isBefore a strict total order: of two different items, one is before the other.
+   */
   constructor(isBefore: (one: Item, other: Item) => boolean) {
     this.#isBefore = isBefore;
   }
@@ -17,7 +20,10 @@ export class SortedList<Item> {
     return this.#blocks[0]?.[0];
   }
 
-  /** The first item for which `isBefore` is false. It must hold for a prefix of the list. */
+  /**
+   * Returns the first item for which `isBefore` is false. `isBefore` must be true for a prefix of the list, and
+   * false after it.
+   */
   find(isBefore: (item: Item) => boolean): Item | undefined {
     const block = this.#blocks[this.#blockIndex(isBefore)];
     return block?.[countWhile(block, isBefore)];
@@ -34,7 +40,7 @@ export class SortedList<Item> {
     }
   }
 
-  /** The item must not be in the list. */
+  /** Inserts an item, which must not be in the list yet. */
   add(item: Item): void {
     this.size += 1;
     if (this.size === 1) {
@@ -48,7 +54,7 @@ export class SortedList<Item> {
     if (block.length > blockLengthMax) this.#blocks.splice(at + 1, 0, block.splice(blockLengthMax / 2));
   }
 
-  /** The item must be in the list. */
+  /** Removes an item, which must be in the list. */
   delete(item: Item): void {
     if (this.size === 1) return this.clear();
     this.size -= 1;

@@ -5,7 +5,7 @@
  */
 export type Steps<Result = void> = Generator<void, Result, void>;
 
-/** Runs all steps without a pause. */
+/** Runs a stepwise computation to its end synchronously, and returns its result. */
 export function runAtOnce<Result>(steps: Steps<Result>): Result {
   for (;;) {
     const step = steps.next();

@@ -3,27 +3,33 @@
 import { type Subject, subjectOfText } from "./subjects.ts";
 
 export interface SubjectFilter {
-  /** The leading levels of a subject. Null matches any one level. */
+  /** The leading levels that a subject must have to match. Null matches any one level. */
   readonly levels: readonly (Subject | null)[];
-  /** How many levels follow: none, zero or more (MQTT's `#`), or at least one (NATS's `>`). */
+  /** How many levels may follow `levels`: none, zero or more (MQTT's `#`), or at least one (NATS's `>`). */
   readonly rest: "none" | "any" | "some";
-  /** With `rest: "some"`, how the first of those levels starts. */
+  /** With `rest: "some"`, the prefix that the first level after `levels` must have. */
   readonly partial?: Subject | undefined;
-  /** A further condition, tried only on subjects that pass the others. It must take linear time. */
+  /** An extra test, run only on subjects that match the rest of the filter. It must take linear time. */
   readonly test?: ((subject: Subject) => boolean) | undefined;
   /** The most steps that `test` takes per byte of a subject, if it searches the subject. */
   readonly stepsPerByte?: number | undefined;
-  /** The only topic to read, in place of the routes. It must not come from a client. */
+  /**
+   * If set, the filter reads only this topic, instead of those that `gateway.routes` selects. It must not come
+   * from a client.
+   */
   readonly topic?: string | undefined;
 }
 
-/** An item of the setting `gateway.routes`. */
+/** An item of the setting `gateway.routes`: messages whose subject matches `filter` are stored in `topic`. */
 export interface SubjectRoute {
   readonly filter: SubjectFilter;
   readonly topic: string;
 }
 
-/** Parses MQTT's syntax, which routes and queue filters use too. Undefined if a wildcard is misplaced. */
+/**
+ * Parses a subject filter in MQTT's syntax, which routes and queue filters use too. Undefined if a wildcard is
+ * misplaced.
+ */
 export function parseFilter(text: Subject): SubjectFilter | undefined {
   const levels = text.split("/");
   const rest = levels.at(-1) === "#" ? "any" : "none";
@@ -32,7 +38,10 @@ export function parseFilter(text: Subject): SubjectFilter | undefined {
   return { levels: levels.map((level) => (level === "+" ? null : level)), rest };
 }
 
-/** Does not check the topic's name. @returns the route, or what is wrong with it. */
+/**
+ * Parses a `FILTER=TOPIC` item of `gateway.routes`, without checking the topic's name.
+ * @returns the route, or an error message.
+ */
 export function parseRoute(text: string): SubjectRoute | string {
   // A filter may contain "=", and a topic name may not.
   const at = text.lastIndexOf("=");

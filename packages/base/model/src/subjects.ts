@@ -3,24 +3,27 @@
 import { type ProtocolName, protocols } from "./protocols.ts";
 
 /**
- * An MQTT topic, a NATS subject, a Redis channel or a record's key, with one character per byte,
- * since some protocols allow any bytes. ASCII text is the same in both forms.
+ * A message's subject: an MQTT topic, a NATS subject, a Redis channel or a record's key. The string has one
+ * character per byte, since some protocols allow any bytes. An ASCII subject equals its text.
  */
 export type Subject = string;
 
 export const messageHeaders = {
   contentType: "content-type",
-  /** A subject, with the separator of the record's key. */
+  /** The header with the subject to reply to, written with the same level separator as the record's key. */
   replyTo: "varve.reply.subject",
   correlationId: "varve.correlation.id",
-  /** Unix time in decimal milliseconds, as for a job. */
+  /** The header with the time at which the message expires, in decimal Unix milliseconds, as for a job. */
   expiresAt: "varve.expires.at",
 } as const;
 
-/** Followed by a protocol's name, a dot and anything: that gateway's own data, which only it writes and reads. */
+/**
+ * The prefix of headers that hold one gateway's own data, which only it writes and reads. It is followed by the
+ * protocol's name, a dot and any suffix.
+ */
 export const protocolHeaderPrefix = "varve.via.";
 
-/** The separator in the keys of a topic. */
+/** Returns the character that separates subject levels in a topic's record keys. */
 export function separatorOfTopic(topic: string): string {
   const owner = Object.hasOwn(protocols, topic) ? protocols[topic as ProtocolName] : undefined;
   return owner === undefined || owner.topic !== undefined ? "/" : owner.separator;
@@ -47,11 +50,14 @@ export function subjectOfBytes(bytes: Uint8Array): Subject {
   return subject;
 }
 
-/** By length, arrays for the arguments of `String.fromCharCode`. */
+/** Reused arrays for the arguments of `String.fromCharCode`, indexed by their length. */
 const codeArrays: number[][] = [];
 const codeArrayLengthMax = 64;
 
-/** As `subjectOfBytes` for `bytes[start, start + length)`. A short one allocates only the result. */
+/**
+ * Converts `bytes[start, start + length)` to a subject, with one character per byte. For a short one it allocates
+ * only the result.
+ */
 export function subjectAt(bytes: Uint8Array, start: number, length: number): Subject {
   if (length > codeArrayLengthMax) return subjectOfBytes(bytes.subarray(start, start + length));
   codeArrays[length] ??= Array.from({ length }, () => 0);
@@ -70,7 +76,10 @@ export function subjectOfText(text: string): Subject {
   return /^[ -~]*$/.test(text) ? text : subjectOfBytes(new TextEncoder().encode(text));
 }
 
-/** Bytes that are not UTF-8 become U+FFFD. A leading U+FEFF stays, or this would name another subject. */
+/**
+ * Decodes a subject's bytes as UTF-8. Invalid bytes become U+FFFD. A leading U+FEFF stays, or the text would name
+ * another subject.
+ */
 export function textOfSubject(subject: Subject): string {
   return new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytesOfSubject(subject));
 }

@@ -2,7 +2,7 @@
 
 import { type TopicId, uuidFromText, uuidToText } from "./ids.ts";
 
-/** Cache entries per direction. A miss only costs the conversion. */
+/** The most cached conversions of topic ids, per direction. A miss only costs the conversion. */
 export const topicIdsCachedMax = 256;
 
 const idLength = 16;
@@ -14,7 +14,7 @@ export class TopicIds {
   readonly #bytes = new Map<TopicId, Uint8Array>();
 
   /**
-   * Converts the bytes in [begin, end) to text, without retaining them.
+   * Converts the topic id in `bytes[begin, end)` to text, without retaining the bytes.
    * @returns undefined unless the range has 16 bytes.
    */
   text(bytes: Uint8Array, begin: number = 0, end: number = bytes.length): TopicId | undefined {
@@ -29,7 +29,7 @@ export class TopicIds {
     return text;
   }
 
-  /** The result is shared and must not be modified. */
+  /** Converts a topic id to its 16 bytes. The result is shared and must not be modified. */
   bytes(text: TopicId): Uint8Array {
     const cached = this.#bytes.get(text);
     if (cached !== undefined) return cached;

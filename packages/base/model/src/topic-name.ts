@@ -5,7 +5,10 @@ import { ClusterError } from "./errors.ts";
 export const topicNameLengthMax = 249;
 const legal = /^[a-zA-Z0-9._-]+$/;
 
-/** @throws {ClusterError} INVALID_TOPIC_EXCEPTION, with the reason. */
+/**
+ * Checks that a topic name is legal.
+ * @throws {ClusterError} INVALID_TOPIC_EXCEPTION, with the reason.
+ */
 export function validateTopicName(name: string): void {
   const problem = topicNameProblem(name);
   if (problem === undefined) return;

@@ -17,7 +17,10 @@ export function topicMatcher(pattern: string): (name: string) => boolean {
   return (name) => wanted.some((pieces) => matches(pieces, name)) && !unwanted.some((pieces) => matches(pieces, name));
 }
 
-/** @param pieces the texts between the wildcards. */
+/**
+ * Whether `name` matches a pattern with wildcards.
+ * @param pieces the texts between the wildcards.
+ */
 function matches(pieces: readonly string[], name: string): boolean {
   if (pieces.length === 1) return name === pieces[0];
   if (!name.startsWith(pieces[0]!)) return false;

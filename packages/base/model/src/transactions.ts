@@ -4,32 +4,47 @@
 
 import { ClusterError } from "./errors.ts";
 
-/** Characters in a transactional id. */
+/** The most characters in a transactional id. */
 export const transactionalIdLengthMax = 255;
-/** Partitions of the transaction topic: a producer id has 8 bits for one. */
+/** The most partitions of the transaction topic, since a producer id has 8 bits for the partition. */
 export const transactionPartitionsMax = 256;
 
 const rangeStart = 0x15_a000_0000_0000;
 const rangeLength = 2 ** 44;
 
-/** A transactional producer id has room for this many ids from the controller. */
+/** How many different controller-allocated ids fit in the range of transactional producer ids. */
 export const allocatedProducerIdsMax: number = rangeLength / transactionPartitionsMax;
-/** Lies between the producer ids of a cluster and those of its restore or mirror, since the cluster issues more meanwhile. */
+/**
+ * The gap that a restored or mirrored cluster leaves above the original cluster's producer ids, since the original
+ * issues more meanwhile.
+ */
 export const producerIdMargin: number = 2 ** 24;
-/** Far more ids than a controller ever allocates, times `transactionPartitionsMax`. */
+/**
+ * The distance by which `retiredProducerId` moves a producer id. It is far more than a controller ever allocates,
+ * times `transactionPartitionsMax`.
+ */
 const generationLength = 2 ** 40;
 
-/** @param allocatedId from the controller. */
+/**
+ * Builds a transactional producer id from an id that the controller has allocated, and the coordinator's partition
+ * of the transaction topic.
+ */
 export function transactionalProducerId(allocatedId: number, coordinatorPartition: number): number {
   return rangeStart + allocatedId * transactionPartitionsMax + coordinatorPartition;
 }
 
-/** Transactional batches of other producers count as committed, unless `holdsKafkaTransactions`. */
+/**
+ * Whether a producer id is in the range that transaction coordinators issue. Transactional batches with other ids
+ * count as committed, except in a topic mirrored from Kafka.
+ */
 export function isTransactionalProducerId(producerId: number): boolean {
   return producerId >= rangeStart && producerId < rangeStart + rangeLength;
 }
 
-/** An id of the same kind that no cluster issues, for batches that are copied into a cluster with other producers. */
+/**
+ * Maps a producer id to one of the same kind that no cluster issues. Batches that are copied into a cluster with
+ * other producers get such ids, to avoid collisions.
+ */
 export function retiredProducerId(producerId: number): number {
   const moved = producerId + generationLength;
   const wraps = isTransactionalProducerId(producerId) && !isTransactionalProducerId(moved);
@@ -41,7 +56,10 @@ export function coordinatorPartitionOf(producerId: number): number {
   return producerId % transactionPartitionsMax;
 }
 
-/** @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Checks a transactional id's length and characters.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function validateTransactionalId(id: string): void {
   if (id.length === 0 || id.length > transactionalIdLengthMax) {
     throw new ClusterError(

@@ -31,12 +31,18 @@ const otherRisks: typeof losses = {
   "log.message.timestamp.type": [(from, to) => from !== to, "changes the timestamps that retention and consumers use"],
 };
 
-/** How `to` keeps less data or is less safe than `from`; undefined if it is not. Both are in stored form. */
+/**
+ * Describes how changing a topic default from `from` to `to` keeps less data or is less safe; undefined if it does
+ * neither. The values are in stored form.
+ */
 export function lossOfChange(key: string, from: string, to: string): string | undefined {
   return effectIn(losses, key, from, to);
 }
 
-/** As `lossOfChange`, but for every change that an operator should confirm. */
+/**
+ * Describes why an operator should confirm this change of a topic default: it loses data or safety, or may break
+ * applications. Undefined if it is harmless.
+ */
 export function riskOfChange(key: string, from: string, to: string): string | undefined {
   return lossOfChange(key, from, to) ?? effectIn(otherRisks, key, from, to);
 }

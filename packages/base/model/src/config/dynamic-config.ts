@@ -14,7 +14,7 @@ export const dynamicConfigKeys: readonly ServerConfigKey[] = (
   Object.keys(serverConfigTable) as ServerConfigKey[]
 ).filter((key) => !serverConfigTable[key].restart);
 
-/** These may also differ between brokers. The others have one value per cluster. */
+/** The run-time settings that may differ between brokers. The others have one value per cluster. */
 export const perBrokerConfigKeys: readonly ServerConfigKey[] = [
   "log.level",
   "auto.create.topics.enable",
@@ -40,10 +40,13 @@ export const settingTables: Readonly<Record<SettingResource["type"], Table>> = {
   group: groupConfigTable,
 };
 
-/** Characters in a value. A metadata record holds no more. */
+/** The most characters in a run-time setting's value. A metadata record holds no more. */
 const valueLengthMax = 4096;
 
-/** @throws {ClusterError} INVALID_REQUEST, INVALID_GROUP_ID */
+/**
+ * Checks that the resource is a valid cluster, broker or group to which settings can apply.
+ * @throws {ClusterError} INVALID_REQUEST, INVALID_GROUP_ID
+ */
 export function checkSettingResource({ type, name }: SettingResource): void {
   const invalid = (problem: string) => new ClusterError("INVALID_REQUEST", problem);
   if (!Object.hasOwn(settingTables, type))
@@ -54,7 +57,7 @@ export function checkSettingResource({ type, name }: SettingResource): void {
   if (type === "group") validateGroupId(name);
 }
 
-/** Why a resource of this type cannot have `key`; undefined if it can. */
+/** Explains why a cluster, broker or group cannot have the setting `key`; undefined if it can. */
 export function settingKeyProblem(type: SettingResource["type"], key: string): string | undefined {
   if (Object.hasOwn(settingTables[type], key)) return undefined;
   if (type === "group") return `${quote(key)} is not a group setting`;
@@ -69,7 +72,10 @@ export function settingKeyProblem(type: SettingResource["type"], key: string): s
   return `${quote(key)} is not a setting that changes at run time; \`varve cluster config\` lists them`;
 }
 
-/** @returns the value in its stored form ("64MiB" becomes "67108864"), or why it is invalid. */
+/**
+ * Validates a run-time setting of a cluster, broker or group.
+ * @returns the value in its stored form ("64MiB" becomes "67108864"), or why it is invalid.
+ */
 export function parseSetting(
   type: SettingResource["type"],
   key: string,
@@ -92,7 +98,7 @@ export function readableSetting(key: string, text: string): string {
   return text === "-1" ? "unlimited" : withUnit(type, Number(text));
 }
 
-/** The run-time settings to which a node's file gives another value than the built-in one. */
+/** Returns the run-time settings that a node's config file changes from their built-in defaults. */
 export function fileSettings(file: ServerConfig): ReadonlyMap<string, string> {
   return new Map(
     dynamicConfigKeys

@@ -26,7 +26,10 @@ groupConfigTable satisfies Table;
 
 export type GroupConfig = Values<typeof groupConfigTable>;
 
-/** @param texts values that the controller has accepted. Other keys have their defaults. */
+/**
+ * Parses a consumer group's stored settings.
+ * @param texts values that the controller has accepted. Other keys have their defaults.
+ */
 export function groupConfigOf(texts: Iterable<readonly [string, string | undefined]>): GroupConfig {
   const config: Record<string, unknown> = { ...defaults(groupConfigTable) };
   for (const [key, text] of texts) {
@@ -38,7 +41,7 @@ export function groupConfigOf(texts: Iterable<readonly [string, string | undefin
   return config as GroupConfig;
 }
 
-/** Undefined if the values fit together. */
+/** Returns an error message if a group's heartbeat interval is not below its session timeout. */
 export function groupConfigProblem(config: GroupConfig): string | undefined {
   const { "consumer.heartbeat.interval.ms": intervalMs, "consumer.session.timeout.ms": timeoutMs } = config;
   if (intervalMs < timeoutMs) return undefined;

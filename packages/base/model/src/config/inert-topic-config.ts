@@ -78,7 +78,10 @@ export const inertTopicConfigTable = {
 } as const;
 inertTopicConfigTable satisfies Table;
 
-/** Rejects the values that it would not be harmless to ignore. */
+/**
+ * Returns an error message if a Kafka topic setting that Varve does not act on has a value that is unsafe to
+ * ignore.
+ */
 export function inertValueProblem(key: string, value: unknown): string | undefined {
   if (key === "message.timestamp.difference.max.ms" && value !== Number.MAX_SAFE_INTEGER) {
     return `${key} is not supported; use message.timestamp.before.max.ms and message.timestamp.after.max.ms`;

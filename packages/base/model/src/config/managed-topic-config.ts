@@ -63,16 +63,19 @@ export function parseStagedEpochs(text = ""): number[] {
   return /^\d+(,\d+)*$/.test(text) ? text.split(",").map(Number) : [];
 }
 
-/** A topic from whose backup another was restored under a new id. */
+/** Identifies the original topic whose backup was restored as a topic with a new id. */
 export interface RestoreOrigin {
   readonly topicId: string;
-  /** The first leader epoch after the restore. Records of a lower one had the same offsets in `topicId`. */
+  /** The first leader epoch after the restore. Records of lower epochs had the same offsets in the original topic. */
   readonly epoch: number;
 }
 
 const restoreOriginsMax = 8;
 
-/** Parses `restore.origins`. @returns the latest few, oldest first. */
+/**
+ * Parses the topic setting `restore.origins`, which lists the topics that this one was restored from.
+ * @returns the latest few, oldest first.
+ */
 export function parseRestoreOrigins(text = ""): RestoreOrigin[] {
   const matches = [...text.matchAll(/([\w-]{1,36})@(\d{1,10})/g)].slice(-restoreOriginsMax);
   return matches.map(([, topicId, epoch]) => ({ topicId: topicId!, epoch: Number(epoch) }));
@@ -89,7 +92,10 @@ export function isManagedTopicKey(key: string): boolean {
   return Object.hasOwn(managedTopicConfigTable, key);
 }
 
-/** Why a client cannot set or unset a managed key. */
+/**
+ * Returns the error message for a client that tries to change a topic setting that only restores or mirrors may
+ * change.
+ */
 export function managedKeyProblem(key: string): string {
   if (key === "restore.origins") return "only `varve backup restore` changes restore.origins";
   return key === "restore.id"

@@ -20,11 +20,11 @@ export const mirrorHostsTable = {
 mirrorHostsTable satisfies Table;
 
 export const mirrorsMax = 32;
-/** Fits a bundle of certificates. */
+/** The most characters in one setting of a mirror. It is enough for a bundle of certificates. */
 export const mirrorValueLengthMax = 65_536;
 const addressesMax = 100;
 
-/** What `varve mirror create` sets. docs/formats/mirror.md describes each key. */
+/** The settings of a mirror that the user gives to `varve mirror create`. docs/formats/mirror.md describes each key. */
 interface Given {
   readonly from: string;
   readonly topics: string;
@@ -49,7 +49,7 @@ interface Given {
   readonly principals: string;
 }
 
-/** With what the cluster adds. */
+/** A mirror's settings as the metadata stores them: the user's, plus those that the cluster adds. */
 interface Stored extends Given {
   readonly id: string;
   readonly revision: number;
@@ -64,7 +64,7 @@ const text = { type: "text", default: "", restart: false, about: "" } as const;
 const flag = { ...text, type: "boolean", default: false } as const;
 const count = { ...text, type: "count", default: 0, min: 0, max: 2_147_483_647 } as const;
 const mechanisms = ["SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARER"] as const;
-/** The keys that need `featureLevels.mirrorLogins`. */
+/** The mirror settings that need `featureLevels.mirrorLogins`. */
 const loginTable = {
   "tls.server.name": text,
   "oauth.token.url": text,
@@ -100,28 +100,34 @@ const storedTable = {
   paused: flag,
 };
 
-/** The users, as in `User:ada`, that get the ACLs of a source's principal. */
+/** Maps a principal of a mirror's source cluster to the local users, as in `User:ada`, that get its ACLs. */
 export type PrincipalMap = ReadonlyMap<string, readonly string[]>;
 
 export interface MirrorConfig extends Stored {
   readonly name: string;
   readonly protocol: "kafka" | "varve";
-  /** `host:port` of each broker in `from`. */
+  /** The `host:port` of each source broker in the mirror's `from` setting. */
   readonly addresses: readonly string[];
-  /** It copies a whole Varve cluster, with its queues, catalog and users. */
+  /** Whether the mirror copies a whole Varve cluster, with its queues, catalog and users. */
   readonly isStandby: boolean;
   readonly principalMap: PrincipalMap;
   /** The SASL extensions of an OAuth login (KIP-342). */
   readonly oauthExtensions: ReadonlyMap<string, string>;
 }
 
-/** @throws {ClusterError} UNSUPPORTED_VERSION for a key that some node of the cluster may not know. */
+/**
+ * Checks that the cluster's feature level allows these mirror settings.
+ * @throws {ClusterError} UNSUPPORTED_VERSION for a key that some node of the cluster may not know.
+ */
 export function requireMirrorKeys(keys: Iterable<string>, clusterLevel: number): void {
   for (const key of keys)
     if (Object.hasOwn(loginTable, key)) requireFeature(`a mirror's ${key}`, featureLevels.mirrorLogins, clusterLevel);
 }
 
-/** @throws {ClusterError} INVALID_CONFIG, which quotes no secret. */
+/**
+ * Parses and validates a mirror's settings.
+ * @throws {ClusterError} INVALID_CONFIG, which quotes no secret.
+ */
 export function parseMirrorConfig(
   name: string,
   texts: Iterable<readonly [string, string]>,
@@ -161,7 +167,7 @@ export function parseMirrorConfig(
   return { ...values, name, isStandby, ...derived };
 }
 
-/** Undefined unless `json` is empty, or an object whose entries are all valid. */
+/** Parses a JSON object into a map. Empty text gives an empty map. Undefined if the JSON or any entry is invalid. */
 function parseMap<Value>(
   json: string,
   isValid: (value: unknown, key: string) => value is Value,
@@ -181,7 +187,7 @@ function isUserList(value: unknown): value is string[] {
   return Array.isArray(value) && value.length > 0 && value.every(isUser);
 }
 
-/** RFC 7628, section 3.1. */
+/** Whether a key and value form a valid SASL extension of an OAuth login (RFC 7628, section 3.1). */
 function isExtension(value: unknown, key: string): value is string {
   return /^[A-Za-z]+$/.test(key) && key !== "auth" && typeof value === "string" && /^[ -~]+$/.test(value);
 }

@@ -5,12 +5,18 @@ import { ClusterError } from "../errors.ts";
 /** The longest value of `share.paused.keys` in UTF-8. It fits a string of Kafka's protocol. */
 export const pausedKeysBytesMax = 32_000;
 
-/** By key, when its pause ends in Unix milliseconds. Infinity lasts until the key is resumed. */
+/**
+ * Maps each paused record key of a queue to the end of its pause, in Unix milliseconds. Infinity lasts until the
+ * key is resumed.
+ */
 export type PausedKeys = Map<string, number>;
 
 const encoder = new TextEncoder();
 
-/** Parses the setting, including the pauses that are over. @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Parses the queue setting `share.paused.keys`, including the pauses that are over.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function parsePausedKeys(text: string): PausedKeys {
   if (text === "") return new Map();
   if (encoder.encode(text).length > pausedKeysBytesMax) {
@@ -26,7 +32,10 @@ export function parsePausedKeys(text: string): PausedKeys {
   return new Map(entries.map(([key, untilMs]) => [key, (untilMs as number | null) ?? Number.POSITIVE_INFINITY]));
 }
 
-/** Prints the pauses that last beyond `nowMs`. The text is empty if there are none. */
+/**
+ * Formats the queue setting `share.paused.keys` from the pauses that last beyond `nowMs`. The text is empty if
+ * there are none.
+ */
 export function printPausedKeys(keys: PausedKeys, nowMs: number): string {
   const lasting = [...keys].filter(([, untilMs]) => untilMs > nowMs);
   // JSON writes Infinity as null.

@@ -37,10 +37,10 @@ type ValueOf<P extends Property> = P extends { type: "choice"; choices: readonly
           ? boolean
           : number;
 
-/** A table's parsed values, each typed according to its property. */
+/** The parsed values of a table of settings, each typed according to its definition. */
 export type Values<T extends Table> = { readonly [K in keyof T]: ValueOf<T[K]> };
 
-/** Every property at its default. */
+/** Returns the default value of every setting in the table. */
 export function defaults<T extends Table>(table: T): Values<T> {
   return Object.fromEntries(Object.entries(table).map(([key, property]) => [key, property.default])) as Values<T>;
 }
@@ -101,7 +101,7 @@ function checkNumber(
   return { problem: `${key} must be between ${min} and ${max}, not ${value}` };
 }
 
-/** The inverse of `parseValue`. */
+/** Formats a setting's value as text that `parseValue` accepts. */
 export function printValue(value: unknown): string {
   return Array.isArray(value) ? value.join(",") : String(value);
 }

@@ -95,17 +95,17 @@ export const protocolConfigTable: ListenerTable &
   ...zeromqConfigTable,
 };
 
-/** The protocols whose listener is set. */
+/** Returns the protocols for which the server config sets a listener address. */
 export function enabledProtocols(config: { readonly [Key in keyof ListenerTable]: string }): ProtocolName[] {
   return protocolNames.filter((name) => config[`${name}.listener`] !== "");
 }
 
-/** A protocol's listener besides its main one. */
+/** An additional listener of a protocol gateway, besides its main one. */
 export interface ExtraListener {
   readonly protocol: ProtocolName;
-  /** Its setting. */
+  /** The server setting that holds the listener's address. */
   readonly key: string;
-  /** Tells the protocol's listeners apart. */
+  /** A name that distinguishes this listener from the protocol's others. */
   readonly name: string;
   readonly address: string;
 }

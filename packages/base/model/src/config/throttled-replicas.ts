@@ -18,16 +18,22 @@ export const throttledReplicasTable = {
 } as const;
 throttledReplicasTable satisfies Table;
 
-/** The longest value of any other topic setting, and of these below `featureLevels.moveThrottles`. */
+/**
+ * The most characters in a topic setting's value. Lists of throttled replicas may be longer from
+ * `featureLevels.moveThrottles`.
+ */
 export const configValueLengthMax = 4096;
-/** Source: Kafka stores no longer value. */
+/** The most characters in a list of throttled replicas. Kafka stores no longer value. */
 export const throttledReplicasLengthMax = 32_767;
 
 export function valueLengthMaxOf(key: string): number {
   return Object.hasOwn(throttledReplicasTable, key) ? throttledReplicasLengthMax : configValueLengthMax;
 }
 
-/** Checks new values only: older releases stored any list, and an item of another form matches nothing. */
+/**
+ * Returns an error message if a new list of throttled replicas is malformed. Stored lists are not checked: older
+ * releases stored any list, and a malformed item matches nothing.
+ */
 export function throttledReplicasProblem(key: string, text: string): string | undefined {
   if (!Object.hasOwn(throttledReplicasTable, key) || text === "" || text.trim() === "*") return undefined;
   const invalid = text.split(",").find((item) => !/^(0|[1-9]\d*):(0|[1-9]\d*)$/.test(item.trim()));

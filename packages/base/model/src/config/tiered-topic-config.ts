@@ -2,7 +2,7 @@
 
 import type { Table, Values } from "./property.ts";
 
-/** As a local limit: use the topic's total limit. */
+/** The value of `local.retention.ms` or `local.retention.bytes` that means "same as the topic's total retention". */
 const sameAsTotal = -2;
 
 export const tieredTopicConfigTable = {
@@ -43,7 +43,7 @@ tieredTopicConfigTable satisfies Table;
 type RetentionConfig = Values<typeof tieredTopicConfigTable> &
   Readonly<Record<"retention.ms" | "retention.bytes", number>>;
 
-/** How much of a tiered partition stays on disk. Infinity is unlimited. */
+/** Returns how much of a tiered partition stays on the local disk, by age and by size. Infinity is unlimited. */
 export function localRetentionOf(config: RetentionConfig): { readonly ms: number; readonly bytes: number } {
   const limit = (local: number, total: number) => {
     const value = local === sameAsTotal ? total : local;

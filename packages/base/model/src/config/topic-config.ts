@@ -223,7 +223,10 @@ export const topicConfigTable: typeof coreTable &
 export type TopicConfigKey = keyof typeof topicConfigTable;
 export type TopicConfig = Values<typeof topicConfigTable>;
 
-/** @returns the parsed values, or every problem at once: unknown keys and bad values. */
+/**
+ * Parses a topic's settings from text.
+ * @returns the parsed values, or every problem at once: unknown keys and bad values.
+ */
 export function parseTopicConfig(
   texts: ReadonlyMap<string, string>,
 ): { values: Partial<TopicConfig> } | { problems: readonly string[] } {

@@ -36,7 +36,7 @@ export type TopicDefaultKey = keyof typeof topicKeyOfDefault;
 
 export const topicDefaultKeys = Object.keys(topicKeyOfDefault) as readonly TopicDefaultKey[];
 
-/** The inverse of `topicKeyOfDefault`. */
+/** Maps each topic setting to the server setting that gives its default. */
 export const defaultKeyOfTopicKey: ReadonlyMap<string, TopicDefaultKey> = new Map(
   topicDefaultKeys.map((key) => [topicKeyOfDefault[key], key]),
 );
@@ -45,7 +45,10 @@ type TopicDefaultsTable = {
   readonly [K in TopicDefaultKey]: (typeof topicConfigTable)[(typeof topicKeyOfDefault)[K]];
 };
 
-/** Each has the type, the range and the built-in default of its topic setting. */
+/**
+ * Defines the server settings that are topic defaults. Each has the type, range and built-in default of its topic
+ * setting.
+ */
 export const topicDefaultsTable = Object.fromEntries(
   topicDefaultKeys.map((key) => {
     const topicKey = topicKeyOfDefault[key];
@@ -66,7 +69,7 @@ const topicConfigKeys = Object.keys(topicConfigTable) as readonly TopicConfigKey
 const offsetsKeys = topicConfigKeys.filter((key) => key !== "min.insync.replicas");
 const deletingKeys: readonly TopicConfigKey[] = ["retention.bytes", "cleanup.policy"];
 
-/** The keys for which the topic keeps the built-in default. */
+/** Returns the settings for which this topic ignores the cluster's topic defaults, and keeps the built-in ones. */
 export function exemptTopicKeys({ name, configTexts }: Heir): readonly TopicConfigKey[] {
   // Coordinators depend on their topics' config. As in Kafka, only offsets follow the default min ISR.
   if (internalTopicNames.includes(name)) return name === offsetsTopicName ? offsetsKeys : topicConfigKeys;
@@ -76,7 +79,10 @@ export function exemptTopicKeys({ name, configTexts }: Heir): readonly TopicConf
   return configTexts.get("remote.storage.enable") === "true" ? ["cleanup.policy"] : [];
 }
 
-/** Kafka's coarser spellings of two defaults, which work only at startup. */
+/**
+ * Kafka's server settings that give the default retention and segment age in minutes or hours. They are read only
+ * at startup.
+ */
 export const coarseDurationsTable = {
   "log.retention.minutes": {
     type: "count",
@@ -111,14 +117,14 @@ interface CoarseDuration {
   readonly unitMs: number;
 }
 
-/** In order of precedence. */
+/** The settings in minutes or hours, each with the millisecond setting that it stands for, in order of precedence. */
 export const coarseDurations: readonly CoarseDuration[] = [
   { key: "log.retention.minutes", msKey: "log.retention.ms", unitMs: 60_000 },
   { key: "log.retention.hours", msKey: "log.retention.ms", unitMs: 3_600_000 },
   { key: "log.roll.hours", msKey: "log.roll.ms", unitMs: 3_600_000 },
 ];
 
-/** The settings in milliseconds that `given` sets through a coarser unit only. -1 stays -1. */
+/** Converts settings in minutes or hours to their millisecond settings, unless those are given too. -1 stays -1. */
 export function durationsInMs(
   given: Readonly<Partial<Record<CoarseDuration["key" | "msKey"], number>>>,
 ): Partial<Record<CoarseDuration["msKey"], number>> {

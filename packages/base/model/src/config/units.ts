@@ -10,7 +10,7 @@ const unitMs: Readonly<Record<string, number>> = {
 };
 const durationPart = /(\d+(?:\.\d+(?! *ms))?) *(ms|s|m|h|d|w) */gy;
 
-/** Milliseconds of `90s`, `1.5h` or `1h30m`. Every number needs a unit. */
+/** Parses a duration such as `90s`, `1.5h` or `1h30m` into milliseconds. Every number needs a unit. */
 export function parseDuration(text: string): number | undefined {
   if (text === "" || text.replaceAll(durationPart, "") !== "") return undefined;
   return Math.round(
@@ -18,7 +18,7 @@ export function parseDuration(text: string): number | undefined {
   );
 }
 
-/** Bytes of `512B`, `1GB` (10^9) or `1.5GiB`. `1G` could mean either, and is not a size. */
+/** Parses a size such as `512B`, `1GB` (10^9) or `1.5GiB` into bytes. `1G` is ambiguous, and gives undefined. */
 export function parseSize(text: string): number | undefined {
   if (/^\d+ *B$/i.test(text)) return Number.parseInt(text, 10);
   const [, count, prefix, binary] = /^(\d+(?:\.\d+)?) *([kmgt])(i)?b$/.exec(text.toLowerCase()) ?? [];

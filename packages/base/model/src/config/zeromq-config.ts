@@ -2,7 +2,7 @@
 
 import type { Table } from "./property.ts";
 
-/** Holds the replies of REP and ROUTER sockets until their requesters' nodes have read them. */
+/** The topic that holds the replies of ZeroMQ REP and ROUTER sockets until their requesters' nodes have read them. */
 export const zeromqRepliesTopic = "zeromq.replies";
 
 export const zeromqConfigTable = {

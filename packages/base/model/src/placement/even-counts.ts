@@ -8,20 +8,23 @@ import type { Holdings } from "./holdings.ts";
 export interface CountRules {
   readonly holdings: Holdings;
   readonly members: readonly number[];
-  /** The only members that can ever take from this broker. */
+  /** Returns the only brokers to which a partition could ever move from `broker`. */
   peersOf(broker: number): Iterable<number>;
   mayMove(partition: number, from: number, to: number): boolean;
-  /** Ranks the partitions that may move. */
+  /** Returns the cost of a move. Among the partitions that may move, cheaper ones are preferred. */
   costOf(partition: number, from: number, to: number): number;
   move(partition: number, from: number, to: number): void;
 }
 
-/** @returns whether anything moved. */
+/**
+ * Moves partitions until the brokers' counts are as even as the rules allow.
+ * @returns whether anything moved.
+ */
 export function* evenCounts(rules: CountRules): Steps<boolean> {
   const { holdings, members } = rules;
   /** The brokers whose count may still change. */
   const open = new Set(members);
-  /** By giver, the brokers that could take nothing from it. */
+  /** For each broker, the brokers that could take none of its partitions. */
   const blocked = new Map(members.map((broker) => [broker, new Set<number>()]));
   let hasMoved = false;
   while (open.size > 1) {

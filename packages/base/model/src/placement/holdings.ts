@@ -1,13 +1,16 @@
 // The partitions that each broker holds, or leads. Brokers, partitions and topics are indexes.
 
-/** A search stops at this many candidates, so that its cost does not grow with the broker. */
+/**
+ * The most partitions that a search for a move considers, so that its cost does not grow with the broker's
+ * partition count.
+ */
 const sampleSize = 48;
 
 export class Holdings {
   readonly #topicOf: readonly number[];
   readonly #sets: readonly Set<number>[];
   readonly #cursors: Iterator<number>[];
-  /** By broker, then topic. */
+  /** The number of partitions that each broker has of each topic, indexed by broker and then by topic. */
   readonly #topicCounts: readonly Map<number, number>[];
 
   constructor(brokerCount: number, topicOf: readonly number[]) {
@@ -25,7 +28,7 @@ export class Holdings {
     return this.#sets[broker]!.size;
   }
 
-  /** How many partitions of the same topic the broker has. */
+  /** How many partitions of `partition`'s topic the broker has. */
   topicCount(partition: number, broker: number): number {
     return this.#topicCounts[broker]!.get(this.#topicOf[partition]!) ?? 0;
   }
@@ -41,7 +44,10 @@ export class Holdings {
     this.add(partition, to);
   }
 
-  /** The cheapest of a sample of the broker's candidates. Undefined only if it has none at all. */
+  /**
+   * Samples the broker's partitions that pass `isCandidate`, and returns the cheapest. Undefined only if none
+   * passes at all.
+   */
   cheapest(
     broker: number,
     isCandidate: (partition: number) => boolean,
@@ -59,7 +65,7 @@ export class Holdings {
     return best;
   }
 
-  /** Goes round the broker's partitions, so that each sample is a new one. */
+  /** Returns the broker's next partition in round-robin order, so that each sample is a new one. */
   #next(broker: number): number {
     const next = this.#cursors[broker]!.next();
     if (next.done !== true) return next.value;
@@ -72,7 +78,10 @@ export class Holdings {
   }
 }
 
-/** Each index below `count` once, with neighbours far apart, so that a sample has many topics. */
+/**
+ * Yields each index below `count` once, with consecutive results far apart, so that a sample of partitions covers
+ * many topics.
+ */
 export function* scattered(count: number): Generator<number> {
   let stride = Math.round(count * 0.618);
   while (greatestCommonDivisor(stride, count) > 1) stride += 1;

@@ -2,7 +2,7 @@
 
 import type { NodeId } from "../ids.ts";
 
-/** Failure domains; empty if not configured. */
+/** The rack and host of a broker. Each is empty if it is not configured. */
 export interface FailureDomains {
   readonly rack: string;
   readonly host: string;
@@ -10,29 +10,38 @@ export interface FailureDomains {
 
 export interface PlacementBroker extends FailureDomains {
   readonly id: NodeId;
-  /** A member gives and receives replicas, a leaving broker is emptied, and a fixed one stays as it is. */
+  /**
+   * How the planner treats the broker: a "member" gives and receives replicas, a "leaving" one is emptied, and a
+   * "fixed" one stays as it is.
+   */
   readonly role: "member" | "leaving" | "fixed";
-  /** How much more it may store. Infinity if unknown. */
+  /** How many more bytes the broker may store. Infinity if unknown. */
   readonly freeBytes: number;
 }
 
 export interface PlacementPartition {
   readonly topic: string;
   readonly partition: number;
-  /** Preferred leader first. Each is one of the planner's brokers. */
+  /** The brokers that hold the partition, preferred leader first. Each is among the brokers given to the planner. */
   readonly replicas: readonly NodeId[];
-  /** Of one replica. */
+  /** The size of one replica of the partition. */
   readonly bytes: number;
-  /** Only its replicas on leaving brokers may move. */
+  /** If true, the planner moves only those of the partition's replicas that are on leaving brokers. */
   readonly isPinned?: boolean;
 }
 
 export interface PlacementOptions {
-  /** "leaving" changes only the partitions that have a replica on a leaving broker. */
+  /**
+   * Which partitions the plan may change: "all", or with "leaving" only those that have a replica on a leaving
+   * broker.
+   */
   readonly scope: "all" | "leaving";
-  /** Whether uneven bytes alone justify moves. */
+  /** Whether the planner moves replicas merely to even out the brokers' stored bytes. */
   readonly evensBytes: boolean;
-  /** Otherwise each new replica takes the list position of the one that it replaces. */
+  /**
+   * Whether the planner reorders replicas to even out preferred leaders. If not, each new replica takes the list
+   * position of the one that it replaces.
+   */
   readonly evensLeaders: boolean;
   /** Lets a partition end up in fewer racks or hosts, if a leaving broker leaves no other choice. */
   readonly allowsSharedDomains: boolean;
@@ -47,19 +56,22 @@ export interface BrokerLoad {
 
 export interface PlacementChange<Partition> {
   readonly partition: Partition;
-  /** Preferred leader first. */
+  /** The partition's replicas after the change, preferred leader first. */
   readonly replicas: readonly NodeId[];
-  /** Those of `replicas` that must copy the log. Empty if only the order changes. */
+  /** The brokers that get a new replica, and so must copy the log. Empty if only the order of replicas changes. */
   readonly added: readonly NodeId[];
 }
 
 export interface Placement<Partition> {
-  /** In input order, as are `brokers`. */
+  /** The partitions whose replicas the plan changes. Like `brokers`, they are in input order. */
   readonly changes: readonly PlacementChange<Partition>[];
   readonly brokers: readonly { readonly id: NodeId; readonly before: BrokerLoad; readonly after: BrokerLoad }[];
 }
 
-/** The cost of two replicas of one partition on these brokers. A shared host outweighs all shared racks. */
+/**
+ * Returns the penalty for putting two replicas of one partition on these two brokers. A shared host outweighs all
+ * shared racks.
+ */
 export function colocationPenalty(some: FailureDomains, other: FailureDomains): number {
   const sharesHost = some.host !== "" && some.host === other.host;
   const sharesRack = some.rack !== "" && some.rack === other.rack;

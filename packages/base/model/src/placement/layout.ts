@@ -6,7 +6,7 @@ import type { Steps } from "../steps.ts";
 import { Holdings, scattered } from "./holdings.ts";
 import { colocationPenalty, type PlacementBroker, type PlacementOptions, type PlacementPartition } from "./input.ts";
 
-/** Partitions between two yields, in loops that do little for each. */
+/** How many partitions the planner's cheap loops process before they yield to the event loop. */
 export const partitionsPerStep = 256;
 
 export class Layout {
@@ -14,19 +14,22 @@ export class Layout {
   readonly partitions: readonly PlacementPartition[];
   readonly options: PlacementOptions;
   readonly members: readonly number[];
-  /** By partition. */
+  /** Each partition's replicas before planning, as broker indexes. */
   readonly original: readonly (readonly number[])[];
   readonly replicas: readonly number[][];
   readonly holdings: Holdings;
-  /** By broker. */
+  /** The bytes that each broker stores under the current plan. */
   readonly bytes: number[];
   readonly freeBytes: number[];
-  /** The average member's bytes and replicas, once the leaving brokers are empty. */
+  /**
+   * The average bytes and replica count of the brokers that take part in balancing, once the leaving brokers are
+   * empty.
+   */
   meanBytes = 0;
   meanCount = 0;
   readonly #topicOf: readonly number[];
   readonly #topicMeans: number[];
-  /** The node of each broker. */
+  /** The id of the node that runs each broker. */
   readonly #nodes: readonly number[];
   /** `colocationPenalty` of each pair of brokers. */
   readonly #penalties: Int32Array;
@@ -105,18 +108,21 @@ export class Layout {
     return this.partitions[partition]!.bytes;
   }
 
-  /** The average member's replicas of this partition's topic. */
+  /** The average number of replicas of this partition's topic per broker that takes part in balancing. */
   topicMean(partition: number): number {
     return this.#topicMeans[this.#topicOf[partition]!]!;
   }
 
-  /** More replicas of this partition's topic on one broker are worth extra moves. */
+  /**
+   * The most replicas of this partition's topic that one broker may hold before the planner spends extra moves on
+   * spreading them.
+   */
   topicLimit(partition: number): number {
     const mean = this.topicMean(partition);
     return Math.ceil(mean) + Math.max(2, Math.ceil(mean / 4));
   }
 
-  /** Whether this plan put the replica there, so that moving it on costs no further copy. */
+  /** Whether this plan has added the partition's replica on `broker`, so that moving it again costs no further copy. */
   isNew(partition: number, broker: number): boolean {
     return !this.original[partition]!.includes(broker);
   }
@@ -126,7 +132,10 @@ export class Layout {
     return this.options.scope === "all" && this.partitions[partition]!.isPinned !== true;
   }
 
-  /** The colocation penalty of a replica on `broker` with those that stay, except the one on `replaced`. */
+  /**
+   * Sums the penalties for the racks and hosts that a replica on `broker` would share with the partition's other
+   * replicas. Ignores the one on `replaced`, and those on leaving brokers.
+   */
   penalty(partition: number, broker: number, replaced: number): number {
     let penalty = 0;
     for (const other of this.replicas[partition]!) {
@@ -136,7 +145,10 @@ export class Layout {
     return penalty;
   }
 
-  /** Whether `broker` has no replica, and its node none that stays, apart from the one on `replaced`. */
+  /**
+   * Whether `broker` could take a replica of the partition: it has none, nor does another broker of its node,
+   * apart from `replaced` and leaving brokers.
+   */
   isVacant(partition: number, broker: number, replaced: number): boolean {
     for (const other of this.replicas[partition]!) {
       if (other === broker) return false;
@@ -146,7 +158,10 @@ export class Layout {
     return true;
   }
 
-  /** Whether an optional move keeps the replicas at least as far apart. Ignores disk space. */
+  /**
+   * Whether the planner may move a replica for balance alone: the move must keep the replicas at least as far
+   * apart in racks and hosts. Ignores disk space.
+   */
   mayMove(partition: number, from: number, to: number): boolean {
     return (
       this.isVacant(partition, to, from) &&
@@ -171,7 +186,7 @@ export class Layout {
     this.freeBytes[to]! -= size;
   }
 
-  /** How many more copies the plan needs with this move: -1, 0 or 1. */
+  /** How this move changes the number of replicas that the plan must copy: by -1, 0 or 1. */
   addedCopies(partition: number, from: number, to: number): number {
     return Number(this.isNew(partition, to)) - Number(this.isNew(partition, from));
   }

@@ -13,11 +13,12 @@ import { emptyLeavingBrokers, separateReplicas } from "./required-moves.ts";
 import { megabytes } from "./sizes.ts";
 import { evenBytes, spreadTopics } from "./swaps.ts";
 
-/** Bounds the work. A handful of passes is usual. */
+/** The most passes that the planner makes over its goals, which bounds its work. A handful is usual. */
 const passesMax = 50;
 
 /**
- * Pure and deterministic. Replication factors stay as they are.
+ * Plans a balanced placement of replicas and preferred leaders. It is pure and deterministic, and keeps
+ * replication factors.
  * @throws {ClusterError} INVALID_REPLICA_ASSIGNMENT for too few brokers, racks or hosts, or too little disk.
  */
 export function* planPlacement<Partition extends PlacementPartition>(
@@ -41,7 +42,7 @@ export function* planPlacement<Partition extends PlacementPartition>(
   return yield* placementOf(layout, partitions);
 }
 
-/** Among the replicas that may move, picks those that also spread topics and even out bytes. */
+/** Returns the rules for evening out replica counts. They prefer moves that also spread topics and even out bytes. */
 function replicaRules(layout: Layout): CountRules {
   const { holdings, members, bytes, freeBytes, meanBytes, meanCount } = layout;
   const topicCost = (partition: number, count: number) =>
@@ -73,7 +74,10 @@ function replicaRules(layout: Layout): CountRules {
   };
 }
 
-/** @throws {ClusterError} if only a lack of space keeps the replicas uneven. */
+/**
+ * Checks that disk space has not prevented a balanced plan.
+ * @throws {ClusterError} if only a lack of space keeps the replicas uneven.
+ */
 function* requireSpace(layout: Layout): Steps {
   const mayMove = (partition: number, from: number, to: number) => layout.mayMove(partition, from, to);
   const move = (partition: number, from: number, to: number) => {
@@ -87,7 +91,10 @@ function* requireSpace(layout: Layout): Steps {
   yield* evenCounts({ ...replicaRules(layout), mayMove, move });
 }
 
-/** Replicas that stay keep their list positions, and new ones fill the gaps. */
+/**
+ * Reorders each partition's planned replicas, so that those which stay keep their list positions and new ones fill
+ * the gaps.
+ */
 function* keepPositions({ original, replicas }: Layout): Steps {
   for (const [partition, before] of original.entries()) {
     const after = replicas[partition]!;
@@ -97,7 +104,7 @@ function* keepPositions({ original, replicas }: Layout): Steps {
   }
 }
 
-/** Reorders replicas, preferably those of partitions that change anyway. */
+/** Evens out preferred leaders by reordering replica lists, preferably those of partitions that change anyway. */
 function* evenLeaders(layout: Layout): Steps {
   const { members, original, replicas } = layout;
   const holdings = layout.emptyHoldings();

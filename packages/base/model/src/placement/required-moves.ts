@@ -6,7 +6,10 @@ import type { Steps } from "../steps.ts";
 import { type Layout, partitionsPerStep } from "./layout.ts";
 import { largestFirst, megabytes } from "./sizes.ts";
 
-/** @throws {ClusterError} INVALID_REPLICA_ASSIGNMENT, naming the first partition that has no place. */
+/**
+ * Plans the moves of all replicas off the leaving brokers.
+ * @throws {ClusterError} INVALID_REPLICA_ASSIGNMENT, naming the first partition that has no place.
+ */
 export function* emptyLeavingBrokers(layout: Layout): Steps {
   const { brokers, holdings } = layout;
   const isLeaving = (broker: number) => brokers[broker]!.role === "leaving";
@@ -31,7 +34,10 @@ export function* emptyLeavingBrokers(layout: Layout): Steps {
   }
 }
 
-/** @returns whether anything moved. */
+/**
+ * Plans moves that separate a partition's replicas if they share a rack or host.
+ * @returns whether anything moved.
+ */
 export function* separateReplicas(layout: Layout): Steps<boolean> {
   const { brokers, holdings } = layout;
   let hasMoved = false;
@@ -52,7 +58,10 @@ export function* separateReplicas(layout: Layout): Steps<boolean> {
   return hasMoved;
 }
 
-/** Prefers distinct hosts, then distinct racks, then fewer replicas, then fewer of this topic. */
+/**
+ * Chooses the broker to move a replica to. Prefers distinct hosts, then distinct racks, then fewer replicas, then
+ * fewer of this topic.
+ */
 function destination(layout: Layout, partition: number, from: number, needsSpace: boolean): number | undefined {
   const { holdings } = layout;
   let best: number | undefined;
@@ -88,7 +97,7 @@ function tooLittleDisk(layout: Layout, partition: number, broker: number): Clust
   );
 }
 
-/** Undefined unless the partition is now in fewer racks or hosts than it was. */
+/** Returns an error if the plan leaves the partition in fewer racks or hosts than before. */
 function tooFewDomains(layout: Layout, partition: number): ClusterError | undefined {
   for (const domain of ["rack", "host"] as const) {
     const countIn = (replicas: readonly number[]) =>

@@ -2,10 +2,13 @@
 
 import type { Layout } from "./layout.ts";
 
-/** Above every partition index. */
+/** An upper bound on partition indexes, so that a size and an index can be packed into one sort key. */
 const indexRange = 2 ** 21;
 
-/** To the KiB, and then by index. Sorts plain numbers, which is many times faster than a comparator. */
+/**
+ * Sorts partitions by descending size in KiB, and then by index. It sorts packed numbers, which is many times
+ * faster than a comparator.
+ */
 export function largestFirst(layout: Layout, partitions: readonly number[]): number[] {
   const kibibytes = (partition: number) => Math.min(Math.ceil(layout.sizeOf(partition) / 1024), 2 ** 32 - 1);
   const keys = new Float64Array(partitions.map((partition) => partition - kibibytes(partition) * indexRange)).sort();

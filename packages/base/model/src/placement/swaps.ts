@@ -5,19 +5,25 @@ import type { Steps } from "../steps.ts";
 import type { Layout } from "./layout.ts";
 import { largestFirst } from "./sizes.ts";
 
-/** Two brokers are even if their bytes differ by at most this share of the larger, or by `gapBytesMin`. */
+/**
+ * Two brokers count as balanced if their stored bytes differ by at most this share of the larger, or by
+ * `gapBytesMin`.
+ */
 const gapShareMax = 0.15;
 const gapBytesMin = 16 * 2 ** 20;
-/** A swap may copy this many times the bytes by which it narrows the gap. */
+/** A swap of replicas may copy at most this many times the bytes by which it narrows the gap between two brokers. */
 const copiesPerGainMax = 8;
 
-/** Takes replicas from brokers that are above a topic's limit. @returns whether anything moved. */
+/**
+ * Moves replicas off brokers that hold too many of one topic.
+ * @returns whether anything moved.
+ */
 export function* spreadTopics(layout: Layout): Steps<boolean> {
   const { holdings, members } = layout;
   let hasMoved = false;
   for (const from of members) {
     const isCrowded = (partition: number) => holdings.topicCount(partition, from) > layout.topicLimit(partition);
-    /** Brokers that had nothing to give in return. */
+    /** The brokers that had no replica to swap back. */
     const exhausted = new Set<number>();
     yield;
     for (const partition of newFirst(layout, from, [...holdings.of(from)].filter(isCrowded))) {
@@ -39,7 +45,10 @@ export function* spreadTopics(layout: Layout): Steps<boolean> {
   return hasMoved;
 }
 
-/** Moves the partition, and one of a similar size back if the counts need that. */
+/**
+ * Moves a replica of the partition, and moves one of a similar size back if the brokers' replica counts or disk
+ * space require it.
+ */
 function exchange(layout: Layout, partition: number, from: number, to: number): boolean {
   const { holdings } = layout;
   const size = layout.sizeOf(partition);
@@ -123,7 +132,10 @@ function* narrowGap(layout: Layout, heavy: number, light: number): Steps<boolean
   return hasMoved;
 }
 
-/** The index of the first of `descending` with at most `bytes`, or its length. */
+/**
+ * Finds the index of the first partition of at most `bytes` in a list sorted by descending size. Returns the
+ * list's length if there is none.
+ */
 function firstAtMost(layout: Layout, descending: readonly number[], bytes: number): number {
   let [low, high] = [0, descending.length];
   while (low < high) {
@@ -140,7 +152,10 @@ function mayTake(layout: Layout, partition: number, from: number, to: number): b
   );
 }
 
-/** Replicas that the plan copies anyway are free to move. */
+/**
+ * Puts first the partitions that the plan has newly placed on `broker`, since moving those again costs no further
+ * copy.
+ */
 function newFirst(layout: Layout, broker: number, partitions: readonly number[]): readonly number[] {
   const isNew = (partition: number) => layout.isNew(partition, broker);
   return [...partitions.filter(isNew), ...partitions.filter((partition) => !isNew(partition))];

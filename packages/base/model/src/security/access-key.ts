@@ -4,7 +4,10 @@
 // with its hash (RFC 2104). So the hash of a long secret verifies signatures, and the secret is never stored.
 
 export const accessKeysPerUserMax = 10;
-/** Per cluster. With the longest user names, their listing takes 12 MiB and so fits one message. */
+/**
+ * The most access keys in a cluster. With the longest user names, their listing takes 12 MiB and so fits one
+ * message.
+ */
 export const accessKeysMax = 40_000;
 export const accessKeyHashBytes = 32;
 
@@ -23,7 +26,7 @@ export function isAccessKeyId(text: string): boolean {
   return /^VK[A-Z2-7]{18}$/.test(text);
 }
 
-/** Undefined if the key may be stored. */
+/** Returns an error message if the access key is malformed. */
 export function accessKeyProblem({ id, secretHash }: Omit<AccessKey, "createdAtMs">): string | undefined {
   if (!isAccessKeyId(id)) return "an access key id is VK and 18 characters of A-Z and 2-7";
   return secretHash.length === accessKeyHashBytes ? undefined : `a secret's hash has ${accessKeyHashBytes} bytes`;

@@ -35,12 +35,12 @@ export interface AclResource {
   readonly name: string;
 }
 
-/** Kafka's name for the only resource of its type. */
+/** The cluster as an ACL resource, under Kafka's fixed name for it. */
 export const clusterResource: AclResource = { type: "cluster", name: "kafka-cluster" };
 
-/** Per cluster. */
+/** The most ACLs in a cluster. */
 export const aclsMax = 20_000;
-/** In UTF-8 bytes, together with the key prefix. */
+/** The most UTF-8 bytes in an ACL's resource name and key prefix together. */
 export const aclResourceNameBytesMax = 255;
 
 export interface Acl {
@@ -74,7 +74,7 @@ export type AclFilter = { readonly [Field in Exclude<keyof Acl, "patternType">]?
   readonly includeKeyPrefixes?: boolean | undefined;
 };
 
-/** Undefined if the ACL may be stored. */
+/** Returns an error message if the ACL is invalid. */
 export function aclProblem(acl: Acl): string | undefined {
   const { principal, host, permission, operation, resourceType, resourceName, patternType } = acl;
   const user = userOf(principal);
@@ -108,7 +108,7 @@ function narrowingProblem({ operation, resourceType, resourceName, keyPrefix }: 
   );
 }
 
-/** Equal for equal ACLs. Sorts by resource, then by principal. */
+/** Returns a string that identifies an ACL. Such keys sort by resource, then by principal. */
 export function aclKey({
   resourceType,
   resourceName,
@@ -137,12 +137,15 @@ export function aclMatchesFilter(acl: Acl, filter: AclFilter): boolean {
     : acl.resourceName === name || acl.resourceName === "*";
 }
 
-/** As in `topic "orders"`. A long name is shortened, since it may come from a client. */
+/**
+ * Describes an ACL resource for a message, as in `topic "orders"`. A long name is shortened, since it may come
+ * from a client.
+ */
 export function describeResource({ type, name }: AclResource): string {
   return type === "cluster" ? "the cluster" : `${type} ${JSON.stringify(name.slice(0, aclResourceNameBytesMax))}`;
 }
 
-/** As in `allow User:alice read on topic prefix "orders."`. */
+/** Describes an ACL for a message, as in `allow User:alice read on topic prefix "orders."`. */
 export function describeAcl({
   principal,
   host,

@@ -2,7 +2,10 @@
 
 const ipv4 = /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(?:\.(?!$)|$)){4}$/;
 
-/** Dotted IPv4, also for a mapped address, or eight hexadecimal groups. Undefined for any other text. */
+/**
+ * Normalizes an IP address to dotted IPv4, also for an IPv4-mapped address, or to eight hexadecimal groups.
+ * Undefined if the text is no IP address.
+ */
 export function canonicalIp(text: string): string | undefined {
   if (text.length > 45) return undefined;
   const unmapped = text.replace(/^::ffff:(?=\d+\.)/i, "");

@@ -7,14 +7,17 @@ export interface KeyVariables {
   readonly clientId: string;
 }
 
-/** A prefix as literal text and variable names, in turn. It starts and ends with text. */
+/** An ACL's key prefix, split into alternating literal text and variable names. It starts and ends with text. */
 export type KeyPrefixTemplate = readonly Subject[];
 
 const variablePattern = /\$\{(user|clientId)\}/;
-/** Those of MQTT and NATS, and Redis's `*`. */
+/** The wildcard characters of MQTT, NATS and Redis subjects. */
 const wildcards = /[+#*>]/;
 
-/** Undefined if the prefix may be stored. Its length and characters are checked with the ACL. */
+/**
+ * Returns an error message if an ACL's key prefix misuses variables. Its length and characters are checked with
+ * the ACL.
+ */
 export function keyPrefixProblem(prefix: string): string | undefined {
   const parts = prefix.split(variablePattern);
   for (let at = 0; at < parts.length; at += 2) {
@@ -34,8 +37,9 @@ export function parseKeyPrefix(prefix: string): KeyPrefixTemplate {
 }
 
 /**
- * Fills in the variables, up to the first whose value could reach another caller's keys: one that is
- * empty, or has a wildcard, the topic's separator, or the separator that follows the variable.
+ * Substitutes `${user}` and `${clientId}` in an ACL's key prefix. It stops at the first variable whose value could
+ * reach another caller's keys: one that is empty, or has a wildcard, the topic's separator, or the separator that
+ * follows the variable.
  */
 export function expandKeyPrefix(
   template: KeyPrefixTemplate,

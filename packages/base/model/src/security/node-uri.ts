@@ -2,7 +2,10 @@
 
 import { nodeOfBroker } from "../extra-brokers.ts";
 
-/** `urn:varve:node:3`, or `urn:varve:node:3:<cluster id>` to bind it to one cluster too. */
+/**
+ * Builds the URI that identifies a node in its certificate: `urn:varve:node:3`, or `urn:varve:node:3:<cluster id>`
+ * to bind it to one cluster too.
+ */
 export function nodeUri(nodeId: number, clusterId?: string): string {
   return `urn:varve:node:${nodeId}${clusterId === undefined ? "" : `:${clusterId}`}`;
 }
@@ -14,7 +17,7 @@ export function certifiesNode(uris: readonly string[], nodeId: number, clusterId
   );
 }
 
-/** The node ids in `uris`, for any cluster. Empty for a client's certificate. */
+/** Returns the node ids that a certificate's URIs name, for any cluster. Empty for a client's certificate. */
 export function certifiedNodeIds(uris: readonly string[]): readonly number[] {
   return uris.flatMap((uri) => /^urn:varve:node:(\d{1,10})(?::|$)/.exec(uri)?.[1] ?? []).map(Number);
 }

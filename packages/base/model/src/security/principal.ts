@@ -2,7 +2,7 @@
 
 /** The user of a connection that has not logged in. */
 export const anonymousUser = "ANONYMOUS";
-/** In UTF-8 bytes. */
+/** The most UTF-8 bytes in a user name. */
 export const userNameBytesMax = 255;
 
 const principalPrefix = "User:";
@@ -19,7 +19,7 @@ export function userOf(principal: string): string | undefined {
   return principal.startsWith(principalPrefix) ? principal.slice(principalPrefix.length) : undefined;
 }
 
-/** Undefined if `text` has 1 to `bytesMax` bytes of printable, well-formed text. */
+/** Returns an error message unless `text` has 1 to `bytesMax` bytes of printable, well-formed text. */
 export function labelProblem(what: string, text: string, bytesMax: number): string | undefined {
   if (text === "") return `${what} is empty`;
   if (text.length > bytesMax || new TextEncoder().encode(text).length > bytesMax)
@@ -27,7 +27,7 @@ export function labelProblem(what: string, text: string, bytesMax: number): stri
   return /[\p{Cc}\p{Cs}]/u.test(text) ? `${what} contains a control character` : undefined;
 }
 
-/** Undefined if a client may log in as `name`. */
+/** Returns an error message if `name` is reserved or malformed as a user name. */
 export function userNameProblem(name: string): string | undefined {
   if (name === anonymousUser || name === "*") return `the user name ${name} is reserved`;
   return labelProblem("the user name", name, userNameBytesMax);

@@ -2,23 +2,23 @@
 
 import { labelProblem, userNameBytesMax } from "./principal.ts";
 
-/** The two rates are in bytes per second, under Kafka's names. */
+/** The kinds of quota. The two rates have Kafka's names, and are in bytes per second. */
 export const quotaKeys = ["producer_byte_rate", "consumer_byte_rate", "connections"] as const;
 export type QuotaKey = (typeof quotaKeys)[number];
 
 export type QuotaValues = { readonly [Key in QuotaKey]?: number };
 
-/** In place of a user name: the quota of every user who has no value of their own. */
+/** The user name that stands for the default quota, which applies to every user who has no value of their own. */
 export const defaultQuotaUser = "*";
-/** In place of a client id: the quota of each client id that has no value of its own. */
+/** The client id that stands for the default quota, which applies to each client id that has no value of its own. */
 export const defaultQuotaClient = "*";
-/** In place of a user name, next to a client id: all users share that client id's quota. */
+/** The user name that, together with a client id, means that all users share that client id's quota. */
 export const allQuotaUsers = "";
 export const quotaClientIdBytesMax = 255;
-/** Users and client ids with a quota, per cluster. */
+/** The most users and client ids with a quota in one cluster. */
 export const quotasMax = 10_000;
 
-/** Undefined if `value` may be stored. */
+/** Returns an error message unless `value` is a valid quota: a whole number of at least 1. */
 export function quotaValueProblem(key: QuotaKey, value: number): string | undefined {
   return Number.isSafeInteger(value) && value >= 1
     ? undefined
@@ -39,10 +39,13 @@ export interface QuotaEntity {
   readonly clientId?: string | undefined;
 }
 
-/** Names have no control characters, so this one cannot be part of a name. */
+/**
+ * Separates the user from the client id in a quota's map key. Names have no control characters, so it cannot be
+ * part of one.
+ */
 const separator = "\0";
 
-/** A map key. For a user's own quota it is the user name. */
+/** Returns the map key of a quota's user and client id. Without a client id, it is just the user name. */
 export function quotaEntityKey({ user, clientId }: QuotaEntity): string {
   return clientId === undefined ? user : user + separator + clientId;
 }
@@ -52,7 +55,7 @@ export function quotaEntityOf(key: string): QuotaEntity {
   return clientId === undefined ? { user: user! } : { user: user!, clientId };
 }
 
-/** Undefined if `values` may be stored for the entity. Its user may also be the anonymous one. */
+/** Returns an error message if a quota's values, user or client id are invalid. The anonymous user is allowed. */
 export function quotaProblem({ user, clientId }: QuotaEntity, values: QuotaValues): string | undefined {
   for (const key of quotaKeys) {
     const problem = values[key] === undefined ? undefined : quotaValueProblem(key, values[key]);

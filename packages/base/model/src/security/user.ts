@@ -8,11 +8,11 @@ export type ScramMechanism = (typeof scramMechanisms)[number];
 export const saslMechanisms = ["SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARER"] as const;
 export type SaslMechanism = (typeof saslMechanisms)[number];
 
-/** The range that Kafka's clients accept. Varve uses the maximum for new passwords. */
+/** The range of SCRAM iteration counts that Kafka's clients accept. Varve uses the maximum for new passwords. */
 export const scramIterationsMin = 4_096;
 export const scramIterationsMax = 16_384;
 export const scramSaltBytesMax = 256;
-/** Per cluster. With the longest names, their listing takes 12 MiB and so fits one message. */
+/** The most users in a cluster. With the longest names, their listing takes 12 MiB and so fits one message. */
 export const usersMax = 40_000;
 
 export interface ScramCredential {
@@ -25,11 +25,11 @@ export interface ScramCredential {
 
 export interface User {
   readonly name: string;
-  /** A 22-character UUID. It survives a password change, but not a removal. */
+  /** The user's id, a 22-character UUID. It survives a password change, but not the user's removal. */
   readonly userId: string;
-  /** At least one, and at most one per mechanism. */
+  /** The user's SCRAM credentials: at least one, and at most one per mechanism. */
   readonly credentials: readonly ScramCredential[];
-  /** Absent if it has none. */
+  /** The user's access keys. Absent if there are none. */
   readonly accessKeys?: readonly AccessKey[];
 }
 
@@ -37,7 +37,7 @@ export function scramKeyBytes(mechanism: ScramMechanism): number {
   return mechanism === "SCRAM-SHA-256" ? 32 : 64;
 }
 
-/** Undefined if the credential may be stored. */
+/** Returns an error message if the SCRAM credential is invalid. */
 export function credentialProblem({
   mechanism,
   salt,

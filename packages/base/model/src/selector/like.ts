@@ -2,10 +2,13 @@
 
 import { invalidSelector } from "./tokens.ts";
 
-/** The characters between two `%`, as UTF-16 code units. `_` is undefined. */
+/** The part of a LIKE pattern between two `%`, as UTF-16 code units. Undefined stands for the wildcard `_`. */
 type Run = (string | undefined)[];
 
-/** The bits of the shift-and search. */
+/**
+ * The longest part of a LIKE pattern between two `%` that may contain `_`. The shift-and search needs one bit per
+ * character.
+ */
 const wildRunLengthMax = 31;
 
 export function compileLike(pattern: string, escapeCharacter: string | undefined): (text: string) => boolean {
@@ -42,7 +45,10 @@ function isAt(run: Run, text: string, start: number): boolean {
   return run.every((character, at) => character === undefined || character === text[start + at]);
 }
 
-/** The search returns where the first occurrence at or after `start` ends, or Infinity. */
+/**
+ * Compiles a search for one part of a LIKE pattern. The search returns where the first match at or after `start`
+ * ends, or Infinity.
+ */
 function searchOf(run: Run): (text: string, start: number) => number {
   if (!run.includes(undefined)) {
     const literal = run.join("");

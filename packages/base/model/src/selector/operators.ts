@@ -1,7 +1,10 @@
 // The operators of a message selector, in SQL's three-valued logic. A header is text, and counts as
 // a number or a boolean where an operator needs one.
 
-/** An exact number is a bigint. Null is a missing header, or the truth value "unknown". */
+/**
+ * A value in a message selector. An exact number is a bigint. Null is a missing header, or the truth value
+ * "unknown".
+ */
 export type Value = string | bigint | number | boolean | null;
 export type Truth = boolean | null;
 
@@ -24,7 +27,10 @@ export function or(left: Value, right: Value): Truth {
   return not(and(not(left), not(right)));
 }
 
-/** Values of unlike types compare as false. Two strings are equal only as text. */
+/**
+ * Applies a selector's comparison operator. Values of unlike types compare as false. Two strings are equal only as
+ * text.
+ */
 export function compare(operator: string, left: Value, right: Value): Truth {
   if (left === null || right === null) return null;
   const isEquality = operator === "=" || operator === "<>";
@@ -42,7 +48,7 @@ export function compare(operator: string, left: Value, right: Value): Truth {
   return operator === "<=" ? one <= other : one >= other;
 }
 
-/** Exact numbers follow Java's `long`. */
+/** Applies a selector's arithmetic operator. Integers behave like Java's `long`. */
 export function calculate(operator: string, left: Value, right: Value): Value {
   const [one, other] = [numberOf(left), numberOf(right)];
   if (one === null || other === null) return null;

@@ -6,14 +6,14 @@ import { compileLike } from "./like.ts";
 import { and, calculate, compare, not, or, truthOf, type Value } from "./operators.ts";
 import { invalidSelector, type Token, tokensOf } from "./tokens.ts";
 
-/** The text of the last header of that name, or null. */
+/** Returns the text of a record's last header with this name, or null if it has none. */
 export type HeaderLookup = (name: string) => string | null;
 
 export const selectorLengthMax = 2_048;
 export const selectorDepthMax = 32;
 
 interface Expression {
-  /** "any" is a header, whose type only the operator decides. */
+  /** The expression's static type. A header has "any", since only the operator that uses it decides its type. */
   readonly type: "truth" | "number" | "text" | "any";
   evaluate(header: HeaderLookup): Value;
 }
@@ -30,13 +30,16 @@ const jmsFields = new Map<string, Expression["evaluate"]>([
   ["JMSXUserID", (header) => header(amqpHeaders.userId)],
 ]);
 
-/** A record of another producer has no routing key, and is delivered as persistent. */
+/**
+ * Whether a record counts as a persistent AMQP message. A record from a non-AMQP producer has no routing key, and
+ * always does.
+ */
 function isPersistent(header: HeaderLookup): boolean {
   return header(amqpHeaders.deliveryMode) === "2" || header(amqpHeaders.routingKey) === null;
 }
 
 /**
- * An empty selector accepts everything.
+ * Compiles a JMS message selector into a test of a record's headers. An empty selector accepts everything.
  * @throws {ClusterError} INVALID_CONFIG
  */
 export function compileSelector(selector: string): (header: HeaderLookup) => boolean {
@@ -47,7 +50,7 @@ export function compileSelector(selector: string): (header: HeaderLookup) => boo
   return (header) => truthOf(evaluate(header)) === true;
 }
 
-/** Recursive descent, from the lowest precedence to the highest. */
+/** Parses a message selector by recursive descent, from the lowest precedence to the highest. */
 class Parser {
   readonly #tokens: readonly Token[];
   #at = 0;

@@ -46,7 +46,7 @@ export function tokensOf(selector: string): Token[] {
   return tokens;
 }
 
-/** As in Java, a leading zero means octal. */
+/** Parses a selector's integer literal. As in Java, a leading zero means octal. */
 function integerOf(digits: string): bigint {
   const value = BigInt(/^0[0-7]+$/.test(digits) ? `0o${digits}` : digits);
   if (value > 2n ** 63n) throw invalidSelector(`${digits.slice(0, 30)} exceeds 64 bits`);
