@@ -5,22 +5,22 @@ import { ClusterError } from "@varve/model";
 import protobuf from "protobufjs/minimal.js";
 
 export interface MessageCodec<Input, Output> {
-  /** Omits absent fields. The caller owns the returned bytes. */
+  /** Encodes a message as Protobuf, omitting absent fields. The caller owns the returned bytes. */
   encode(message: Input): Uint8Array;
   /**
-   * Skips unknown fields and fills in defaults. `bytes` fields are views into `message`. An int64
-   * beyond ±2^53 loses precision, so callers must check for a safe integer.
+   * Decodes a Protobuf message. Skips unknown fields and fills in defaults. `bytes` fields are views into
+   * `message`. An int64 beyond ±2^53 loses precision, so callers must check for a safe integer.
    * @throws {ClusterError} INVALID_REQUEST for a malformed message.
    */
   decode(message: Uint8Array): Output;
 }
 
 /**
- * A method whose messages go through protobufjs. Between nodes, `request` covers the `content` of a
- * `CallerMessage`.
+ * The path and codecs of a gRPC method whose messages go through protobufjs. Between nodes, `request` covers the
+ * `content` of a `CallerMessage`.
  */
 export interface MethodCodec<RequestInput, Request, ResponseInput, Response> {
-  /** `/package.Service/Method`. */
+  /** The method's gRPC path, `/package.Service/Method`. */
   readonly path: string;
   readonly request: MessageCodec<RequestInput, Request>;
   readonly response: MessageCodec<ResponseInput, Response>;
@@ -36,6 +36,7 @@ interface GeneratedMessage {
 const plainForm: protobuf.IConversionOptions = { longs: Number, defaults: true, oneofs: true };
 
 /**
+ * Wraps a generated protobufjs class in a typed codec.
  * @param generated a message class of messages.gen.ts.
  * @param name used in error messages.
  */
@@ -63,7 +64,7 @@ export function messageCodec<Input extends object, Output extends object>(
   };
 }
 
-/** Builds a table of methods.gen.ts from the names of each method's messages. */
+/** Builds the codecs of one gRPC service's methods from the names of their messages. methods.gen.ts calls it. */
 export function methodCodecs<Table>(
   service: string,
   messages: Readonly<Record<string, unknown>>,

@@ -9,13 +9,14 @@ const codec: MessageCodec<MetadataRecordInput, MetadataRecord> = messageCodec(
   "MetadataRecord",
 );
 
-/** The caller owns the returned bytes. */
+/** Encodes a record of the metadata log. The caller owns the returned bytes. */
 export function encodeMetadataRecord(record: MetadataRecordInput): Uint8Array {
   return codec.encode(record);
 }
 
 /**
- * `kind` names the field that is set; it is absent for a kind that this version does not know.
+ * Decodes a record of the metadata log. `kind` names the field that is set; it is absent for a kind that this
+ * version does not know.
  * @throws {ClusterError} as `MessageCodec.decode`.
  */
 export function decodeMetadataRecord(bytes: Uint8Array): MetadataRecord {

@@ -3,7 +3,7 @@
 export const produceMethod = "/varve.v1.Data/Produce";
 export const fetchMethod = "/varve.v1.Data/Fetch";
 
-/** Served by packages/gateways/grpc, which has their codecs. */
+/** The paths of the gRPC methods that packages/gateways/grpc serves with its own codecs. */
 export const gatewayMethods = {
   publish: "/varve.v1.Records/Publish",
   subscribe: "/varve.v1.Records/Subscribe",

@@ -3,7 +3,7 @@
 
 import type { PackageDefinition } from "@grpc/proto-loader";
 
-/** Between them, these import every other file. */
+/** The .proto files to load. Together they import all the others. */
 const files = [
   "varve/v1/catalog.proto",
   "varve/v1/connections.proto",
