@@ -37,11 +37,14 @@ export interface BatchLimits {
 }
 
 export interface FinishOptions {
-  /** Default `none`. The batch stays uncompressed when compressing does not make it smaller. */
+  /**
+   * The codec that compresses the batch; default `none`. The batch stays uncompressed if that does not make it
+   * smaller.
+   */
   readonly codec?: Codec;
-  /** Default: no idempotent producer. */
+  /** The idempotent producer's id, epoch and sequence to write in the header. Default: none. */
   readonly producer?: BatchProducer | undefined;
-  /** Default false; true only with a producer. */
+  /** Whether the batch is part of a transaction, which requires `producer`. Default: false. */
   readonly isTransactional?: boolean;
   /**
    * A batch that compresses too well for older readers stays uncompressed, unless it is larger than
@@ -52,7 +55,7 @@ export interface FinishOptions {
 
 /** The source of a builder's buffers, including those of its finished batches. */
 export interface BufferAllocator {
-  /** @returns `length` bytes with arbitrary content. */
+  /** Allocates `length` bytes with arbitrary content. */
   take(length: number): Uint8Array;
   /** Receives a buffer that the builder has outgrown. */
   release(bytes: Uint8Array): void;
@@ -60,16 +63,19 @@ export interface BufferAllocator {
 
 const plainAllocator: BufferAllocator = { take: (length) => new Uint8Array(length), release: () => {} };
 
-/** Caps the initial buffer, which doubles as needed. */
+/** The largest initial size of a batch's buffer, which then doubles as needed. */
 const initialBytesMax = 65_536;
-/** Up to this size, a loop is faster than `Uint8Array.set`. */
+/** Up to this many bytes, copying in a loop is faster than `Uint8Array.set`. */
 const loopCopyBytesMax = 16;
 const varintBytesMax = 5;
 const varlongBytesMax = 8;
 const noBytes: Uint8Array = new Uint8Array(0);
 const noHeaders: readonly HeaderField[] = [];
 
-/** Shared by all builders. Its contents are valid only within one `append`. */
+/**
+ * Holds a record's strings as UTF-8 until their sizes are known. All builders share it, so its content is valid
+ * only within one `append`.
+ */
 const scratch = new ScratchBuffer();
 
 export class BatchBuilder {
@@ -103,7 +109,7 @@ export class BatchBuilder {
   }
 
   /**
-   * Offers a buffer, which nothing else may use.
+   * Offers the builder a buffer for its next batch. Nothing else may use the buffer.
    * @returns false if the builder already has one.
    */
   provide(bytes: Uint8Array): boolean {
@@ -153,7 +159,7 @@ export class BatchBuilder {
     return true;
   }
 
-  /** As `append`, for a key, a value and headers that are encoded already. */
+  /** Like `append`, but copies a record whose key, value and headers are already encoded. */
   appendEncoded(timestampMs: number, content: Uint8Array): boolean {
     const at = this.#takesTimestamp(timestampMs) ? this.#addRecord(timestampMs, content.length) : -1;
     if (at >= 0) this.#bytes.set(content, at);
@@ -194,7 +200,10 @@ export class BatchBuilder {
     return batch;
   }
 
-  /** @throws {ClusterError} INVALID_TIMESTAMP */
+  /**
+   * Whether the timestamp's delta from the batch's first timestamp is a safe integer.
+   * @throws {ClusterError} INVALID_TIMESTAMP if the timestamp itself is not.
+   */
   #takesTimestamp(timestampMs: number): boolean {
     if (!Number.isSafeInteger(timestampMs)) throw this.#badTimestamp(timestampMs);
     return this.#recordCount === 0 || Number.isSafeInteger(timestampMs - this.#baseTimestamp);
@@ -248,8 +257,9 @@ export class BatchBuilder {
   }
 
   /**
-   * @returns a new buffer with space for the header, and the compressed records; undefined if they do not
-   * shrink, or are better left uncompressed for older readers.
+   * Compresses the batch's records.
+   * @returns a new buffer with space for the header, and the compressed records; undefined if they do not shrink,
+   * or are better left uncompressed for older readers.
    */
   #compressRecords(codec: Exclude<Codec, "none">, uncompressedBytesMax: number): Uint8Array | undefined {
     const records = this.#bytes.subarray(layout.recordsAt, this.#at);
@@ -262,8 +272,8 @@ export class BatchBuilder {
   }
 
   /**
-   * Hands over the buffer if it is at least half full. Otherwise returns a copy and keeps it for
-   * reuse.
+   * Returns the uncompressed batch's bytes. Hands over the builder's buffer if it is at least half full; otherwise
+   * returns a copy, and keeps the buffer for reuse.
    */
   #takeRecords(): Uint8Array {
     const batch = this.#bytes.subarray(0, this.#at);

@@ -2,7 +2,7 @@
 
 import { attributesOf, baseOffsetOf, isControl, isTransactional, producerIdOf } from "./header.ts";
 
-/** The producer's batches from `firstOffset` to its next marker were aborted. */
+/** An aborted transaction: the producer's batches from `firstOffset` to its next marker. */
 interface AbortedFrom {
   readonly producerId: number;
   readonly firstOffset: number;
@@ -14,12 +14,15 @@ export class CommittedFilter {
   /** Producers that are inside an aborted transaction. */
   #aborting: Set<number> | undefined;
 
-  /** @param aborted the response's aborted transactions, by first offset. */
+  /**
+   * Creates a filter for one fetch response.
+   * @param aborted the response's aborted transactions, by first offset.
+   */
   constructor(aborted: readonly AbortedFrom[] = []) {
     this.#aborted = aborted;
   }
 
-  /** The list for a filter that continues after the batches seen so far. */
+  /** The aborted transactions that a new filter needs in order to continue after the batches seen so far. */
   get remaining(): readonly AbortedFrom[] {
     const open = Array.from(this.#aborting ?? [], (producerId) => ({ producerId, firstOffset: 0 }));
     return [...open, ...this.#aborted.slice(this.#next)];

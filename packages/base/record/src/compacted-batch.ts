@@ -20,19 +20,19 @@ import * as layout from "./layout.ts";
 import type { RecordReader } from "./record-reader.ts";
 import { varlongSize, writeVarint, writeVarlong } from "./varint.ts";
 
-/** Length, attributes and timestamp delta of a record, at their largest. */
+/** The most bytes that a record's length, attributes and timestamp delta take together. */
 const recordPrefixBytesMax = 16;
 
-/** Offsets of one leader epoch whose batches were removed. Spans at most 2^31 offsets. */
+/** A range of offsets of one leader epoch whose batches compaction has removed. It spans at most 2^31 offsets. */
 export interface Gap {
   readonly baseOffset: number;
   readonly lastOffset: number;
   readonly leaderEpoch: number;
-  /** Of the removed batches, so that time-based retention is unaffected. */
+  /** The latest timestamp of the removed batches, kept so that time-based retention is unaffected. */
   readonly maxTimestamp: number;
 }
 
-/** A batch without records or producer that covers `gap`. */
+/** Builds a batch without records or producer, which stands in for a range of offsets that compaction has removed. */
 export function buildGapBatch(gap: Gap, compression: Compression): Uint8Array {
   const batch = new Uint8Array(layout.batchHeaderBytes);
   batch[layout.magicAt] = layout.magicValue;
@@ -43,7 +43,7 @@ export function buildGapBatch(gap: Gap, compression: Compression): Uint8Array {
   return seal(batch, 0, layout.none, 0, compression);
 }
 
-/** The header of `batch` without its records; it still carries the producer's sequence. */
+/** Returns a copy of `batch` without its records. The header still carries the producer's sequence. */
 export function emptyBatch(batch: Uint8Array, compression: Compression): Uint8Array {
   const attributes = header.attributesOf(batch, 0) & ~(layout.codecMask | layout.deleteHorizonBit);
   return seal(Uint8Array.from(batch.subarray(0, layout.batchHeaderBytes)), attributes, layout.none, 0, compression);
@@ -81,6 +81,7 @@ export class BatchFilter {
   }
 
   /**
+   * Rewrites a batch with only the records that `keep` accepts.
    * @param reader is open on `batch`, before its first record.
    * @param keep is asked for the reader's current record; true for at least one.
    * @param deleteHorizonMs becomes the base timestamp (KIP-534); undefined keeps the present one.
@@ -121,7 +122,10 @@ export class BatchFilter {
     return seal(this.#buffer.subarray(0, end), withCodec, baseTimestamp, count, this.#compression);
   }
 
-  /** Keeps the codec, unless the result would exceed the size limit or newly shut out older readers. */
+  /**
+   * Compresses a filtered batch's records. Keeps the original codec, unless the result would exceed the size limit
+   * or become unreadable for older clients.
+   */
   #compress(batch: Uint8Array, records: Uint8Array, originalBytes: number): { codec: Codec; section: Uint8Array } {
     // A batch that older clients could fetch must stay within their limit.
     const bytesMax =

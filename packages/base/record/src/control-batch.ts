@@ -10,7 +10,7 @@ import { attributesOf, baseOffsetOf, isControl, stampBatch, stampChecksum } from
 import { attributesAt, batchHeaderBytes, controlBit, none } from "./layout.ts";
 import { type LogRecord, readRecords } from "./read-records.ts";
 
-/** Indexed by the type field of a control record's key. */
+/** The types of control record, indexed by the type field of the record's key. */
 export const controlTypes = [
   "ABORT",
   "COMMIT",
@@ -45,7 +45,7 @@ export type ControlRecord =
       readonly coordinatorEpoch: number;
     }
   | {
-      /** UNKNOWN is a type from a later version, which readers should skip. */
+      /** The control record's type. UNKNOWN is a type from a later version, which readers should skip. */
       readonly type: Exclude<ControlType, TransactionOutcome> | "UNKNOWN";
       readonly offset: number;
       readonly timestamp: number;
@@ -55,7 +55,7 @@ export type ControlRecord =
 const keyBytes = 4;
 const markerValueBytes = 6;
 
-/** @returns the marker as a batch of one record, stamped and with its checksum. */
+/** Builds a control batch with one commit or abort marker. Its offset, leader epoch and checksum are set. */
 export function buildEndTransactionMarker(
   marker: EndTransactionMarker,
   place: ControlBatchPlace,
@@ -66,7 +66,11 @@ export function buildEndTransactionMarker(
   return build(marker.outcome, value, marker, place, compression);
 }
 
-/** @param value the type's own message. @returns a batch of one record, stamped and with its checksum. */
+/**
+ * Builds a control batch of one record that is not a transaction marker. Its offset, leader epoch and checksum are
+ * set.
+ * @param value the encoded message of that type.
+ */
 export function buildControlBatch(
   type: Exclude<ControlType, TransactionOutcome>,
   value: Uint8Array,

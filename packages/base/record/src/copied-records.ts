@@ -54,17 +54,23 @@ const headerRules: Readonly<Record<keyof typeof queueHeaders, "carried" | "trans
     origin: "with-mark",
   };
 
-/** A record without any of these headers means the same in every topic, at any offset. */
+/**
+ * The queue headers whose meaning depends on the record's topic or offset. A record without them means the same
+ * anywhere.
+ */
 export const placeBoundHeaders: readonly string[] = Object.entries(queueHeaders)
   .filter(([name]) => ["translated", "positional"].includes(headerRules[name as keyof typeof queueHeaders]))
   .map(([, header]) => header);
 
-/** Makes a flow header malformed, so that a queue dead-letters its job. */
+/** A prefix that makes a job's flow header malformed on purpose, so that a queue dead-letters the job. */
 const partialPrefix = "partial ";
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const encoder = new TextEncoder();
 
-/** The headers of a record's copy at another offset. A redrive's mark moves to the new topic. */
+/**
+ * Returns the headers for a copy of a record in another topic. A header that reserves a redriven record for one
+ * queue is rewritten to name the new topic.
+ */
 export function movedHeaders(record: Content, { from, to }: TopicCopy): readonly RecordHeader[] {
   const scope = ownScopeOf(record, from);
   if (scope === undefined) return record.headers;
@@ -83,19 +89,28 @@ export function flowNodeOf({ headers }: Pick<Content, "headers">): FlowNode | un
   return parseFlowNode(decoder.decode(header.value));
 }
 
-/** The headers of a parent job that is copied without all of its children, so that it cannot take other jobs for them. */
+/**
+ * Returns the headers for a parent job that is copied without all of its children. Its flow header is made
+ * invalid, so that it cannot mistake other jobs for them.
+ */
 export function orphanedHeaders(headers: readonly RecordHeader[]): readonly RecordHeader[] {
   const flow = lastHeader(headers, queueHeaders.flow)!;
   const value = joinBytes([encoder.encode(partialPrefix), flow.value!]);
   return headers.map((header) => (header === flow ? { key: flow.key, value } : header));
 }
 
-/** Whether `orphanedHeaders` has written this value of a flow header. */
+/**
+ * Whether a flow header's value marks a parent job that was copied without all of its children (see
+ * `orphanedHeaders`).
+ */
 export function isOrphanedFlow(text: string): boolean {
   return text.startsWith(partialPrefix);
 }
 
-/** Headers that are equal in a record and its translated copy, and differ if the copy's redrive mark has lapsed. */
+/**
+ * Normalizes a record's headers for comparison with its copy in another topic. The results are equal, unless the
+ * copy has lost a redrive's reservation for one queue.
+ */
 export function comparableHeaders(record: Content, topicId: TopicId): readonly RecordHeader[] {
   const scope = ownScopeOf(record, topicId);
   return record.headers.map((header) => {
@@ -107,7 +122,8 @@ export function comparableHeaders(record: Content, topicId: TopicId): readonly R
 }
 
 /**
- * Translates batches for a copy that keeps their offsets. Redrive marks and origins move to the new topic.
+ * Rewrites batches for a copy under another topic id that keeps their offsets. The headers of redriven records
+ * that name the old topic id get the new one.
  * @param batches whole batches, whose checksums have been verified. Their bytes may be overwritten.
  * @returns undefined if no record needs a change.
  */
@@ -152,7 +168,10 @@ export function* translateBatches(
   return hasChanged ? joinBytes(translated) : undefined;
 }
 
-/** The scope header of a redrive's mark, if the mark is in force in this topic. */
+/**
+ * Returns the header that ties a redriven record's reservation for one queue to a topic, if the reservation is
+ * valid in this topic.
+ */
 function ownScopeOf(record: Content, topicId: TopicId): RecordHeader | undefined {
   const isInForce = record.headers.length > 1 && redriveMarkOf(record, topicId)?.isScoped === true;
   return isInForce ? lastHeader(record.headers, queueHeaders.onlyGroupScope) : undefined;

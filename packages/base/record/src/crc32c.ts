@@ -5,7 +5,10 @@ import { type Compression, crc32cInScript, crc32cPolynomial } from "@varve/model
 
 export { crc32cInScript };
 
-/** From this size on, the native call is faster, including the subarray that it needs. */
+/**
+ * From this many bytes on, the native CRC-32C is faster than the JavaScript one, even with the subarray that it
+ * needs.
+ */
 export const nativeCrcBytesMin = 256;
 
 /** The unsigned checksum of `bytes[from, to)`. */
@@ -25,7 +28,7 @@ function product(one: number, other: number): number {
   return result;
 }
 
-/** x^(8 * 2^k) for each k. */
+/** The polynomials x^(8 * 2^k) modulo the CRC polynomial, indexed by k. Each shifts a checksum past 2^k bytes. */
 const powers = /* @__PURE__ */ buildPowers();
 
 function buildPowers(): Int32Array {

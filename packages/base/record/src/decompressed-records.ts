@@ -3,12 +3,13 @@
 import { type Codec, type Compression, DecompressionError } from "@varve/model";
 import { piecesOf, recordWindows } from "./record-windows.ts";
 
-/** A batch that decompresses to more is read in windows. */
+/** The largest decompressed size of a batch that is decompressed at once. A larger batch is read piece by piece. */
 export const wholeBatchBytesMax = 1_048_576;
 
 /**
+ * Decompresses a batch's records.
  * @param section the bytes after the batch's header.
- * @returns the records, or their windows if they exceed `wholeBatchBytesMax`.
+ * @returns the records, or a reader that yields them in runs if they exceed `wholeBatchBytesMax`.
  * @throws {DecompressionError} if the bytes are corrupt.
  */
 export function decompressRecords(
@@ -43,7 +44,8 @@ export class WindowedRecords {
   }
 
   /**
-   * @returns the next window, or undefined at the end of the data, once the codec has verified it.
+   * Decompresses the next run of whole records.
+   * @returns undefined at the end of the data, once the codec has verified it.
    * @throws {DecompressionError}
    */
   next(): Uint8Array | undefined {

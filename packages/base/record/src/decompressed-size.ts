@@ -5,7 +5,7 @@ import { type Compression, codecs, DecompressionError } from "@varve/model";
 import { attributesOf, batchSize } from "./header.ts";
 import { codecMask, recordsAt } from "./layout.ts";
 
-/** The records of a produced batch, and any one record that is read. */
+/** The limit on the decompressed size of a produced batch's records, and of any one record that is read. */
 export const decompressedBytesMax = 67_108_864;
 
 /**
@@ -26,8 +26,8 @@ export function recordsBytesBound(bytes: Uint8Array, at: number, compression: Co
 }
 
 /**
- * Clients and brokers before feature level 5 reject a batch that decompresses to more than 1 MiB
- * plus 16 times its size. Writers therefore prefer a form that they can read.
+ * Whether clients and brokers before feature level 5 can read a compressed batch. They reject one that
+ * decompresses to more than 1 MiB plus 16 times its size.
  */
 export function suitsOlderReaders(recordsBytes: number, compressedBytes: number): boolean {
   return recordsBytes <= 1_048_576 + 16 * compressedBytes;

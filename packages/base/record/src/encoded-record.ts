@@ -8,7 +8,7 @@ export interface RecordHeader {
   readonly value: Uint8Array | null;
 }
 
-/** The key, the value and the header values are views into the source buffer. */
+/** A record's key, value and headers. The bytes are views into the source buffer. */
 export interface RecordContent {
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
@@ -28,7 +28,10 @@ export function encodedContentAt(bytes: Uint8Array, at: number): Uint8Array {
   return bytes.subarray(cursor.at, end);
 }
 
-/** @param headersMax a record with more gets none. */
+/**
+ * Decodes a record's key, value and headers.
+ * @param headersMax a record with more headers is returned without any.
+ */
 export function decodeContent(encoded: Uint8Array, headersMax: number): RecordContent {
   const cursor = { bytes: encoded, at: 0, end: encoded.length };
   const key = readField(cursor);
@@ -37,7 +40,10 @@ export function decodeContent(encoded: Uint8Array, headersMax: number): RecordCo
   return { key, value, headers: count > headersMax ? noHeaders : readHeaders(cursor, count, undefined) };
 }
 
-/** @param only ASCII names. Other headers are skipped without an allocation. */
+/**
+ * Decodes `count` record headers at the cursor.
+ * @param only if set, the ASCII names to return. Other headers are skipped without an allocation.
+ */
 export function readHeaders(
   cursor: Cursor,
   count: number,

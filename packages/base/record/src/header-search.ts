@@ -4,9 +4,12 @@ import { attributesOf, recordCountOf } from "./header.ts";
 import { codecMask, recordsAt } from "./layout.ts";
 import { readVarint, readVarlong, VarintError } from "./varint.ts";
 
-/** A search visits at most one record or header per this many bytes, so that it costs less than the batch's checksum. */
+/**
+ * A search for headers visits at most one record or header per this many bytes of the batch, so that it costs less
+ * than the batch's checksum.
+ */
 const bytesPerVisit = 256;
-/** The records and headers that a search may visit in a batch of any size. */
+/** How many records and headers a search for headers may visit even in the smallest batch. */
 const visitsMin = 64;
 
 /**

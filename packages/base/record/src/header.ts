@@ -17,19 +17,19 @@ import {
 import { crc32c } from "./crc32c.ts";
 import * as layout from "./layout.ts";
 
-/** Raw header fields, with -1 for absent values as in Kafka's format. */
+/** The raw fields of a record batch's header, with -1 for absent values as in Kafka's format. */
 export interface BatchHeader {
   /** The batch's byte position in its buffer. */
   readonly at: number;
-  /** Header and records. */
+  /** The size of the whole batch, including its header. */
   readonly sizeBytes: number;
   readonly baseOffset: number;
-  /** `baseOffset + lastOffsetDelta`. */
+  /** The batch's last offset: `baseOffset + lastOffsetDelta`. */
   readonly lastOffset: number;
   readonly leaderEpoch: number;
   readonly magic: number;
   readonly crc: number;
-  /** int16, sign-extended. */
+  /** The batch's attribute bits, as a sign-extended int16. */
   readonly attributes: number;
   readonly lastOffsetDelta: number;
   readonly baseTimestamp: number;
@@ -41,9 +41,10 @@ export interface BatchHeader {
 }
 
 /**
+ * Decodes the header of the record batch at `at`.
  * @param bytes holds at least the 61 bytes of the header from `at`.
- * @throws {ClusterError} CORRUPT_MESSAGE when fewer are there or the magic is not 2; INVALID_RECORD when an offset, time or producer
- *   id lies outside ±(2^53 - 1).
+ * @throws {ClusterError} CORRUPT_MESSAGE when fewer are there or the magic is not 2; INVALID_RECORD when an
+ * offset, time or producer id lies outside ±(2^53 - 1).
  */
 export function readBatchHeader(bytes: Uint8Array, at = 0): BatchHeader {
   if (bytes.length - at < layout.batchHeaderBytes) {
@@ -87,7 +88,7 @@ function firstUnsafeField(header: BatchHeader): string | undefined {
   return Number.isSafeInteger(header.producerId) ? undefined : "producerId";
 }
 
-/** `batchLength + 12`. Not validated: it may be negative or exceed the buffer. */
+/** Reads the batch's total size, `batchLength + 12`. It is not validated, and may be negative or exceed the buffer. */
 export function batchSize(bytes: Uint8Array, at: number): number {
   return readInt32(bytes, at + layout.batchLengthAt) + layout.batchLengthOffsetBytes;
 }
@@ -108,7 +109,7 @@ export function lastOffsetOf(bytes: Uint8Array, at: number): number {
   return baseOffsetOf(bytes, at) + lastOffsetDeltaOf(bytes, at);
 }
 
-/** -1 before a leader has stamped the batch. */
+/** Reads the batch's leader epoch, which is -1 until a leader has appended the batch. */
 export function leaderEpochOf(bytes: Uint8Array, at: number): number {
   return readInt32(bytes, at + layout.partitionLeaderEpochAt);
 }
@@ -146,7 +147,10 @@ export function recordCountOf(bytes: Uint8Array, at: number): number {
   return readInt32(bytes, at + layout.recordCountAt);
 }
 
-/** @throws {ClusterError} UNSUPPORTED_COMPRESSION_TYPE for the unassigned ids 5 to 7. */
+/**
+ * Returns the compression codec that a batch's attributes name.
+ * @throws {ClusterError} UNSUPPORTED_COMPRESSION_TYPE for the unassigned ids 5 to 7.
+ */
 export function codecOf(attributes: number): Codec {
   const codec = codecs[attributes & layout.codecMask];
   if (codec !== undefined) return codec;
@@ -156,7 +160,7 @@ export function codecOf(attributes: number): Codec {
   );
 }
 
-/** If set, `maxTimestamp` is the append time and applies to every record. */
+/** Whether a batch uses LogAppendTime. Its `maxTimestamp` is then the append time, and applies to every record. */
 export function isLogAppendTime(attributes: number): boolean {
   return (attributes & layout.logAppendTimeBit) !== 0;
 }
@@ -165,17 +169,20 @@ export function isTransactional(attributes: number): boolean {
   return (attributes & layout.transactionalBit) !== 0;
 }
 
-/** See control-batch.ts. */
+/** Whether a batch is a control batch, such as a transaction marker. */
 export function isControl(attributes: number): boolean {
   return (attributes & layout.controlBit) !== 0;
 }
 
-/** If set, `baseTimestamp` is the time from which compaction may drop the batch's tombstones. */
+/**
+ * Whether a batch has a delete horizon. Its `baseTimestamp` is then the time from which compaction may drop its
+ * tombstones.
+ */
 export function hasDeleteHorizon(attributes: number): boolean {
   return (attributes & layout.deleteHorizonBit) !== 0;
 }
 
-/** Sets the leader-assigned fields. The checksum does not cover them. */
+/** Writes the base offset and leader epoch that the leader assigns to a batch. The checksum does not cover them. */
 export function stampBatch(bytes: Uint8Array, at: number, baseOffset: number, leaderEpoch: number): void {
   writeInt64(bytes, at + layout.baseOffsetAt, baseOffset);
   writeInt32(bytes, at + layout.partitionLeaderEpochAt, leaderEpoch);
@@ -187,7 +194,7 @@ export function stampLogAppendTime(bytes: Uint8Array, at: number, timeMs: number
   stampMaxTimestamp(bytes, at, timeMs, compression);
 }
 
-/** Also updates the checksum. */
+/** Sets the batch's `maxTimestamp`, and recomputes its checksum. */
 export function stampMaxTimestamp(bytes: Uint8Array, at: number, timeMs: number, compression: Compression): void {
   writeInt64(bytes, at + layout.maxTimestampAt, timeMs);
   stampChecksum(bytes, at, compression);
@@ -195,15 +202,15 @@ export function stampMaxTimestamp(bytes: Uint8Array, at: number, timeMs: number,
 
 /** The header fields of an idempotent producer. */
 export interface BatchProducer {
-  /** At least 0. */
+  /** The producer id, at least 0. */
   readonly id: number;
-  /** 0 to 2^15 - 1. */
+  /** The producer epoch, 0 to 2^15 - 1. */
   readonly epoch: number;
   /** Sequence of the first record, 0 to 2^31 - 1. */
   readonly baseSequence: number;
 }
 
-/** Resequences a finished batch and recomputes its checksum. */
+/** Writes a new producer id, epoch and sequence into a finished batch, and recomputes its checksum. */
 export function stampProducer(bytes: Uint8Array, at: number, producer: BatchProducer, compression: Compression): void {
   writeProducer(bytes, at, producer);
   stampChecksum(bytes, at, compression);
@@ -225,7 +232,7 @@ export function stampChecksum(bytes: Uint8Array, at: number, compression: Compre
   );
 }
 
-/** `bytes` must contain the whole batch. */
+/** Whether the CRC of the batch at `at` matches its content. `bytes` must contain the whole batch. */
 export function hasValidChecksum(bytes: Uint8Array, at: number, compression: Compression): boolean {
   return crc32c(bytes, at + layout.checksummedAt, at + batchSize(bytes, at), compression) === crcOf(bytes, at);
 }

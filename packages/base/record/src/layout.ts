@@ -34,15 +34,15 @@ export const recordsAt = 61;
 
 /** Size of a batch's header, and of the smallest batch. */
 export const batchHeaderBytes = 61;
-/** `batchLength` excludes itself and `baseOffset`. */
+/** The bytes of a batch that its `batchLength` field does not count: that field itself and `baseOffset`. */
 export const batchLengthOffsetBytes = 12;
-/** The checksum covers a batch from here to its end. */
+/** The byte position in a batch from which its checksum is computed, up to the batch's end. */
 export const checksummedAt = 21;
 /** The smallest record: seven fields of one byte. */
 export const recordBytesMin = 7;
 export const magicValue = 2;
 
-/** Bits of `attributes`. */
+/** The masks of the bits in a batch's `attributes` field. */
 export const codecMask = 0x07;
 export const logAppendTimeBit = 0x08;
 export const transactionalBit = 0x10;
@@ -50,5 +50,5 @@ export const controlBit = 0x20;
 export const deleteHorizonBit = 0x40;
 export const unknownAttributeBits = 0xff80;
 
-/** An absent producer id, producer epoch, base sequence or timestamp. */
+/** The value that a batch header has for an absent producer id, producer epoch, base sequence or timestamp. */
 export const none = -1;

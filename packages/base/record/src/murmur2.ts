@@ -3,7 +3,10 @@
 const seed = 0x9747b28c;
 const multiplier = 0x5bd1e995;
 
-/** @returns the hash as an int32. Source: MurmurHash2 by Austin Appleby, with Kafka's seed. */
+/**
+ * Hashes a record key to an int32, as Kafka's partitioner does. Source: MurmurHash2 by Austin Appleby, with
+ * Kafka's seed.
+ */
 export function murmur2(bytes: Uint8Array): number {
   const length = bytes.length;
   let hash = seed ^ length;
@@ -22,7 +25,10 @@ export function murmur2(bytes: Uint8Array): number {
   return hash ^ (hash >>> 15);
 }
 
-/** @param partitionCount at least 1. @returns the partition of a record with this key, 0 to partitionCount - 1. */
+/**
+ * Returns the partition that Kafka's default partitioner chooses for this key.
+ * @param partitionCount at least 1.
+ */
 export function partitionForKey(key: Uint8Array, partitionCount: number): number {
   return (murmur2(key) & 0x7fff_ffff) % partitionCount;
 }

@@ -20,15 +20,15 @@ import { checkFrame, hasSafeTimes, hex, invalid, wrongChecksum } from "./validat
 
 /** A topic's limits on produced batches. */
 export interface ProduceBounds {
-  /** `max.message.bytes` */
+  /** The topic's `max.message.bytes`. */
   readonly batchBytesMax: number;
-  /** `segment.bytes` */
+  /** The topic's `segment.bytes`. */
   readonly segmentBytesMax: number;
   /** `message.timestamp.type`. LogAppendTime replaces the producer's timestamps, so no bounds apply. */
   readonly timestampType: "CreateTime" | "LogAppendTime";
-  /** `message.timestamp.before.max.ms` */
+  /** The topic's `message.timestamp.before.max.ms`: how far a record's timestamp may lie in the past. */
   readonly timestampBeforeMaxMs: number;
-  /** `message.timestamp.after.max.ms` */
+  /** The topic's `message.timestamp.after.max.ms`: how far a record's timestamp may lie in the future. */
   readonly timestampAfterMaxMs: number;
 }
 
@@ -74,10 +74,10 @@ export function checkProducedBatch(
 }
 
 /**
- * The checks that need a compressed batch's records.
+ * Starts the checks of a produced batch that require decompressing its records.
  * @param bytes has passed `checkProducedBatch`.
  * @param needsKeys whether the topic is compacted.
- * @returns undefined if the batch can be stored unopened.
+ * @returns undefined if the batch can be stored without decompressing it.
  */
 export function checkCompressedRecords(
   bytes: Uint8Array,
@@ -104,7 +104,7 @@ export function checkKeys(batch: Uint8Array, compression: Compression): Failure 
   return isCompressed(batch) ? undefined : checkUncompressed(batch, compression, keyRule);
 }
 
-/** Judges the reader's current record. */
+/** Checks the reader's current record, and returns a failure if the topic must reject it. */
 type RecordRule = (reader: RecordReader) => Failure | undefined;
 
 /** Checks that the records parse, fit `decompressedBytesMax` and follow `rule`. The checksum is trusted. */
@@ -134,7 +134,7 @@ export function* checkRecords(
   }
 }
 
-/** As `checkRecords`, in one step. */
+/** Checks in one step that an uncompressed batch's records parse, fit `decompressedBytesMax` and follow `rule`. */
 function checkUncompressed(bytes: Uint8Array, compression: Compression, rule: RecordRule): Failure | undefined {
   const reader = new RecordReader(compression);
   let failure: Failure | undefined;
@@ -152,7 +152,10 @@ function isCompressed(bytes: Uint8Array): boolean {
   return (header.attributesOf(bytes, 0) & layout.codecMask) !== 0;
 }
 
-/** False also if the framing is corrupt, or too small for the record count. */
+/**
+ * Whether the codec's framing proves, without decompression, that the records fit the size limit. False also if
+ * the framing is corrupt, or too small for the record count.
+ */
 function fitsUnopened(bytes: Uint8Array, compression: Compression): boolean {
   const bound = recordsBytesBound(bytes, 0, compression);
   return bound <= decompressedBytesMax && header.recordCountOf(bytes, 0) * layout.recordBytesMin <= bound;
@@ -165,7 +168,10 @@ function keyRule(reader: RecordReader): Failure | undefined {
   return { code: "INVALID_RECORD", message, details: { reason: "cleanup.policy" } };
 }
 
-/** Undefined unless the topic bounds the age of records: the header does not hold the oldest timestamp. */
+/**
+ * Returns a check of each record's timestamp, if the topic bounds the age of records. The header cannot serve,
+ * since it does not hold the oldest timestamp.
+ */
 function timeRule(bounds: ProduceBounds, nowMs: number): RecordRule | undefined {
   if (bounds.timestampType === "LogAppendTime" || bounds.timestampBeforeMaxMs >= Number.MAX_SAFE_INTEGER)
     return undefined;
@@ -204,7 +210,10 @@ function checkOffsets(bytes: Uint8Array): Failure | undefined {
   return checkCount(bytes, recordCount);
 }
 
-/** Each record takes an offset, so an inflated count would waste offsets and force segment rolls. */
+/**
+ * Rejects a batch that claims more records than its size allows. Each record takes an offset, so an inflated count
+ * would waste offsets and force segment rolls.
+ */
 function checkCount(bytes: Uint8Array, recordCount: number): Failure | undefined {
   const sectionBytes = bytes.length - layout.recordsAt;
   const recordsBytesMax = isCompressed(bytes) ? decompressedBytesMax : sectionBytes;

@@ -6,7 +6,7 @@ import { RecordReader } from "./record-reader.ts";
 
 export interface LogRecord extends RecordContent {
   readonly offset: number;
-  /** Milliseconds, or -1 for none. */
+  /** The record's timestamp in Unix milliseconds, or -1 for none. */
   readonly timestamp: number;
 }
 

@@ -25,9 +25,9 @@ const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 
 /**
- * A text that is the same for a record and its redriven copies, and differs for a record that takes its offset
- * after a loss. That record has another timestamp or content. The leader epoch would not do, since a queue
- * delivers jobs in batches with its current epoch.
+ * Builds a record's idempotency key. The key is the same for a record and its redriven copies. It differs for a
+ * record that reuses the offset after data loss, since that has another timestamp or content. The leader epoch
+ * would not do, since a queue delivers jobs in batches with its current epoch.
  */
 export function idempotencyKeyOf(record: Content & RecordOrigin, topicId: string): string {
   const scope = scopeOf(record, topicId);

@@ -13,11 +13,14 @@ import { readVarint, readVarlong, VarintError } from "./varint.ts";
 export type { RecordHeader };
 
 export interface OpenOptions {
-  /** Default true. Pass false only if the batch has passed `checkStoredBatch`. */
+  /**
+   * Whether to verify the batch's checksum; default true. Pass false only if the batch has passed
+   * `checkStoredBatch`.
+   */
   readonly verify?: boolean;
 }
 
-/** A record above `decompressedBytesMax`. The reader can continue with the next record. */
+/** Thrown for a record that is larger than `decompressedBytesMax`. The reader can continue with the next record. */
 export class OversizedRecordError extends ClusterError {
   readonly offset: number;
 
@@ -31,17 +34,20 @@ export class OversizedRecordError extends ClusterError {
 }
 
 const noBytes = new Uint8Array(0);
-/** One byte each for the key length and the value length. */
+/** The smallest size of a record header: one byte each for the key length and the value length. */
 const recordHeaderBytesMin = 2;
 
 export class RecordReader {
   /** The current record's offset. Like its other fields, valid once `next` has returned true. */
   offset = 0;
-  /** Milliseconds, or -1 for none. With LogAppendTime, the batch's append time. */
+  /**
+   * The current record's timestamp in Unix milliseconds, or -1 for none. With LogAppendTime, it is the batch's
+   * append time.
+   */
   timestamp = 0;
   readonly #compression: Compression;
   readonly #onBuffer: ((bytes: Uint8Array) => void) | undefined;
-  /** Set if the open batch is read in pieces; the cursor then holds a window of whole records. */
+  /** Decompresses the open batch piece by piece, if it is large. The cursor then holds one run of whole records. */
   #windows: WindowedRecords | undefined;
   #decompressedBytes = 0;
   readonly #cursor = { bytes: noBytes as Uint8Array, at: 0, end: 0 };
@@ -63,7 +69,10 @@ export class RecordReader {
   /** If set, every record has `#baseTimestamp`, which is then the append time. */
   #isLogAppendTime = false;
 
-  /** @param onBuffer called with the bytes that the next records will be views of. */
+  /**
+   * Creates a reader with no batch open.
+   * @param onBuffer called with the bytes that the next records will be views of.
+   */
   constructor(compression: Compression, onBuffer?: (bytes: Uint8Array) => void) {
     this.#onBuffer = onBuffer;
     this.#compression = compression;
@@ -93,7 +102,7 @@ export class RecordReader {
     return this.#keyAt;
   }
 
-  /** -1 for a null key. */
+  /** The length of the current record's key in bytes, or -1 for a null key. */
   get keyLength(): number {
     return this.#keyLength;
   }
@@ -103,7 +112,7 @@ export class RecordReader {
     return this.#valueLength < 0 ? null : this.#view(this.#valueAt, this.#valueLength);
   }
 
-  /** -1 for a null value. */
+  /** The length of the current record's value in bytes, or -1 for a null value. */
   get valueLength(): number {
     return this.#valueLength;
   }
@@ -118,7 +127,10 @@ export class RecordReader {
     return this.#cursor.bytes.subarray(this.#fieldsAt, this.#cursor.end);
   }
 
-  /** Uncompressed records, among them the current one. Its views keep them alive. */
+  /**
+   * The buffer of uncompressed records that holds the current one. Any view of a key or value keeps all of it
+   * alive.
+   */
   get window(): Uint8Array {
     return this.#cursor.bytes;
   }
@@ -296,7 +308,10 @@ export class RecordReader {
     );
   }
 
-  /** Decompresses one piece, while `needsWindow`. @throws {ClusterError} INVALID_RECORD */
+  /**
+   * Decompresses the next piece of a large batch. Call it only while `needsWindow` is true.
+   * @throws {ClusterError} INVALID_RECORD
+   */
   nextWindow(): void {
     const window = this.#pull();
     if (window === undefined) {
@@ -309,7 +324,10 @@ export class RecordReader {
     this.#cursor.at = 0;
   }
 
-  /** @returns undefined at the end of the data, once the codec has verified it. */
+  /**
+   * Decompresses the next run of records.
+   * @returns undefined at the end of the data, once the codec has verified it.
+   */
   #pull(): Uint8Array | undefined {
     const windows = this.#windows;
     if (windows === undefined) return undefined;
@@ -333,7 +351,10 @@ export class RecordReader {
     this.#buffer = undefined;
   }
 
-  /** Equals `subarray` of the cursor's bytes, which would look up their buffer and constructor for every record. */
+  /**
+   * Returns a view of the cursor's bytes. It is faster than `subarray`, which would look up their buffer and
+   * constructor for every record.
+   */
   #view(at: number, length: number): Uint8Array {
     const { bytes } = this.#cursor;
     if (bytes.constructor !== Uint8Array || at + length > bytes.length) return bytes.subarray(at, at + length);
@@ -401,7 +422,10 @@ export class RecordReader {
     }
   }
 
-  /** @param lengthMin -1 if the field is nullable, otherwise 0. */
+  /**
+   * Checks a field's length, and skips the field.
+   * @param lengthMin -1 if the field is nullable, otherwise 0.
+   */
   #skip(length: number, lengthMin: number, what: string): void {
     const cursor = this.#cursor;
     if (length < lengthMin || length > cursor.end - cursor.at) {
@@ -410,7 +434,10 @@ export class RecordReader {
     if (length > 0) cursor.at += length;
   }
 
-  /** @returns undefined if the batch has to be read in pieces. */
+  /**
+   * Decompresses the batch's records.
+   * @returns undefined if the batch has to be read in pieces.
+   */
   #decompress(section: Uint8Array, attributes: number, recordCount: number): Uint8Array | undefined {
     const codec = header.codecOf(attributes);
     if (recordCount === 0 && section.length === 0) return section;

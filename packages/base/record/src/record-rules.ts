@@ -22,7 +22,7 @@ export type RuleConfig = Pick<
   | "message.timestamp.after.max.ms"
 >;
 
-/** Upper bounds for the framing of a batch with one record, and of a header. */
+/** Upper bounds on the bytes that encoding adds to a batch of one record, and to each record header. */
 const batchOverheadBytes = 82;
 const headerOverheadBytes = 10;
 const encoder = new TextEncoder();
@@ -40,13 +40,13 @@ export class RecordRules {
     this.#needsKey = config["cleanup.policy"].includes("compact");
   }
 
-  /** @returns why the broker would reject the record uncompressed, if it would. */
+  /** Predicts why the broker would reject this record in an uncompressed batch. Undefined if it would accept it. */
   check(record: UnsentRecord): Failure | undefined {
     const { timestamp = -1 } = record;
     return this.checkContent(record) ?? (timestamp === -1 ? undefined : this.#checkTimestamp(timestamp));
   }
 
-  /** As `check`, without the timestamp. */
+  /** Predicts why the broker would reject this record for its key or size, ignoring its timestamp. */
   checkContent(record: UnsentRecord): Failure | undefined {
     if ((record.key ?? null) === null && this.#needsKey)
       return { code: "INVALID_RECORD", message: "the topic is compacted, so each record needs a key" };

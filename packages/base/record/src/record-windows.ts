@@ -7,7 +7,7 @@ import { readVarint, VarintError } from "./varint.ts";
 
 const noBytes: Uint8Array = new Uint8Array(0);
 const lengthBytesMax = 5;
-/** Enough for a record's length, attributes, timestamp and offset. */
+/** How many leading bytes of a record are sure to include its length, attributes, timestamp and offset. */
 const recordPrefixBytes = 32;
 
 export function* piecesOf(
@@ -25,9 +25,9 @@ export function* piecesOf(
  * @throws {DecompressionError} if the pieces end inside a record.
  */
 export function* recordWindows(pieces: Iterable<Uint8Array>): Generator<Uint8Array, void> {
-  /** The start of a record whose length is not complete. */
+  /** The first bytes of a record whose length field continues in the next piece. */
   let head = noBytes;
-  /** A record that spans pieces. */
+  /** Collects a record that spans several decompressed pieces. */
   let record = noBytes;
   let size = 0;
   let filled = 0;
@@ -57,7 +57,10 @@ export function* recordWindows(pieces: Iterable<Uint8Array>): Generator<Uint8Arr
   if (filled < size || head.length > 0) throw new DecompressionError("damaged", "the data ends inside a record");
 }
 
-/** @returns where the whole records end, and the size of the next record if its length is there. */
+/**
+ * Finds where the last whole record in `bytes` ends, and the size of the next record if its length field is
+ * complete.
+ */
 function findWholeRecords(bytes: Uint8Array): { end: number; nextSize?: number } {
   const cursor = { bytes, at: 0, end: bytes.length };
   let end = 0;

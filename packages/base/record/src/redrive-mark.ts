@@ -11,7 +11,10 @@ type Content = Pick<LogRecord, "key" | "value">;
 
 export interface RedriveMark {
   readonly groupId: string;
-  /** False for a mark of release 0.2, which names no topic and so may have been forwarded. */
+  /**
+   * Whether the redrive's headers name the topic and content that they were written for. Those of release 0.2 do
+   * not, and so may have been forwarded from another record.
+   */
   readonly isScoped: boolean;
 }
 
@@ -30,7 +33,10 @@ export function redriveHeaders(record: Content, topicId: TopicId, groupId: strin
   ];
 }
 
-/** Undefined if the record has no mark, or one that was written for another record. */
+/**
+ * Reads the headers that reserve a redriven record for one queue. Undefined if the record has none, or they were
+ * written for another record.
+ */
 export function redriveMarkOf(record: Content & Pick<LogRecord, "headers">, topicId: TopicId): RedriveMark | undefined {
   const header = (name: string) => record.headers.findLast(({ key }) => key === name)?.value;
   const group = header(queueHeaders.onlyGroup);

@@ -10,8 +10,8 @@ export class RepeatedHeaders {
   #previous: readonly RecordHeader[] = [];
 
   /**
-   * As `reader.headers()`. A header that equals the previous record's at its index is the same object, and if all
-   * do, so is the array.
+   * Decodes the current record's headers, like `reader.headers()`. A header that equals the previous record's at
+   * its index is the same object, and if all do, so is the array.
    * @param value the reader's current value, which the headers follow.
    */
   read(reader: RecordReader, value: Uint8Array | null): readonly RecordHeader[] {
@@ -44,10 +44,10 @@ export class RepeatedHeaders {
   }
 }
 
-/** A longer value is not compared, since a view of it costs less. */
+/** The longest header value that is compared with the previous record's. For a longer one, a new view costs less. */
 const comparedBytesMax = 512;
 
-/** @param length -1 for null. */
+/** Whether the `length` bytes at `start` equal `value`. A length of -1 stands for null. */
 function isAt(bytes: Uint8Array, start: number, length: number, value: Uint8Array | null): boolean {
   if (value === null) return length < 0;
   if (value.length !== length || length > comparedBytesMax) return false;

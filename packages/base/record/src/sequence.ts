@@ -2,12 +2,12 @@
 
 const sequences = 2 ** 31;
 
-/** @param sequence 0 to 2^31 - 1. @param by 0 to 2^31 - 1. @returns the sequence `by` records later. */
+/** Returns the producer sequence `by` records later, wrapping at 2^31. Both arguments are 0 to 2^31 - 1. */
 export function sequencePlus(sequence: number, by: number): number {
   return (sequence + by) % sequences;
 }
 
-/** @param sequence 0 to 2^31 - 1. @param by 0 to 2^31 - 1. @returns the sequence `by` records earlier. */
+/** Returns the producer sequence `by` records earlier, wrapping at 2^31. Both arguments are 0 to 2^31 - 1. */
 export function sequenceMinus(sequence: number, by: number): number {
   return (sequence - by + sequences) % sequences;
 }

@@ -25,7 +25,7 @@ export class ScratchBuffer {
     if (this.bytes.length > retainedBytesMax) this.#replace(new Uint8Array(0));
   }
 
-  /** The bytes from `start` to the write position. Records of the same shape share the view. */
+  /** Returns a view from `start` to the write position. The previous view is reused if it has the same bounds. */
   viewFrom(start: number): Uint8Array {
     if (this.#viewAt !== start || this.#view?.length !== this.at - start)
       this.#view = this.bytes.subarray(start, this.at);
@@ -46,7 +46,10 @@ export class ScratchBuffer {
     this.#replace(grown);
   }
 
-  /** Adds `text`; a lone surrogate becomes U+FFFD. @returns how many bytes it took. */
+  /**
+   * Appends `text` as UTF-8; a lone surrogate becomes U+FFFD.
+   * @returns how many bytes it took.
+   */
   putText(text: string): number {
     const { length } = text;
     this.reserve(length * utf8BytesPerUnitMax);
@@ -87,7 +90,10 @@ function readUtf8(bytes: Uint8Array, from: number, to: number): string {
 const cachedNameBytesMax = 64;
 const cachedNames = new Array<string>(256).fill("");
 
-/** As `readUtf8`, for text that most records repeat. Comparing it costs less than decoding it. */
+/**
+ * Decodes UTF-8 text that most records repeat, such as a header's name, through a cache. Comparing it costs less
+ * than decoding it.
+ */
 export function readName(bytes: Uint8Array, from: number, to: number): string {
   const length = to - from;
   if (length === 0 || length > cachedNameBytesMax) return readUtf8(bytes, from, to);

@@ -1,7 +1,7 @@
 // Allocation-free zigzag varints, as used in records. An int64 is a JavaScript number, exact only
 // within ±(2^53 - 1).
 
-/** Reads advance `at` up to `end`, exclusive. */
+/** A read position in a buffer. Reads advance `at` up to `end`, exclusive. */
 export interface Cursor {
   readonly bytes: Uint8Array;
   at: number;
@@ -65,6 +65,7 @@ export function writeVarlong(into: Uint8Array, at: number, value: number): numbe
 }
 
 /**
+ * Reads a zigzag varint and advances the cursor.
  * @returns an int32; bits past the 32nd are dropped, as Kafka drops them.
  * @throws {VarintError} past 5 bytes, or at the end.
  */
@@ -86,6 +87,7 @@ export function readVarint(cursor: Cursor): number {
 }
 
 /**
+ * Reads a zigzag varlong and advances the cursor.
  * @returns an int64. Outside ±(2^53 - 1) the result is rounded; callers check it with `Number.isSafeInteger`.
  * @throws {VarintError} past 10 bytes, or at the end.
  */

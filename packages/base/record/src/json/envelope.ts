@@ -20,12 +20,15 @@ export const envelopeFields: readonly EnvelopeField[] = [
 ];
 export type EnvelopeField = Exclude<keyof Envelope, "job"> | keyof EnvelopeJob | "topic" | "offset" | "decoded";
 
-/** The members of one envelope. */
+/** Gives access to the members of an envelope, which is a JSON object with a record's fields. */
 export interface EnvelopeMembers {
   has(field: EnvelopeField): boolean;
-  /** The valid JSON of a member that is present. */
+  /** Returns the JSON text of a member, which must be present. */
   source(field: EnvelopeField): string;
-  /** The bytes to store for a member that is present, if they can be had without converting its source. */
+  /**
+   * Returns the bytes to store for the key or value, if they are available without converting its JSON text. The
+   * member must be present.
+   */
   verbatim?(field: "key" | "value"): Uint8Array | undefined;
 }
 
@@ -37,7 +40,10 @@ export interface EnvelopeOptions {
   readonly onDroppedField: () => void;
 }
 
-/** A field is undefined if the envelope lacks it. */
+/**
+ * A record's fields as parsed from a JSON object such as `{"key":…,"value":…}`. A field is undefined if the object
+ * lacks it.
+ */
 export interface Envelope {
   key: string | Uint8Array | null | undefined;
   value: string | Uint8Array | null;
@@ -48,7 +54,7 @@ export interface Envelope {
   job?: EnvelopeJob;
 }
 
-/** The SDK's other job options. It checks their ranges. */
+/** The job options in a JSON record, other than `delayMs`. The SDK checks their ranges. */
 export interface EnvelopeJob {
   readonly deliverAt?: number | undefined;
   readonly jobId?: string | undefined;
@@ -59,8 +65,8 @@ export interface EnvelopeJob {
 }
 
 /**
- * What an object with these members is, where it could be an envelope or a plain value. It is
- * "ambiguous" with a name such as `priority`, which is a job option but also common in data.
+ * Decides from its member names whether a JSON object is an envelope, which holds a record's fields, or a plain
+ * value. It is "ambiguous" with a name such as `priority`, which is a job option but also common in data.
  */
 export function classifyObject(names: readonly string[]): "envelope" | "ambiguous" | "value" {
   const hasContent = names.some((name) => name === "key" || name === "value" || name === "headers");
@@ -70,9 +76,9 @@ export function classifyObject(names: readonly string[]): "envelope" | "ambiguou
 }
 
 /**
- * Checks the name of an envelope's next member.
- * @param members those before it.
- * @param hint how the caller's user stores an object whole.
+ * Checks that the next member of a JSON record names a record field.
+ * @param members the members before it.
+ * @param hint tells the user how to store an object as the value instead.
  * @throws {ClusterError} INVALID_RECORD if the name is unknown or repeated.
  */
 export function toEnvelopeField(name: string, members: Pick<EnvelopeMembers, "has">, hint: string): EnvelopeField {
@@ -83,7 +89,10 @@ export function toEnvelopeField(name: string, members: Pick<EnvelopeMembers, "ha
   return field;
 }
 
-/** @throws {ClusterError} INVALID_RECORD. */
+/**
+ * Converts the members of a JSON object to a record's key, value, headers and options.
+ * @throws {ClusterError} INVALID_RECORD
+ */
 export function readEnvelope(
   members: EnvelopeMembers,
   { isStrict, ignoresPartition, onDroppedField }: EnvelopeOptions,
@@ -108,7 +117,10 @@ export function readEnvelope(
   return envelope;
 }
 
-/** Topic, partition and offset together say where an exported record came from. */
+/**
+ * Whether a JSON record looks exported from a topic: it has a topic, a partition and an offset, which say where it
+ * came from.
+ */
 function isExport(has: EnvelopeMembers["has"]): boolean {
   return has("topic") && has("partition") && has("offset");
 }

@@ -4,8 +4,8 @@ const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[
 const firstPlaceholder = 2 ** 53;
 
 /**
- * An integer beyond the safe range becomes a bigint. Node 20 gives a reviver no source text, so every
- * such number is set aside first and replaced by a placeholder from that range.
+ * Parses JSON without rounding. An integer beyond the safe range becomes a bigint. Node 20 gives a reviver no
+ * source text, so every such number is set aside first and replaced by a placeholder from that range.
  * @param convert replaces each object and array.
  * @throws {SyntaxError}
  */
@@ -24,12 +24,18 @@ export function parseJsonExactly(text: string, convert?: (object: object) => unk
   });
 }
 
-/** The first search is fast. The second rules out the long runs of digits in fractions and in most strings. */
+/**
+ * Whether JSON text may hold an integer beyond the safe range. A fast search for long runs of digits comes first;
+ * a second rules out those in fractions and in most strings.
+ */
 function mayHaveLargeInteger(text: string): boolean {
   return hasDigitRun(text, 16) && /(?:^|[\s:,[])-?\d{16}/.test(text);
 }
 
-/** Checks each window from its end, so most characters are never read. */
+/**
+ * Whether the text has `length` consecutive digits. It checks each window from its end, so most characters are
+ * never read.
+ */
 function hasDigitRun(text: string, length: number): boolean {
   for (let start = 0; start + length <= text.length; ) {
     let at = start + length - 1;

@@ -6,7 +6,10 @@ import { compact, excerpt, membersOf, partsOf, unquote } from "./source.ts";
 
 type Field = string | Uint8Array | null;
 
-/** Spacing and escapes must not move a structured key to another partition. */
+/**
+ * Converts JSON text to a record key. Spacing and escapes are normalized, so that they cannot move a structured
+ * key to another partition.
+ */
 export function toKey(source: string): Field {
   if (source[0] === '"') return toField(source);
   const unescaped = source.replaceAll(/(?:\\u[\da-f]{4})+|\\./gi, (escaped) =>
@@ -15,7 +18,10 @@ export function toKey(source: string): Field {
   return toField(compact(unescaped));
 }
 
-/** A string gives its text, `{"b64": …}` its bytes, and any other JSON its source. */
+/**
+ * Converts JSON text to a stored key or value: a string gives its text, `{"b64": …}` its bytes, `null` null, and
+ * any other JSON its source.
+ */
 export function toField(source: string): Field {
   if (source === "null") return null;
   if (source[0] === '"') return toText(source);
@@ -36,7 +42,10 @@ export function toHeaders(source: string): readonly (readonly [name: string, val
   });
 }
 
-/** The name and value of `{"key":…,"value":…}` or `{"name":…,"value":…}`. Other JSON has none. */
+/**
+ * Returns the name and value of a header written as `{"key":…,"value":…}` or `{"name":…,"value":…}`. Empty for
+ * other JSON.
+ */
 function headerObjectParts(source: string): readonly string[] {
   const members = membersOf(source);
   const name = members.find(([member]) => member === "key" || member === "name");
@@ -50,7 +59,7 @@ function toText(source: string): string {
   throw new ClusterError("INVALID_RECORD", `${excerpt(text)} has half of a surrogate pair, which UTF-8 cannot store`);
 }
 
-/** Takes either alphabet, with or without padding and line ends. */
+/** Decodes standard or URL-safe base64, with or without padding and line ends. */
 function fromBase64(encoded: string): Uint8Array {
   const digits = encoded.replaceAll(/[\r\n]/g, "").replace(/==?$/, "");
   if (/[^\w+/-]/.test(digits) || digits.length % 4 === 1)

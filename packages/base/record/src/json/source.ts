@@ -1,6 +1,6 @@
 // Takes valid JSON apart as text. Parsing and printing it would round numbers and reorder keys.
 
-/** The source text of an array's elements, or alternately of an object's names and values. */
+/** Splits JSON into the source text of an array's elements, or of an object's names and values in turn. */
 export function partsOf(json: string): readonly string[] {
   const parts: string[] = [];
   let start = 1;
@@ -20,7 +20,7 @@ export function partsOf(json: string): readonly string[] {
   return parts;
 }
 
-/** An object's members in order, with repeated names. Other JSON has none. */
+/** Returns a JSON object's members in order, including repeated names. Empty for other JSON. */
 export function membersOf(json: string): readonly (readonly [name: string, source: string])[] {
   const parts = json[0] === "{" ? partsOf(json) : [];
   const members: [string, string][] = [];
@@ -32,7 +32,7 @@ export function unquote(jsonString: string): string {
   return jsonString.includes("\\") ? JSON.parse(jsonString) : jsonString.slice(1, -1);
 }
 
-/** Removes the white space between tokens. */
+/** Removes the white space between the tokens of JSON text. */
 export function compact(json: string): string {
   let result = "";
   let start = 0;
