@@ -7,6 +7,7 @@ import { compareProtobuf } from "./protobuf/compatibility.ts";
 import type { ParsedSchema } from "./schema.ts";
 
 /**
+ * Checks that one schema can read the data of another.
  * @param isLenient applies Confluent's compatibility policy LENIENT, which concerns JSON Schema only.
  * @returns why `reader` cannot read data that was written with `writer`; nothing if it can.
  * @throws {SchemaError} "invalidSchema" if the comparison exceeds `schemaLimits`.
@@ -23,7 +24,10 @@ export function compareSchemas(
   return [{ rule: "SCHEMA_TYPE_CHANGED", path: "schemaType", message }];
 }
 
-/** @param versions ascending. @returns those that a new schema must be compared with, the latest first. */
+/**
+ * Returns the registered versions that a new schema must be compatible with at this level, the latest first.
+ * @param versions in ascending order.
+ */
 export function versionsToCompare<Version>(level: CompatibilityLevel, versions: readonly Version[]): Version[] {
   if (level === "NONE") return [];
   return level.endsWith("_TRANSITIVE") ? versions.toReversed() : versions.slice(-1);

@@ -9,7 +9,7 @@ export interface JsonObject {
 
 export interface JsonText {
   readonly value: Json;
-  /** The text without whitespace. Numbers keep every digit. */
+  /** The JSON text without whitespace. Numbers keep every digit. */
   readonly compact: string;
   /** The numbers that `value` may hold inexactly, such as the largest long. */
   readonly longNumbers: readonly string[];
@@ -23,7 +23,7 @@ export function isJsonArray(value: Json | undefined): value is readonly Json[] {
   return Array.isArray(value);
 }
 
-/** Looks up a key that comes from a schema, which may be "constructor" or "__proto__". */
+/** Reads an object's own property. A key that comes from a schema may be "constructor" or "__proto__". */
 export function ownValue(object: JsonObject, key: string): Json | undefined {
   return Object.hasOwn(object, key) ? object[key] : undefined;
 }

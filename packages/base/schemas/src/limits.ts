@@ -3,19 +3,22 @@
 import { SchemaError } from "@varve/api";
 
 export const schemaLimits = {
-  /** Of one schema, as UTF-8. */
+  /** The most UTF-8 bytes in one schema. */
   textBytesMax: 1_048_576,
-  /** Of a schema and all that it references. */
+  /** The most characters in a schema and all that it references. */
   totalCharactersMax: 2_097_152,
-  /** Direct and indirect. */
+  /** The most schemas that one schema may reference, directly or indirectly. */
   referencesMax: 256,
-  /** Of JSON arrays and objects, or of Protobuf's braces. */
+  /** The deepest nesting of JSON arrays and objects, or of Protobuf's braces, in a schema. */
   depthMax: 200,
-  /** Of a name with its namespace or package. */
+  /** The most characters in a name, including its namespace or package. */
   nameCharactersMax: 1_024,
-  /** Of one parse, or one comparison of two schemas. A token costs a few. All take about 0.1 s of the event loop. */
+  /**
+   * The most steps of work in one parse, or one comparison of two schemas. A token costs a few. The whole budget
+   * takes about 0.1 s of the event loop.
+   */
   stepsMax: 500_000,
-  /** A comparison stops at this many. */
+  /** A comparison of two schemas stops after finding this many incompatibilities. */
   incompatibilitiesMax: 20,
 } as const;
 
@@ -28,7 +31,10 @@ export function brief(text: string): string {
   return text.length > 200 ? `${text.slice(0, 80)}…${text.slice(-119)}` : text;
 }
 
-/** Counts steps instead of time, so that every node reaches the same verdict. */
+/**
+ * Limits the work of parsing or comparing schemas. It counts steps instead of time, so that every node reaches the
+ * same result.
+ */
 export class Budget {
   #stepsLeft: number;
 
@@ -36,7 +42,10 @@ export class Budget {
     this.#stepsLeft = steps;
   }
 
-  /** @throws {SchemaError} once the budget is spent. */
+  /**
+   * Deducts steps of work from the budget.
+   * @throws {SchemaError} once the budget is spent.
+   */
   spend(steps = 1): void {
     this.#stepsLeft -= steps;
     if (this.#stepsLeft < 0) throw invalidSchema("the schema is too complex to check; split it, or simplify it");

@@ -12,16 +12,16 @@ import { type LinkedProto, linkProto, protoTextOf } from "./protobuf/schema.ts";
 
 export interface SchemaSource {
   readonly format: SchemaFormat;
-  /** For Protobuf, also a base64 FileDescriptorProto. */
+  /** The schema's text. For Protobuf, it may also be a base64 FileDescriptorProto. */
   readonly text: string;
-  /** Direct and indirect references, each after those that it needs. */
+  /** The schemas that this one references, directly or indirectly. Each comes after those that it needs. */
   readonly dependencies?: readonly SchemaDependency[] | undefined;
 }
 
 interface Texts {
-  /** What a registry stores and returns: compact JSON, or a .proto file. */
+  /** The schema's text as the registry stores and returns it: compact JSON, or a .proto file. */
   readonly text: string;
-  /** Equal for schemas that differ only in spelling. It does not cover the dependencies. */
+  /** A canonical text that is equal for schemas that differ only in spelling. It does not cover the dependencies. */
   readonly normalForm: string;
 }
 
@@ -31,13 +31,19 @@ export type ParsedJsonSchema = Texts & JsonSchema & { readonly format: "JSON" };
 export type ParsedSchema = ParsedAvro | ParsedProtobuf | ParsedJsonSchema;
 
 export interface ParseOptions {
-  /** Also rejects an invalid Avro name, and a default that is not of its field's type. */
+  /**
+   * Whether to apply the stricter checks for a new schema, which reject an invalid Avro name, and a default that
+   * is not of its field's type.
+   */
   readonly isNew?: boolean | undefined;
   /** With `isNew`: an earlier version, whose invalid names and defaults the schema may keep. */
   readonly predecessor?: SchemaSource | undefined;
 }
 
-/** @throws {SchemaError} "invalidSchema", also for one that exceeds `schemaLimits`. */
+/**
+ * Parses an Avro, Protobuf or JSON schema.
+ * @throws {SchemaError} "invalidSchema", also for one that exceeds `schemaLimits`.
+ */
 export function parseSchema(source: SchemaSource, options: ParseOptions = {}): ParsedSchema {
   const { format, text, dependencies = [] } = source;
   checkSize(text, dependencies);

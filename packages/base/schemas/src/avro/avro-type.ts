@@ -5,12 +5,15 @@ import type { Json, JsonObject } from "../json-text.ts";
 export const avroPrimitives = ["null", "boolean", "int", "long", "float", "double", "bytes", "string"] as const;
 
 interface Annotated {
-  /** What the encoding ignores: `doc`, `logicalType`, `precision`, `scale` and custom attributes. */
+  /**
+   * The schema attributes that do not affect the binary encoding: `doc`, `logicalType`, `precision`, `scale` and
+   * custom ones.
+   */
   readonly attributes: JsonObject;
 }
 
 interface Named extends Annotated {
-  /** With its namespace, as are the aliases. */
+  /** The type's full name, including its namespace. The aliases are full names too. */
   readonly name: string;
   readonly aliases: readonly string[];
 }
@@ -20,11 +23,11 @@ export interface AvroPrimitive extends Annotated {
 }
 
 export interface AvroField extends Annotated {
-  /** May be "__proto__". */
+  /** The field's name. It may be "__proto__", so it is unsafe as a plain object's key. */
   readonly name: string;
   readonly aliases: readonly string[];
   readonly type: AvroType;
-  /** As written in the schema; undefined if there is none. */
+  /** The field's default value, as written in the schema; undefined if there is none. */
   readonly default: Json | undefined;
 }
 

@@ -6,7 +6,7 @@ import { Budget, brief } from "../limits.ts";
 import { logicalTypeOf } from "../values/avro-logical.ts";
 import { type AvroEnum, type AvroNamed, type AvroRecord, type AvroType, avroTypeName } from "./avro-type.ts";
 
-/** By the writer's type, the other types that read it. */
+/** Avro's type promotions: for each type that a writer uses, the other types as which a reader may read it. */
 const promotions: { readonly [Kind in AvroType["kind"]]?: readonly AvroType["kind"][] } = {
   int: ["long", "float", "double"],
   long: ["float", "double"],
@@ -16,7 +16,10 @@ const promotions: { readonly [Kind in AvroType["kind"]]?: readonly AvroType["kin
 };
 
 export interface AvroComparisonOptions {
-  /** Lets a record read one with another name, as Java's decoder does. In a union, a name that matches comes first. */
+  /**
+   * Whether a reader's record type may read a writer's record type of another name, as Java's decoder allows. In a
+   * union, a matching name is preferred.
+   */
   readonly ignoresRecordNames?: boolean;
 }
 
@@ -28,7 +31,10 @@ export function compareAvro(
   return new Resolution(options.ignoresRecordNames === true).run(reader, writer);
 }
 
-/** Visits each pair of named types once, from a work list, so recursion costs neither time nor stack. */
+/**
+ * Checks that a reader's Avro schema can read a writer's. It visits each pair of named types once, from a work
+ * list, so recursion costs neither time nor stack.
+ */
 class Resolution {
   readonly #findings = new Findings();
   readonly #budget = new Budget();
@@ -73,7 +79,10 @@ class Resolution {
     }
   }
 
-  /** Avro libraries may apply the reader's scale or unit to the stored number, which turns 120.50 into 1.2050. */
+  /**
+   * Reports a change of logical type that alters what stored values mean. Avro libraries may apply the reader's
+   * scale or unit to the stored number, which turns 120.50 into 1.2050.
+   */
   #compareLogicalTypes(reader: AvroType, writer: AvroType, path: string): void {
     const [wanted, written] = [logicalName(reader), logicalName(writer)];
     if (wanted !== undefined && written !== undefined && wanted !== written)

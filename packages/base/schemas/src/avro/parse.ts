@@ -13,15 +13,15 @@ import {
 
 const identifier = /^[\p{L}_][\p{L}\p{N}_]*$/u;
 
-/** A type, and its definition with full names and without redundant wrappers. */
+/** A parsed Avro type and its normal form, which is its definition with full names and without redundant wrappers. */
 export interface AvroDefinition {
   readonly type: AvroType;
   readonly normal: Json;
 }
 
-/** An invalid name or default. Old registries accepted these, so only new schemas must avoid them. */
+/** An invalid name or default in an Avro schema. Old registries accepted these, so only new schemas must avoid them. */
 export interface AvroFlaw {
-  /** Equal for the same flaw in two versions of a schema. */
+  /** Identifies the flaw, so that it is recognized in another version of the schema. */
   readonly key: string;
   readonly message: string;
 }
@@ -30,7 +30,7 @@ export interface AvroFlaw {
 export class AvroParser {
   readonly #budget: Budget;
   readonly #named = new Map<string, AvroNamed>();
-  /** Those of the latest document. */
+  /** The type names that the most recently parsed schema defines. */
   readonly #defined = new Set<string>();
   #defaults: { readonly path: string; readonly field: AvroField }[] = [];
   #invalidNames: { readonly name: string; readonly path: string }[] = [];
@@ -46,7 +46,7 @@ export class AvroParser {
     return this.#parse(json, "", "the schema");
   }
 
-  /** Those of the latest document. */
+  /** Returns the invalid names and defaults of the most recently parsed schema. */
   flaws(): AvroFlaw[] {
     const flaw = (path: string, text: string, problem: string): AvroFlaw => ({
       key: `${path} ${text}`,
@@ -142,7 +142,10 @@ export class AvroParser {
     return { type, normal: { ...normal, fields: normalFields } };
   }
 
-  /** @returns the field's normal form. */
+  /**
+   * Parses a record's field, and adds it to `fields`.
+   * @returns the field's normal form.
+   */
   #addField(fields: AvroField[], json: Json, namespace: string, record: string): Json {
     if (!isJsonObject(json) || typeof json.name !== "string") return fail(record, "a field has no name");
     const { name, type: written, aliases: writtenAliases, default: fallback, ...attributes } = json;

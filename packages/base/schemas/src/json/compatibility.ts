@@ -21,12 +21,12 @@ import {
 } from "./terms.ts";
 
 type Problems = readonly Incompatibility[];
-/** What is known about the writer's values. */
+/** The constraints that all values of the writer's schema are known to satisfy. */
 type Known = Term | Conjunction;
 
-/** Of nested comparisons, which follow references. It keeps them within the stack. */
+/** The deepest nesting of subschema comparisons, which follow references. The limit prevents a stack overflow. */
 const nestingMax = 2 * schemaLimits.depthMax;
-/** What Confluent's compatibility policy LENIENT allows. */
+/** The kinds of incompatibility that Confluent's compatibility policy LENIENT allows. */
 const lenientRules: readonly string[] = [
   "ADDITIONAL_PROPERTIES_NARROWED",
   "ADDITIONAL_PROPERTIES_REMOVED",
@@ -46,9 +46,12 @@ class Comparison {
   readonly #patterns = new Patterns(this.#budget);
   readonly #sameness: Sameness;
   readonly #terms: Terms;
-  /** By reader and writer. A pair that is being compared counts as compatible, which ends recursion. */
+  /**
+   * Caches comparison results, by the reader's and then the writer's constraint. A pair that is still being
+   * compared counts as compatible, which ends recursion.
+   */
   readonly #results = new Map<Term, Map<Known, Problems | "open" | "assumed">>();
-  /** The pairs that were found compatible, in order. */
+  /** The pairs of reader and writer constraints that were found compatible, in order. */
   readonly #successes: [results: Map<Known, unknown>, writer: Known][] = [];
   #nesting = 0;
 
@@ -63,7 +66,10 @@ class Comparison {
     return this.#satisfy(this.#terms.of(reader).terms, this.#terms.of(writer), path);
   }
 
-  /** Each of the reader's terms must follow from what is known. Its counterpart says best what is wrong. */
+  /**
+   * Checks that each of the reader's constraints follows from the writer's. A failure is explained by the writer's
+   * constraint at the same index.
+   */
   #satisfy(needed: readonly Term[], known: Known, path: string): Problems {
     const terms = termsOf(known);
     const problems = new Set<Incompatibility>();
@@ -168,7 +174,10 @@ class Comparison {
     return [{ rule: "CONDITION_ADDED", path: `${path}/if`, message: "only the reader has this condition" }];
   }
 
-  /** Whether no value satisfies both, as when a condition tests for a new property, or a new value of a tag. */
+  /**
+   * Whether no value satisfies both the condition and the writer's constraint, as when the condition tests for a
+   * new property, or a new value of a tag.
+   */
   #excludes(condition: Term, writer: Term, isNested = false): boolean {
     this.#budget.spend(4);
     if (condition.form !== "keywords" || writer.form !== "keywords") return false;

@@ -3,7 +3,7 @@
 import { isJsonArray, type Json, type JsonObject, sortedJson } from "../json-text.ts";
 import { type Budget, brief } from "../limits.ts";
 
-/** "number" stands for numbers with a fraction. */
+/** The disjoint kinds of JSON value. "number" stands only for numbers with a fraction. */
 export const valueKinds = ["null", "boolean", "integer", "number", "string", "array", "object"] as const;
 export type ValueKind = (typeof valueKinds)[number];
 
@@ -18,7 +18,7 @@ export function kindOf(value: Json): ValueKind {
   return Number.isInteger(value) ? "integer" : isJsonArray(value) ? "array" : (typeof value as ValueKind);
 }
 
-/** The kinds that the `type` keyword allows. */
+/** Returns the kinds of JSON value that a schema's `type` keyword allows. */
 export function declaredKinds(node: JsonObject): readonly ValueKind[] {
   if (node.type === undefined) return valueKinds;
   const names = new Set([node.type].flat());

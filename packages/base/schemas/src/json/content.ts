@@ -6,12 +6,12 @@ import { type Budget, brief } from "../limits.ts";
 import type { JsonSchemaNode } from "./json-schema-node.ts";
 import type { Patterns } from "./patterns.ts";
 
-/** The comparison of one pair of nodes. Paths are relative to the pair. */
+/** What is needed to compare a reader's subschema with a writer's. Paths are relative to that pair. */
 export interface PairContext {
   readonly budget: Budget;
   readonly patterns: Patterns;
   check(reader: JsonSchemaNode, writer: JsonSchemaNode, path: string): readonly Incompatibility[];
-  /** As `check`, and reports what it finds. */
+  /** Compares two nested subschemas, and reports their incompatibilities instead of returning them. */
   descend(reader: JsonSchemaNode, writer: JsonSchemaNode, path: string): void;
   report(rule: string, path: string, message: string): void;
 }
@@ -53,7 +53,10 @@ function compareNames(needed: JsonSchemaNode, writer: JsonObject, context: PairC
   context.descend(needed, { ...own, type: "string" }, path);
 }
 
-/** @param ifUnsure whether to include the schemas that depend on a pattern that cannot be run. */
+/**
+ * Returns the subschemas of `node` that apply to the property `name`.
+ * @param ifUnsure whether to include the schemas that depend on a pattern that cannot be run.
+ */
 function schemasOfProperty(node: JsonObject, name: string, ifUnsure: boolean, context: PairContext): JsonSchemaNode[] {
   context.budget.spend(2);
   const declared = ownValue(mapOf(node.properties), name);
@@ -68,7 +71,10 @@ function schemasOfProperty(node: JsonObject, name: string, ifUnsure: boolean, co
   return schemas.length === 0 ? [true] : schemas;
 }
 
-/** The properties that neither side names. Patterns are paired by their text. */
+/**
+ * Compares how two schemas treat the properties that neither declares by name. `patternProperties` are paired by
+ * their text.
+ */
 function compareUndeclared(reader: JsonObject, writer: JsonObject, context: PairContext): void {
   const [read, written] = [mapOf(reader.patternProperties), mapOf(writer.patternProperties)];
   const [readRest, writtenRest] = [nodeOf(reader.additionalProperties), nodeOf(writer.additionalProperties)];
@@ -145,7 +151,7 @@ function compareRest(what: string, read: JsonSchemaNode, written: JsonSchemaNode
   }
 }
 
-/** Reports a property or item that only one side declares. */
+/** Reports a property or array item that only one of the two compared schemas declares. */
 function reportUnpaired(
   what: string,
   change: "added" | "removed",

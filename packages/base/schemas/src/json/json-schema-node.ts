@@ -2,12 +2,15 @@
 
 import type { JsonObject } from "../json-text.ts";
 
-/** `true` accepts every value, and `false` none. */
+/** A JSON Schema or one of its subschemas. `true` accepts every value, and `false` none. */
 export type JsonSchemaNode = boolean | JsonObject;
 
 export interface JsonSchema {
-  /** Its keywords have values of the right types. A `pattern` is untrusted: run it only in linear time. */
+  /**
+   * The top-level schema, whose keywords are known to have values of the right types. A `pattern` is untrusted:
+   * run it only in linear time.
+   */
   readonly root: JsonSchemaNode;
-  /** The target of each reachable node that has a `$ref`. Following them may lead in a circle. */
+  /** Maps each reachable subschema that has a `$ref` to its target. The references may form a cycle. */
   readonly targets: ReadonlyMap<JsonObject, JsonSchemaNode>;
 }

@@ -45,7 +45,10 @@ const shapes: readonly Shape[] = [
     (value) => isJsonObject(value) && Object.values(value).every(isStrings),
   ],
 ];
-/** A later row overrides an earlier one. */
+/**
+ * Maps each JSON Schema keyword to the row of `shapes` that describes its valid values. A later row overrides an
+ * earlier one.
+ */
 const shapeOfKeyword = new Map(shapes.flatMap((shape) => shape[1].map((keyword) => [keyword, shape] as const)));
 
 export function parseJsonSchema(root: Json, dependencies: readonly SchemaDependency[], budget: Budget): JsonSchema {
@@ -55,7 +58,7 @@ export function parseJsonSchema(root: Json, dependencies: readonly SchemaDepende
   return { root: root as JsonSchemaNode, targets: linker.resolveAll() };
 }
 
-/** A document, or a subschema with an `$id`. */
+/** A schema that a `$ref` can address: a whole document, or a subschema with an `$id`. */
 interface Resource {
   readonly address: string;
   readonly root: Json;
@@ -143,7 +146,7 @@ function splitFragment(reference: string): [address: string, fragment: string] {
   return at < 0 ? [reference, ""] : [reference.slice(0, at), reference.slice(at + 1)];
 }
 
-/** RFC 3986, section 5.2, for a base that may itself be relative. */
+/** Resolves a URI reference against a base, which may itself be relative (RFC 3986, section 5.2). */
 function resolveAddress(address: string, base: string): string {
   if (/^[a-z][a-z\d+.-]*:/i.test(address)) return address;
   const origin = /^[a-z][a-z\d+.-]*:\/\/[^/]*/i.exec(base)?.[0] ?? "";
@@ -156,7 +159,7 @@ function resolveAddress(address: string, base: string): string {
   return origin + segments.join("/");
 }
 
-/** Follows an anchor or a JSON pointer (RFC 6901). */
+/** Finds what a `$ref`'s fragment names within a schema: an anchor, or a JSON pointer (RFC 6901). */
 function follow(resource: Resource, fragment: string): Json | undefined {
   if (fragment !== "" && !fragment.startsWith("/")) return resource.anchors.get(fragment);
   let node: Json | undefined = resource.root;

@@ -3,7 +3,10 @@
 import { RE2JS } from "re2js";
 import type { Budget } from "../limits.ts";
 
-/** Counted repetition makes a program up to 150 times as long as its pattern. */
+/**
+ * The longest regular expression that is compiled. Counted repetition makes a program up to 150 times as long as
+ * its pattern.
+ */
 const patternCharactersMax = 256;
 
 export class Patterns {
@@ -14,7 +17,10 @@ export class Patterns {
     this.#budget = budget;
   }
 
-  /** @returns undefined for a pattern that is too long or needs backtracking. */
+  /**
+   * Whether a property name matches a schema's regular expression.
+   * @returns undefined for a pattern that is too long or needs backtracking.
+   */
   matches(pattern: string, name: string): boolean | undefined {
     if (!this.#compiled.has(pattern)) this.#compiled.set(pattern, this.#compile(pattern));
     const compiled = this.#compiled.get(pattern);

@@ -5,12 +5,12 @@ import type { Budget } from "../limits.ts";
 import type { JsonSchema, JsonSchemaNode } from "./json-schema-node.ts";
 import { subschemaKeywords, subschemaMapKeywords } from "./parse.ts";
 
-/** The keywords that validate and hold no subschema. */
+/** Matches the JSON Schema keywords that validate a value and hold no subschema. */
 const assertion =
   /^(type|enum|const|required|dependentRequired|pattern|multipleOf|uniqueItems|(exclusiveM|m)(in|ax)imum|m(in|ax)(Length|Items|Properties|Contains))$/;
 
 interface Shape {
-  /** Equal for nodes whose own keywords are equal, and whose children therefore correspond. */
+  /** An id that subschemas share if their own keywords are equal, so that their children correspond. */
   readonly id: number;
   readonly children: readonly JsonSchemaNode[];
 }
@@ -19,7 +19,7 @@ interface Pair {
   readonly left: Shape;
   readonly right: Shape;
   isSame: boolean;
-  /** The pairs that differ if this one does. */
+  /** The pairs of subschemas that contain this pair, and so differ if it does. */
   readonly parents: Pair[];
 }
 
@@ -35,7 +35,10 @@ export class Sameness {
     this.#budget = budget;
   }
 
-  /** Follows references, also in circles. A schema and its copy cost fewer steps than parsing one did. */
+  /**
+   * Whether two subschemas differ only in annotations. It follows references, including cycles. Comparing a schema
+   * with its copy costs fewer steps than parsing one did.
+   */
   isSame(left: JsonSchemaNode, right: JsonSchemaNode): boolean {
     const created: Pair[] = [];
     const root = this.#pairOf(left, right, created);
@@ -55,7 +58,10 @@ export class Sameness {
     return root.isSame;
   }
 
-  /** @returns undefined if the nodes' own keywords differ. */
+  /**
+   * Finds or creates the entry for comparing two subschemas.
+   * @returns undefined if the nodes' own keywords differ.
+   */
   #pairOf(leftNode: JsonSchemaNode, rightNode: JsonSchemaNode, created: Pair[]): Pair | undefined {
     this.#budget.spend(2);
     const [left, right] = [this.#shapeOf(leftNode), this.#shapeOf(rightNode)];

@@ -9,7 +9,7 @@ import type { JsonSchema, JsonSchemaNode } from "./json-schema-node.ts";
 
 export type Term = Keywords | Union | Conditional;
 
-/** A node's own keywords, for the values of some kinds. */
+/** A constraint that consists of a subschema's own keywords, applied to values of the given kinds. */
 export interface Keywords {
   readonly form: "keywords";
   readonly node: JsonObject;
@@ -27,7 +27,7 @@ export interface Conditional {
   readonly outcomes: readonly [then: JsonSchemaNode, otherwise: JsonSchemaNode];
 }
 
-/** What `$ref` and `allOf` collect. Never empty. */
+/** The constraints that a value must all satisfy, collected through `$ref` and `allOf`. Never empty. */
 export interface Conjunction {
   readonly form: "allOf";
   readonly terms: readonly Term[];
@@ -40,7 +40,10 @@ const constraining =
   /^(type|enum|const|not|required|pattern|multipleOf|contains|propertyNames|(min|max|exclusive|dependen).*|.*([pP]roperties|[iI]tems))$/;
 const unevaluatedKeywords = ["unevaluatedProperties", "unevaluatedItems"] as const;
 
-/** A node with an `unevaluated` keyword, and the nodes whose properties or items may count as evaluated for it. */
+/**
+ * A subschema with `unevaluatedProperties` or `unevaluatedItems`, and the subschemas whose properties or items may
+ * count as evaluated for it.
+ */
 interface Closure {
   readonly keyword: (typeof unevaluatedKeywords)[number];
   readonly owner: JsonObject;
@@ -102,7 +105,10 @@ export class Terms {
     return terms;
   }
 
-  /** @returns nothing if the node leaves no property or item unevaluated. */
+  /**
+   * Collects the subschemas that evaluate properties or items for `owner`'s `unevaluated` keyword. Empty if they
+   * leave nothing unevaluated.
+   */
   #closureOf(owner: JsonObject, keyword: Closure["keyword"], without?: readonly JsonSchemaNode[]): Closure[] {
     const alternativesOf = (node: JsonObject): Json[] => [
       ...[node.anyOf, node.oneOf === without ? [] : node.oneOf].flatMap((branches) => branches ?? []),
@@ -114,7 +120,7 @@ export class Terms {
     return evaluating.some(evaluatesAll) ? [] : [{ keyword, owner, evaluating }];
   }
 
-  /** Gives each alternative the closures of its surroundings. */
+  /** Applies the `unevaluated` keywords of the surrounding schemas to each of the alternative subschemas. */
   #enclose(
     alternatives: readonly JsonSchemaNode[],
     closures: readonly Closure[],
@@ -142,7 +148,10 @@ export class Terms {
     return { ...node, prefixItems: [...tuple, ...itemsOf(evaluated).tuple.slice(tuple.length)], items };
   }
 
-  /** A node that evaluates the same properties or leading items, and accepts any value for them. */
+  /**
+   * Builds a subschema that declares the same properties or leading items as the evaluating subschemas, and
+   * accepts any value for them.
+   */
   #evaluatedBy({ keyword, evaluating }: Closure): JsonObject {
     this.#budget.spend(evaluating.length);
     if (keyword === "unevaluatedItems") {
@@ -158,7 +167,7 @@ export class Terms {
     return { properties: namesIn("properties"), patternProperties: namesIn("patternProperties") };
   }
 
-  /** The node and those that apply to the same value through `$ref`, `allOf` and `more`. */
+  /** Returns `root` and the subschemas that apply to the same value through `$ref`, `allOf` and `more`. */
   #reachable(root: JsonSchemaNode, more: (node: JsonObject) => readonly Json[]): JsonSchemaNode[] {
     const nodes = new Set<JsonSchemaNode>([root]);
     for (const node of nodes) {

@@ -2,13 +2,13 @@
 
 import { descriptorTypes } from "./descriptor-types.ts";
 
-/** A message whose fields are numbered from 1. */
+/** Returns the .proto text of a message, with its fields numbered from 1. */
 function message(name: string, fields: string, nested = ""): string {
   const numbered = fields === "" ? [] : fields.split(", ").map((field, index) => `${field} = ${index + 1};`);
   return `message ${name} { ${numbered.join(" ")} ${nested} }`;
 }
 
-/** An enum whose values are numbered from 0. */
+/** Returns the .proto text of an enum, with its values numbered from 0. */
 function enumeration(name: string, values: string): string {
   const numbered = values.split(" ").map((value, index) => `${value} = ${index};`);
   return `enum ${name} { ${numbered.join(" ")} }`;
@@ -24,7 +24,10 @@ const fieldKinds =
 const wrapped = ["Double", "Float", "Int64", "UInt64", "Int32", "UInt32", "Bool", "String", "Bytes"];
 const withMeta = ["File", "Message", "Field", "Enum", "EnumValue"];
 
-/** By path without ".proto". The directory is the package. */
+/**
+ * The declarations of each built-in .proto file, by its import path without ".proto". The directory gives the
+ * package.
+ */
 const declarations = new Map<string, readonly string[]>(
   Object.entries({
     "google/protobuf/any": [message("Any", "string type_url, bytes value")],

@@ -5,7 +5,7 @@ import { Findings } from "../findings.ts";
 import { Budget, brief } from "../limits.ts";
 import type { ProtoField, ProtoFieldType, ProtoMessage, ProtoSchema, ProtoScope } from "./proto-file.ts";
 
-/** The types of one group read each other's encoding. */
+/** Groups of Protobuf field types that can read each other's encoding. */
 const scalarGroups: readonly (readonly ProtoFieldType[])[] = [
   ["int32", "int64", "uint32", "uint64", "bool", "enum"],
   ["sint32", "sint64"],
@@ -23,7 +23,10 @@ class Comparison {
   readonly #writer: ProtoSchema;
   readonly #findings = new Findings();
   readonly #budget = new Budget();
-  /** The reader's messages and their counterparts. It grows with the imported messages that fields use. */
+  /**
+   * The work list of message pairs to compare, the reader's and the writer's. It grows with the imported messages
+   * that fields use.
+   */
   readonly #pairs: (readonly [read: ProtoMessage, written: ProtoMessage])[] = [];
   readonly #readersOf = new Map<ProtoMessage, Set<ProtoMessage>>();
 
@@ -88,7 +91,10 @@ class Comparison {
     }
   }
 
-  /** A oneof keeps one member, so the writer must not be able to set two of them. */
+  /**
+   * Reports fields that share a oneof in the reader's schema, if the writer can set two of them. The reader would
+   * keep only one.
+   */
   #checkExclusive(written: readonly ProtoField[], path: string): void {
     if (new Set(written.map((field) => field.oneof ?? field)).size < 2) return;
     const isExisting = written.some(({ oneof }) => oneof !== undefined);
@@ -113,7 +119,10 @@ class Comparison {
     else this.#pair(readType, writtenType);
   }
 
-  /** A message may move to another package, since its encoding has no names. */
+  /**
+   * Whether two messages have the same name, ignoring their packages. A message may move to another package, since
+   * its encoding has no names.
+   */
   #haveOneName(read: ProtoMessage, written: ProtoMessage): boolean {
     if (read.fullName === written.fullName) return true;
     this.#budget.spend(read.fullName.length + written.fullName.length);

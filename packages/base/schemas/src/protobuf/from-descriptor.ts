@@ -19,7 +19,7 @@ import { edition2023 } from "./to-descriptor.ts";
 
 type Syntax = ProtoFile["syntax"];
 
-/** Typed access to one message of the tree. */
+/** Gives typed access to the fields of one message in a decoded FileDescriptorProto. */
 class Node {
   readonly entries: readonly ProtoOption[];
 
@@ -45,7 +45,10 @@ class Node {
     return this.texts(name).at(-1) ?? "";
   }
 
-  /** The printer writes such a value without quotes, so it must be a single token or a dotted name. */
+  /**
+   * Reads a text field that must match `pattern`. It is later printed without quotes, so it must be a single token
+   * or a dotted name.
+   */
   word(key: string, pattern: RegExp): string {
     const text = this.text(key);
     if (!pattern.test(text)) throw invalidSchema(`the descriptor has an invalid ${key}: "${brief(text)}"`);

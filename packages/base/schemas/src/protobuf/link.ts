@@ -15,11 +15,11 @@ import {
 
 export type ProtoPool = Omit<ProtoSchema, "file">;
 
-/** Holds the types of the files that it has linked. Each file sees those of all earlier ones. */
+/** Resolves type names in .proto files, one file after another. Each file sees the types of all earlier ones. */
 export class Linker implements ProtoPool {
   readonly types: Map<string, ProtoMessage | ProtoEnum> = new Map();
   readonly extensions: Map<string, ProtoField> = new Map();
-  /** The files that are linked. */
+  /** The import paths of the .proto files that have been linked. */
   readonly paths: Set<string> = new Set();
   readonly #budget: Budget;
   #hint = "";
@@ -38,7 +38,10 @@ export class Linker implements ProtoPool {
     }
   }
 
-  /** Modifies the file. As in Confluent's registry, a missing import is an error only if a type needs it. */
+  /**
+   * Resolves a .proto file's type names, in place. As in Confluent's registry, a missing import is an error only
+   * if a type needs it.
+   */
   link(file: ProtoFile): void {
     const imports = file.imports.map(({ path }) => path);
     this.addBuiltins(imports);
@@ -93,7 +96,7 @@ export class Linker implements ProtoPool {
     if (field.type !== "group" || type.kind === "enum") field.type = type.kind;
   }
 
-  /** Gives extensions their full names. An unknown one stays as written. */
+  /** Rewrites the names of custom options to their extensions' full names. An unknown one stays as written. */
   #resolveOptions(declarations: readonly { options: ProtoOption[] }[], scope: string): void {
     for (const declaration of declarations) {
       declaration.options = declaration.options.map((option) => {
@@ -109,7 +112,7 @@ export class Linker implements ProtoPool {
     return type ?? fail(path, `type ${brief(name)} is not defined${this.#hint}`);
   }
 
-  /** Searches from the innermost scope outwards. @returns the full name. */
+  /** Resolves a Protobuf name to its full name, searching from the innermost scope outwards. */
   #lookUp(name: string, innermost: string, known: ReadonlyMap<string, unknown>): string | undefined {
     if (name.startsWith(".")) return known.has(name.slice(1)) ? name.slice(1) : undefined;
     for (let scope = innermost; ; scope = scope.slice(0, Math.max(0, scope.lastIndexOf(".")))) {

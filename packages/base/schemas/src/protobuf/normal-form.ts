@@ -12,7 +12,10 @@ import {
 } from "./proto-file.ts";
 
 export function protoNormalForm(file: ProtoFile, { extensions }: ProtoPool): string {
-  /** Merges `a.b = 1` and `a.c = 2`. The sort is stable, so a repeated field keeps its order. */
+  /**
+   * Normalizes options: sorts them by name, and merges `a.b = 1` with `a.c = 2`. The sort is stable, so a repeated
+   * field keeps its order.
+   */
   const options = (entries: readonly ProtoOption[]): unknown =>
     sortedBy([...Map.groupBy(entries, ({ name }) => name)], ([name]) => name).map(([name, group]) => {
       const isRepeated = extensions.get(name.slice(1, -1))?.label === "repeated";

@@ -65,7 +65,10 @@ class Parser {
     return file;
   }
 
-  /** Parses what both files and messages hold. @returns false at anything else. */
+  /**
+   * Parses a message, enum or extend block, which both files and messages can hold.
+   * @returns false if the input has anything else next.
+   */
   #declaration(scope: ProtoFile | ProtoMessage): boolean {
     const input = this.#in;
     if (input.accept("message")) scope.messages.push(this.#messageBody(input.identifier()));

@@ -15,7 +15,10 @@ import {
 } from "./proto-file.ts";
 import { encodeUtf8, quote } from "./text.ts";
 
-/** @param foldsMaps prints every map as `map<K, V>`, even where that lowers the indexes of later messages. */
+/**
+ * Prints a linked file as .proto text.
+ * @param foldsMaps prints every map as `map<K, V>`, even where that lowers the indexes of later messages.
+ */
 export function printProto(file: ProtoFile, budget: Budget, foldsMaps = false): string {
   return new Printer(budget, foldsMaps).print(file);
 }
@@ -94,7 +97,10 @@ class Printer {
     else this.#block(`${label}group ${inline.name} ${tail}`, [], () => this.#scope(inline));
   }
 
-  /** Keeps each message's index, which counts the messages of maps and groups. */
+  /**
+   * Prints the nested messages that precede a map or group field's own message, so that every message keeps its
+   * index.
+   */
   #messagesBefore(field: ProtoField, nested: Nested): void {
     this.#messagesUntil(nested.indexOfInline.get(field) ?? 0, nested);
   }

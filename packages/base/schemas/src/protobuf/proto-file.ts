@@ -1,6 +1,6 @@
 // A parsed .proto file. It has the shape of a descriptor: a map is a repeated field of a nested entry message.
 
-/** A type's index plus one is its number in a FieldDescriptorProto. */
+/** Protobuf's field types. A type's index plus one is its number in a FieldDescriptorProto. */
 // biome-ignore format: keeps the list compact
 export const protoFieldTypes = [
   "double", "float", "int64", "uint64", "int32", "fixed64", "fixed32", "bool", "string", "group", "message", "bytes",
@@ -15,17 +15,17 @@ export const enumNumberMax = 2_147_483_647;
 export type ProtoValue =
   /** A number, a boolean or an enum value's name. */
   | { readonly kind: "literal"; readonly text: string }
-  /** One character per byte. */
+  /** A string literal's bytes, with one character per byte. */
   | { readonly kind: "string"; readonly bytes: string }
   | { readonly kind: "message"; readonly entries: readonly ProtoOption[] };
 
 export interface ProtoOption {
-  /** An extension's name is in parentheses. */
+  /** The option's name. That of an extension is in parentheses. */
   readonly name: string;
   readonly value: ProtoValue;
 }
 
-/** Both ends are included. */
+/** A range of field or enum numbers. Both ends are included. */
 export type ProtoRange = readonly [first: number, last: number];
 
 interface Declaration {
@@ -35,28 +35,31 @@ interface Declaration {
 
 export interface ProtoField extends Declaration {
   number: number;
-  /** As written. A proto3 field with "optional" tracks presence. */
+  /** The field's label, as written. A proto3 field with "optional" tracks presence. */
   label: "optional" | "required" | "repeated" | undefined;
   type: ProtoFieldType;
-  /** Of a message, group or enum: its key in `ProtoSchema.types`. Otherwise empty. */
+  /** For a field of a message, group or enum type, that type's key in `ProtoSchema.types`. Empty for other fields. */
   typeName: string;
-  /** The name of its oneof. */
+  /** The name of the oneof that the field belongs to, if any. */
   oneof: string | undefined;
-  /** Of an extension: the message that it extends. Otherwise empty. */
+  /** For an extension field, the message that it extends. Empty for other fields. */
   extendee: string;
 }
 
 interface TypeDeclaration extends Declaration {
-  /** With its package, and without a leading dot. */
+  /** The type's name with its package, and without a leading dot. */
   fullName: string;
-  /** Of its file. */
+  /** The syntax of the .proto file that declares the type. */
   syntax: ProtoFile["syntax"];
   reservedRanges: ProtoRange[];
   reservedNames: string[];
 }
 
 export interface ProtoScope {
-  /** In declaration order, on which the message indexes of Confluent's wire format depend. */
+  /**
+   * The messages declared directly in this scope, in the order on which the message indexes of Confluent's wire
+   * format depend.
+   */
   messages: ProtoMessage[];
   enums: ProtoEnum[];
   extensions: ProtoField[];
@@ -64,13 +67,13 @@ export interface ProtoScope {
 
 export interface ProtoMessage extends TypeDeclaration, ProtoScope {
   kind: "message";
-  /** Includes the members of oneofs. */
+  /** The message's fields, including the members of oneofs. */
   fields: ProtoField[];
   oneofs: Declaration[];
   extensionRanges: ProtoRange[];
-  /** Its fields are the key and the value. */
+  /** Whether the message is the entry type of a map, whose fields are the key and the value. */
   isMapEntry: boolean;
-  /** It is the entry of a `map<K, V>` field, and not spelled out in the text. */
+  /** Whether the message is generated for a `map<K, V>` field, and not spelled out in the text. */
   isImplied: boolean;
 }
 
@@ -91,7 +94,7 @@ export interface ProtoService extends Declaration {
 }
 
 export interface ProtoFile extends ProtoScope {
-  /** Or an edition. */
+  /** The file's Protobuf syntax or edition. */
   syntax: "proto2" | "proto3" | "2023";
   package: string;
   imports: { path: string; modifier: "public" | "weak" | undefined }[];
@@ -99,12 +102,12 @@ export interface ProtoFile extends ProtoScope {
   services: ProtoService[];
 }
 
-/** A file whose type names are resolved. Shared: do not modify it. */
+/** A .proto file whose type names are resolved. It is shared, and must not be modified. */
 export interface ProtoSchema {
   readonly file: ProtoFile;
-  /** By full name, including those of all imports. */
+  /** The messages and enums by full name, including those of all imports. */
   readonly types: ReadonlyMap<string, ProtoMessage | ProtoEnum>;
-  /** By full name, including those of all imports. */
+  /** The extension fields by full name, including those of all imports. */
   readonly extensions: ReadonlyMap<string, ProtoField>;
 }
 
@@ -136,7 +139,10 @@ export function newMessage(name: string, syntax: ProtoFile["syntax"]): ProtoMess
   };
 }
 
-/** The messages that the indexes of a record count. As in Confluent's deserializer, they are those of the text. */
+/**
+ * Returns the messages that the message indexes of Confluent's wire format count. As in Confluent's deserializer,
+ * only those spelled out in the text do.
+ */
 export function indexedMessages({ messages }: ProtoScope): readonly ProtoMessage[] {
   return messages.filter(({ isImplied }) => !isImplied);
 }

@@ -13,7 +13,7 @@ export class Scanner {
   #start = 0;
   #end = 0;
   #depth = 0;
-  /** Empty at the end of the file. */
+  /** The current token. Empty at the end of the file. */
   token = "";
 
   constructor(text: string, budget: Budget) {
@@ -22,7 +22,7 @@ export class Scanner {
     this.next();
   }
 
-  /** @returns the token that it consumed. */
+  /** Advances to the next token, and returns the one that it consumed. */
   next(): string {
     const [text, consumed] = [this.#text, this.token];
     this.#budget.spend(6);
@@ -66,7 +66,7 @@ export class Scanner {
     return this.#bounded(this.next());
   }
 
-  /** A dotted name, which may start with a dot. */
+  /** Reads a dotted name, which may start with a dot. */
   name(): string {
     let name = (this.accept(".") ? "." : "") + this.identifier();
     while (this.accept(".")) name = this.#bounded(`${name}.${this.identifier()}`);
@@ -79,7 +79,7 @@ export class Scanner {
     return sign * Number(bigIntOf(this.next())) + 0;
   }
 
-  /** Joins adjacent strings. @returns a byte string. */
+  /** Reads a string literal, joining adjacent ones. The result has one character per byte. */
   string(): string {
     if (!this.atString) this.#unexpected("a string");
     let bytes = "";
@@ -87,7 +87,7 @@ export class Scanner {
     return bytes;
   }
 
-  /** Calls `item` until the closing token. Skips empty statements. */
+  /** Reads a bracketed block, calling `item` for each statement. Skips empty statements. */
   block(item: () => void, open = "{", close = "}"): void {
     this.expect(open);
     this.#nested(() => {
@@ -95,7 +95,7 @@ export class Scanner {
     });
   }
 
-  /** `a.b = 1` is read as `a = { b: 1 }`. */
+  /** Reads an option. `a.b = 1` is read as `a = { b: 1 }`. */
   option(): ProtoOption {
     const isExtension = this.accept("(");
     const name = isExtension ? `(${this.name()})` : this.identifier();

@@ -13,11 +13,11 @@ import { TreeCodec } from "./tree-codec.ts";
 const fileDescriptor = "google.protobuf.FileDescriptorProto";
 
 export interface LinkedProto extends ProtoSchema {
-  /** The imports that a reference or a built-in file supplies. */
+  /** The import paths that could be resolved, through a schema reference or a built-in file. */
   readonly paths: ReadonlySet<string>;
 }
 
-/** @returns the text, which is `source` itself unless that is a descriptor. */
+/** Returns a Protobuf schema as .proto text. That is `source` itself, unless it is a base64 descriptor. */
 export function protoTextOf(source: string, dependencies: readonly SchemaDependency[], budget: Budget): string {
   // No .proto file is valid base64: it has a brace or a semicolon.
   if (!/^[A-Za-z\d+/]+={0,2}$/.test(source) || source.length % 4 !== 0) return source;
@@ -68,7 +68,10 @@ function linkerOf(dependencies: readonly SchemaDependency[], budget: Budget): Li
   return linker;
 }
 
-/** Descriptors are read by the built-in types, even if a schema brings its own descriptor.proto. */
+/**
+ * Creates the codec for FileDescriptorProtos. It uses the built-in descriptor types, even if a schema brings its
+ * own descriptor.proto.
+ */
 function codecOf(pool: ProtoPool, budget: Budget): TreeCodec {
   const builtin = new Linker(budget);
   builtin.addBuiltins(["google/protobuf/descriptor.proto"]);

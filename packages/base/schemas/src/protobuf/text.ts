@@ -24,7 +24,7 @@ export function decodeUtf8(byteString: string): string {
 
 const escapes: Readonly<Record<string, string>> = { a: "\x07", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t", v: "\v" };
 
-/** @returns the byte string that the text between two quotes stands for. */
+/** Unescapes the content of a .proto string literal. The result has one character per byte. */
 export function unescapeBytes(text: string): string {
   const sequence = /\\(?:([0-7]{1,3})|[xX]([\da-fA-F]{1,2})|(u[\da-fA-F]{4}|U00(?:0[\da-fA-F]|10)[\da-fA-F]{4})|(.))/g;
   return encodeUtf8(text).replace(sequence, (_, octal?: string, hex?: string, unicode?: string, other = "") => {
@@ -43,7 +43,7 @@ export function escapeBytes(byteString: string): string {
   );
 }
 
-/** Leaves valid UTF-8 readable. */
+/** Writes bytes as a .proto string literal. Valid UTF-8 stays readable. */
 export function quote(byteString: string): string {
   const text = decodeUtf8(byteString);
   if (encodeUtf8(text) !== byteString) return `"${escapeBytes(byteString)}"`;

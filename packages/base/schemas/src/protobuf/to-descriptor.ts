@@ -18,7 +18,7 @@ export const edition2023 = 1_000;
 type Item = string | number | boolean | undefined | ProtoValue;
 type Tree = ProtoValue & { readonly kind: "message" };
 
-/** Omits undefined and false. An array is a repeated field. */
+/** Builds a descriptor message from an object's members, omitting undefined and false. An array is a repeated field. */
 function tree(members: Readonly<Record<string, Item | readonly Item[]>>): Tree {
   const entries: ProtoOption[] = [];
   for (const [name, items] of Object.entries(members)) {

@@ -16,14 +16,17 @@ function wireTypeOf(type: ProtoFieldType): number {
   return type === "string" || type === "bytes" || type === "message" || type === "group" ? delimitedWire : varintWire;
 }
 
-/** A field, and its name in a tree. */
+/** A Protobuf field, and the name that it has in a decoded descriptor. */
 type Member = readonly [name: string, field: ProtoField];
 
-/** Works on byte strings. */
+/**
+ * Converts descriptor messages between a tree of named values and Protobuf's binary form, held as a string with
+ * one character per byte.
+ */
 export class TreeCodec {
   readonly #pool: ProtoPool;
   readonly #budget: Budget;
-  /** By message, its fields and extensions, each under its name and its number. */
+  /** For each message type, its fields and extensions, indexed both by name and by number. */
   readonly #members = new Map<string, Map<string | number, Member>>();
 
   constructor(pool: ProtoPool, budget: Budget) {

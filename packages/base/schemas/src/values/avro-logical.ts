@@ -4,11 +4,17 @@ import { dateText, instantText, isDate, parseDate, parseInstant, parseTimeOfDay,
 import { mismatch, type Value, ValueError } from "./value.ts";
 
 export interface LogicalType {
-  /** Two types have the same name if they give a stored value the same meaning. */
+  /** Identifies the logical type. Two types have the same name if they give a stored value the same meaning. */
   readonly name: string;
-  /** @returns the stored value itself if it is out of the type's range. */
+  /**
+   * Converts a stored value to its readable form, such as a date's text. A value out of the type's range is
+   * returned unchanged.
+   */
   show(stored: Value): Value;
-  /** @returns a value of the underlying type. @throws {ValueError} */
+  /**
+   * Converts a readable value to the underlying Avro type.
+   * @throws {ValueError}
+   */
   store(value: unknown): unknown;
 }
 
@@ -21,12 +27,15 @@ interface Attributes {
 }
 
 const fractionDigits: Readonly<Record<string, number>> = { millis: 3, micros: 6, nanos: 9 };
-/** Printing a bigint takes more than linear time. */
+/** The most digits and bytes of an Avro decimal that is converted, since printing a bigint takes more than linear time. */
 const decimalDigitsMax = 1_000;
-/** Every decimal of this many digits survives a trip through a number. */
+/** The most digits with which every decimal survives conversion to a JavaScript number and back. */
 const numberDigits = 15;
 
-/** @returns undefined for an unknown or invalid logical type, which the specification says to ignore. */
+/**
+ * Returns the conversions for the logical type that an Avro schema's attributes declare.
+ * @returns undefined for an unknown or invalid logical type, which the specification says to ignore.
+ */
 export function logicalTypeOf(attributes: Attributes): LogicalType | undefined {
   const { type, logicalType, size } = attributes;
   if (typeof logicalType !== "string") return undefined;
@@ -51,7 +60,10 @@ export function logicalTypeOf(attributes: Attributes): LogicalType | undefined {
   );
 }
 
-/** A number is stored as it is. */
+/**
+ * Builds a date or time logical type, which converts between a stored count and text. A number given as input is
+ * stored as it is.
+ */
 function temporal(
   name: string,
   format: (count: bigint) => string | undefined,
@@ -92,7 +104,7 @@ function decimal({ type, precision, scale = 0, size }: Attributes): LogicalType 
   };
 }
 
-/** A number where that loses nothing, else text. */
+/** Converts an Avro decimal to a number if that loses no digits, and otherwise to text. */
 function showDecimal(unscaled: bigint, scale: number): number | string {
   const digits = String(unscaled < 0n ? -unscaled : unscaled).padStart(scale + 1, "0");
   const point = digits.length - scale;

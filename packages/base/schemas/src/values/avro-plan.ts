@@ -8,7 +8,7 @@ import { fromLatin1, narrowed } from "./scalars.ts";
 import { type Budget, getField, isObject, setField, type Value, valueLength } from "./value.ts";
 
 interface Named {
-  /** With its namespace. */
+  /** The Avro type's full name, including its namespace. */
   readonly name: string;
   /** The name and its aliases, without namespaces, as schema resolution compares them. */
   readonly shortNames: readonly string[];
@@ -18,7 +18,7 @@ export interface FieldPlan {
   readonly name: string;
   readonly aliases: readonly string[];
   readonly type: AvroPlan;
-  /** As the schema spells it. */
+  /** The field's default value, as written in the schema. */
   readonly default: unknown;
 }
 

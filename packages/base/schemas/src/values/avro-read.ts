@@ -13,10 +13,17 @@ const promotions: Partial<Record<AvroPlan["kind"], readonly AvroPlan["kind"][]>>
   bytes: ["string"],
 };
 
-/** One byte may become a timestamp's text, which also takes far longer to create than a number. */
+/**
+ * What a value of a logical type costs from the decoding budget. One byte may become a timestamp's text, which
+ * also takes far longer to create than a number.
+ */
 const logicalLength = 56;
 
-/** @param reader the shape of the result. @throws {ValueError} also if bytes are left over. */
+/**
+ * Decodes a value in Avro's binary encoding.
+ * @param reader the schema that gives the result its shape.
+ * @throws {ValueError} if the bytes do not fit the schema, or some are left over.
+ */
 export function readAvro(bytes: Uint8Array, writer: AvroPlan, reader: AvroPlan, budget: Budget): Value {
   const input = new ValueReader(bytes);
   const value = new AvroReader(input, budget).read(writer, reader, 0);
@@ -118,7 +125,7 @@ class AvroReader {
     }
   }
 
-  /** A negative count is followed by the block's size in bytes. */
+  /** Reads the blocks of an Avro array or map. A negative count is followed by the block's size in bytes. */
   #blocks(readItem: () => void): void {
     for (let count = Number(this.#input.zigzag()); count !== 0; count = Number(this.#input.zigzag())) {
       if (count < 0) this.#input.zigzag();
@@ -157,7 +164,7 @@ class AvroReader {
   }
 }
 
-/** The reader's type, or the branch of it, that takes what the writer wrote. */
+/** Returns the reader's type, or the branch of the reader's union, that can read a value of the writer's type. */
 function resolve(writer: AvroPlan, reader: AvroPlan): AvroPlan {
   const options = reader.kind === "union" ? reader.branches : [reader];
   const match =

@@ -10,10 +10,16 @@ import { Budget, getField, isObject, LimitError, mismatch, ValueError } from "./
 const preference: readonly AvroPlan["kind"][] = [
   "null", "enum", "string", "boolean", "int", "long", "double", "float", "fixed", "bytes", "array", "record", "map",
 ];
-/** Creating an error costs as much as encoding this many values. */
+/**
+ * What a union branch that fails costs from the encoding budget. Creating its error takes as long as encoding this
+ * many values.
+ */
 const failedBranchSteps = 50;
 
-/** @throws {ValueError} with the path of the field. */
+/**
+ * Writes a value in Avro's binary encoding.
+ * @throws {ValueError} with the path of the field.
+ */
 export function writeAvro(output: ByteWriter, type: AvroPlan, value: unknown): void {
   new AvroWriter(output).write(type, value, 0);
 }
@@ -76,7 +82,10 @@ class AvroWriter {
     this.#output.bytes(bytes);
   }
 
-  /** @param entries with a map's keys, or an array's indexes. */
+  /**
+   * Writes the items of an Avro array or map.
+   * @param entries each item with its map key or array index.
+   */
   #block(type: AvroPlan, entries: readonly (readonly [string | number, unknown])[], depth: number): void {
     this.#budget.spend(entries.length);
     if (entries.length > 0) this.#output.zigzag(entries.length);

@@ -4,14 +4,17 @@ import { ByteReader } from "@varve/model";
 import { narrowed } from "./scalars.ts";
 import { ValueError } from "./value.ts";
 
-/** Seven bytes hold 49 bits, which a number keeps exactly. */
+/** The longest varint that is read as a number: seven bytes hold 49 bits, which a number keeps exactly. */
 const shortVarintBytes = 7;
 const varintBytesMax = 10;
 
 const scratch = new DataView(new ArrayBuffer(8));
 const scratchBytes = new Uint8Array(scratch.buffer);
 
-/** Every method throws a `ValueError` rather than read past the end. */
+/**
+ * Reads the primitives of Avro and Protobuf payloads. Every method throws a `ValueError` rather than read past the
+ * end.
+ */
 export class ValueReader extends ByteReader {
   error(problem: string): ValueError {
     return new ValueError(problem);
@@ -21,19 +24,19 @@ export class ValueReader extends ByteReader {
     return this.error("the bytes end inside a value");
   }
 
-  /** As `view`, for a length that a varint gave. */
+  /** Reads a view of the next `length` bytes. The length may be a bigint, as a varint gives it. */
   take(length: number | bigint): Uint8Array {
     return this.view(Number(length));
   }
 
-  /** Valid until the next read or write. */
+  /** Reads 4 or 8 bytes into a shared DataView, which is valid until the next read or write. */
   fixed(length: 4 | 8): DataView {
     const start = this.advance(length);
     for (let index = 0; index < length; index += 1) scratchBytes[index] = this.source[start + index]!;
     return scratch;
   }
 
-  /** Unsigned, of 64 bits. */
+  /** Reads an unsigned varint of up to 64 bits. */
   varint(): number | bigint {
     let low = 0;
     for (let count = 0, scale = 1; count < shortVarintBytes; count += 1, scale *= 128) {
@@ -58,7 +61,7 @@ export class ValueReader extends ByteReader {
 }
 
 export class ByteWriter {
-  /** Lower it to take writes back. */
+  /** The number of bytes written. Lowering it undoes the last writes. */
   length = 0;
   #bytes = new Uint8Array(64);
 
@@ -78,7 +81,7 @@ export class ByteWriter {
     this.bytes(scratchBytes.subarray(0, length));
   }
 
-  /** A negative number is written as its two's complement in 64 bits. */
+  /** Writes a varint. A negative number is written as its two's complement in 64 bits. */
   varint(value: number | bigint): void {
     let rest = BigInt.asUintN(64, BigInt(value));
     for (; rest > 127n; rest >>= 7n) this.byte(Number(rest & 127n) | 128);

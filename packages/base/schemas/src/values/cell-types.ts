@@ -7,25 +7,32 @@ import type { ParsedSchema } from "../schema.ts";
 import { type AvroPlan, planAvro } from "./avro-plan.ts";
 import { type FieldPlan, ProtobufPlan } from "./protobuf-plan.ts";
 
-/** "symbol" is text from a fixed set, "json" an array or an object, and "digits" a number that stays text. */
+/**
+ * What a text cell, as in a CSV file, may hold for a schema's field. "symbol" is text from a fixed set, "json" an
+ * array or an object, and "digits" a number that stays text.
+ */
 export type CellKind = "text" | "symbol" | "boolean" | "integer" | "number" | "digits" | "json" | TimeKind;
 export type TimeKind = "date" | "time" | "timestamp" | "local-timestamp";
 
 export interface CellType {
   readonly kinds: readonly CellKind[];
-  /** What an empty cell stands for. Undefined if the type has no such value. */
+  /** What an empty text cell stands for in this field. Undefined if the field's type has no such value. */
   readonly empty: "null" | "absent" | undefined;
-  /** Of a timestamp that is stored as a number. */
+  /** For a timestamp that is stored as a number, how many of its units make a second. */
   readonly unitsPerSecond?: number | undefined;
-  /** Of a record. */
+  /** For a record type, the cell types of its fields by name. */
   readonly fields?: ReadonlyMap<string, CellType> | undefined;
 }
 
 const unitsPerSecond: Readonly<Record<string, number>> = { millis: 1e3, micros: 1e6, nanos: 1e9 };
-/** Of references and combinators around one field. */
+/** The deepest nesting of JSON Schema references and combinators that is followed for one field. */
 const nestingMax = 32;
 
-/** @param message a Protobuf message's name; by default the first. @throws {ValueError} if there is no such message. */
+/**
+ * Describes what a text cell, as in a CSV file, may hold for each of a schema's fields.
+ * @param message a Protobuf message's name; by default the first.
+ * @throws {ValueError} if there is no such message.
+ */
 export function cellTypeOf(schema: ParsedSchema, message: string | undefined): CellType {
   if (schema.format === "AVRO") return avroCell(planAvro(schema), true);
   if (schema.format === "JSON") return new JsonCells(schema).root();
@@ -135,7 +142,7 @@ class JsonCells {
     return kinds;
   }
 
-  /** The nodes that apply to the same value. */
+  /** Returns `root` and the subschemas that apply to the same value, optionally including alternative branches. */
   #around(root: JsonSchemaNode, withBranches: boolean): JsonObject[] {
     const nodes = new Set<Json | undefined>([root]);
     for (const node of nodes) {

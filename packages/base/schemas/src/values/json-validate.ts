@@ -8,13 +8,19 @@ import { Budget, isObject, LimitError, mismatch, ValueError } from "./value.ts";
 /** Tests text against a schema's `pattern`. @throws if the pattern is invalid. */
 export type PatternTest = (pattern: string, text: string) => boolean;
 
-/** The names or indexes that a node has looked at, for `unevaluatedProperties` and `unevaluatedItems`. */
+/**
+ * The property names or array indexes that a subschema has evaluated, for `unevaluatedProperties` and
+ * `unevaluatedItems`.
+ */
 type Seen = Set<string | number>;
 
-/** Creating an error costs as much as this many steps. */
+/** What a failed subschema costs from the validation budget. Creating its error takes as long as this many steps. */
 const failureSteps = 50;
 
-/** @throws {ValueError} with the path of the first problem. */
+/**
+ * Validates a value against a JSON Schema.
+ * @throws {ValueError} with the path of the first problem.
+ */
 export function validateJson(schema: JsonSchema, value: Json, testPattern: PatternTest): void {
   new Validator(schema, testPattern).check(schema.root, value, 0);
 }
@@ -54,7 +60,10 @@ class Validator {
     return seen;
   }
 
-  /** These add a quarter of a level each, so a circle of references ends while deep values still pass. */
+  /**
+   * Checks the keywords that apply further subschemas to the same value, such as `$ref` and `anyOf`. Each adds
+   * only a quarter of a nesting level, so a cycle of references ends while deep values still pass.
+   */
   #checkCombined(node: JsonObject, value: Json, seen: Seen, outer: number): void {
     const depth = outer + 0.25;
     const merge = (more: Seen | undefined) => {
@@ -129,7 +138,10 @@ class Validator {
     }
   }
 
-  /** @returns undefined if the value is invalid. */
+  /**
+   * Validates against a subschema, and returns the properties or items that it evaluated, or undefined if the
+   * value is invalid.
+   */
   #try(schema: Json | undefined, value: Json, depth: number): Seen | undefined {
     try {
       return this.check(schema, value, depth);

@@ -5,7 +5,10 @@ import { toBase64, toBytes } from "./scalars.ts";
 import { isDate } from "./times.ts";
 import { LimitError, type Value, ValueError, valueDepthMax } from "./value.ts";
 
-/** Bytes become base64, and NaN and the infinities strings. @throws {ValueError} if it is nested too deeply. */
+/**
+ * Writes a decoded value as JSON text. Bytes become base64, and NaN and the infinities strings.
+ * @throws {ValueError} if it is nested too deeply.
+ */
 export function valueToJson(value: unknown, depth = 0): string {
   if (typeof value === "bigint") return String(value);
   if (typeof value === "number") return Number.isFinite(value) ? String(value) : `"${value}"`;
@@ -17,7 +20,10 @@ export function valueToJson(value: unknown, depth = 0): string {
   return `{${members.map(([name, member]) => `${JSON.stringify(name)}:${valueToJson(member, depth + 1)}`).join(",")}}`;
 }
 
-/** @throws {ValueError} */
+/**
+ * Parses JSON text, and returns large integers as bigints.
+ * @throws {ValueError} if the text is not JSON.
+ */
 export function valueFromJson(text: string): Value {
   try {
     return parseJsonExactly(text) as Value;

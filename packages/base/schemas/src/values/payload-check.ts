@@ -12,7 +12,7 @@ import { writeProtobuf } from "./protobuf-write.ts";
 import { fromUtf8, toInteger } from "./scalars.ts";
 import { Budget, getField, isObject, mismatch, ValueError } from "./value.ts";
 
-/** @returns why the payload does not fit the schema, if it does not. */
+/** Checks a payload against a schema, and returns an error message if it does not fit. */
 export type PayloadCheck = (payload: Uint8Array, encoding: "binary" | "json") => string | undefined;
 
 interface Checks {
@@ -20,7 +20,10 @@ interface Checks {
   json(value: unknown): void;
 }
 
-/** A Protobuf payload is the first message of its file. @throws {ValueError} if the file has none. */
+/**
+ * Builds a function that checks payloads against a schema. For Protobuf, it expects the file's first message.
+ * @throws {ValueError} if the file has none.
+ */
 export function payloadCheck(schema: ParsedAvro | ParsedProtobuf): PayloadCheck {
   const checks = schema.format === "AVRO" ? avroChecks(schema) : protobufChecks(schema);
   return (payload, encoding) => {
@@ -52,7 +55,10 @@ function protobufChecks(schema: ParsedProtobuf): Checks {
   };
 }
 
-/** Avro's JSON encoding names a union's branch, has a character for each byte, and knows no logical types. */
+/**
+ * Checks a value against a type in Avro's JSON encoding. That encoding names a union's branch, has a character for
+ * each byte, and knows no logical types.
+ */
 function checkAvroJson(type: AvroType, value: unknown, budget: Budget, depth: number): void {
   budget.spend(1, depth);
   const child = (step: string | number, childType: AvroType, content: unknown) => {

@@ -24,19 +24,19 @@ export function wireTypeOf(type: ProtoFieldType): number {
 
 export interface FieldPlan extends ProtoField {
   readonly wireType: number;
-  /** It is a number, a boolean or an enum, so a list of it may be packed. */
+  /** Whether the field is a number, a boolean or an enum, so that a list of it may be packed. */
   readonly isPackable: boolean;
-  /** Its absence means zero, and zero is not written. */
+  /** Whether the field has implicit presence: its absence means zero, and zero is not written. */
   readonly isImplicit: boolean;
 }
 
 export interface MessagePlan {
   readonly message: ProtoMessage;
-  /** In declaration order. */
+  /** The message's fields by number, in declaration order. */
   readonly byNumber: ReadonlyMap<number, FieldPlan>;
-  /** Also by their names in Protobuf's JSON. */
+  /** The message's fields by name, and also by their names in Protobuf's JSON. */
   readonly byName: ReadonlyMap<string, FieldPlan>;
-  /** How a well-known type is shown instead of as an object. */
+  /** For a well-known type, the short form that replaces its object: a time as text, or the wrapped value. */
   readonly shownAs: "time" | "value" | undefined;
 }
 
@@ -69,12 +69,17 @@ export class ProtobufPlan {
   readonly #messagesAt = new Map<string, readonly ProtoMessage[]>();
   readonly #enums = new Map<string, EnumPlan>();
 
-  /** The ways in which a record's indexes may have been counted. Writes use the first. */
+  /**
+   * The ways in which a serializer may have numbered nested messages for a record's message indexes. Writes use
+   * the first.
+   */
   readonly #countings: readonly [Counting, ...Counting[]];
 
   /**
-   * Without a choice, any serializer may have written a record. Java's counts the messages of the text, that for
-   * JavaScript skips every map entry, and those for Python and Go count them all.
+   * Prepares a Protobuf schema for reads and writes.
+   * @param mapEntries how map entries count in a record's message indexes. If undefined, any serializer may have
+   * written a record: Java's counts the messages of the text, JavaScript's skips every map entry, and Python's and
+   * Go's count them all.
    */
   constructor(schema: ProtoSchema, mapEntries: MapEntryCounting | undefined) {
     this.#countings =
@@ -98,7 +103,10 @@ export class ProtobufPlan {
     return plan;
   }
 
-  /** @returns each message that the indexes can name; at least one, and first that of a write. @throws {ValueError} */
+  /**
+   * Returns each message type that a record's message indexes can name, first the one that a write would mean.
+   * @throws {ValueError} if there is none.
+   */
   messagesAt(indexes: readonly number[]): readonly ProtoMessage[] {
     const known = this.#messagesAt.get(indexes.join());
     if (known !== undefined) return known;
@@ -109,7 +117,10 @@ export class ProtobufPlan {
     return messages;
   }
 
-  /** Whether an entry that the text spells out leaves open how the schema's serializers count. */
+  /**
+   * Whether the message indexes are ambiguous, because the schema spells out a map entry that some serializers
+   * count and others skip.
+   */
   needsChoice(indexes: readonly number[]): boolean {
     const skipped = this.#countings.length > 1 ? messageAt(this.#schema.file, indexes, countings.SKIPPED) : undefined;
     return skipped !== undefined && skipped !== this.messagesAt(indexes)[0];
@@ -122,7 +133,11 @@ export class ProtobufPlan {
     );
   }
 
-  /** @param name with or without the package. Undefined selects the first message. @throws {ValueError} */
+  /**
+   * Returns the message indexes by which Confluent's wire format names a message type.
+   * @param name with or without the package. Undefined selects the first message.
+   * @throws {ValueError}
+   */
   indexesOf(name: string | undefined): readonly number[] {
     if (name === undefined) return [0];
     const { file } = this.#schema;
@@ -176,7 +191,7 @@ export class ProtobufPlan {
   }
 }
 
-/** Of aliases, the first name is shown. */
+/** Builds the lookups between an enum's names and numbers. If names share a number, the first is shown. */
 function planEnum({ values }: ProtoEnum): EnumPlan {
   return {
     names: new Map(values.toReversed().map(({ name, number }) => [number, name])),

@@ -6,10 +6,13 @@ import { fromUtf8, narrowed, shortFloat } from "./scalars.ts";
 import { instantText } from "./times.ts";
 import { Budget, setField, type Value, ValueError, valueLength } from "./value.ts";
 
-/** Any scalar reads as its zero from these. */
+/** Zero bytes, from which a missing scalar field of any type is decoded as its zero value. */
 const zeros = new Uint8Array(8);
 
-/** Skips unknown fields. @throws {ValueError} */
+/**
+ * Decodes a Protobuf message, skipping unknown fields.
+ * @throws {ValueError}
+ */
 export function readProtobuf(bytes: Uint8Array, plan: ProtobufPlan, fullName: string, budget: Budget): Value {
   return new ProtobufReader(plan, budget).message(plan.message(fullName), [bytes], 0);
 }
@@ -36,7 +39,10 @@ class ProtobufReader {
     this.#budget = budget;
   }
 
-  /** @param parts a message that occurs several times is the merge of its occurrences. */
+  /**
+   * Decodes a message.
+   * @param parts the bytes of each occurrence of the message, which Protobuf merges.
+   */
   message(plan: MessagePlan, parts: readonly Uint8Array[], depth: number): Value {
     this.#budget.spend(valueLength + plan.byNumber.size, depth);
     const found = this.#collect(plan, parts, depth);
@@ -55,7 +61,10 @@ class ProtobufReader {
     return (plan.shownAs === "time" ? timeText(object) : undefined) ?? object;
   }
 
-  /** @returns each field's occurrences: values of a scalar, and the bytes of a message. */
+  /**
+   * Collects the occurrences of each of a message's fields: decoded values for a scalar, and bytes for a nested
+   * message.
+   */
   #collect(plan: MessagePlan, parts: readonly Uint8Array[], depth: number): Map<FieldPlan, Value[]> {
     const found = new Map<FieldPlan, Value[]>();
     let chosen: Map<string, FieldPlan> | undefined;
@@ -162,7 +171,7 @@ class ProtobufReader {
     else throw new ValueError(`field ${number} has the invalid wire type ${wireType}`);
   }
 
-  /** @returns the length of its content. */
+  /** Skips a Protobuf group, and returns the length of its content. */
   #skipGroup(input: ValueReader, group: number, depth: number): number {
     for (const before = input.remaining; ; ) {
       const length = before - input.remaining;
@@ -187,7 +196,7 @@ function toInt32(integer: number | bigint): number {
   return typeof integer === "number" ? integer | 0 : Number(BigInt.asIntN(32, integer));
 }
 
-/** With 3, 6 or 9 digits after the second. */
+/** Formats a Protobuf Timestamp as ISO 8601 text, with 3, 6 or 9 digits after the second. */
 function timeText({ seconds, nanos }: Record<string, Value>): string | undefined {
   if (!Number.isInteger(seconds) || !Number.isInteger(nanos)) return undefined;
   const text = instantText(BigInt(seconds as number) * 1_000_000_000n + BigInt(nanos as number), 9);

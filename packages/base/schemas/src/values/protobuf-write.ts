@@ -8,7 +8,10 @@ import { Budget, isObject, mismatch, ValueError } from "./value.ts";
 
 const nanosPerSecond = 1_000_000_000n;
 
-/** A null field is left out. @throws {ValueError} with the path of the field. */
+/**
+ * Writes a value as a Protobuf message. A null field is left out.
+ * @throws {ValueError} with the path of the field.
+ */
 export function writeProtobuf(output: ByteWriter, plan: ProtobufPlan, fullName: string, value: unknown): void {
   new ProtobufWriter(plan).message(output, plan.message(fullName), value, 0);
 }
@@ -102,7 +105,7 @@ class ProtobufWriter {
   }
 }
 
-/** The object behind the short form of a well-known type. */
+/** Expands the short form of a well-known type, such as a Timestamp's text, to the message's fields. */
 function expand({ shownAs }: MessagePlan, value: unknown): Readonly<Record<string, unknown>> {
   if (shownAs === undefined) throw mismatch("an object", value);
   if (shownAs === "value") return { value };
@@ -113,7 +116,7 @@ function expand({ shownAs }: MessagePlan, value: unknown): Readonly<Record<strin
 
 function fieldsOf({ message, byName }: MessagePlan, object: object): ReadonlyMap<FieldPlan, unknown> {
   const given = new Map<FieldPlan, unknown>();
-  /** By oneof, or by the field itself: the name that has set it. */
+  /** For each oneof or plain field, the input property that has set it. */
   const setBy = new Map<unknown, string>();
   for (const [name, value] of Object.entries(object)) {
     const field = byName.get(name);

@@ -7,7 +7,10 @@ export function narrowed(integer: bigint): number | bigint {
   return Number.isSafeInteger(number) ? number : integer;
 }
 
-/** Takes a number, a bigint or decimal digits. @throws {ValueError} */
+/**
+ * Converts a number, a bigint or decimal digits to an integer of the given width.
+ * @throws {ValueError}
+ */
 export function toInteger(value: unknown, bits: 32 | 64, isSigned = true): bigint {
   const isDigits = typeof value === "string" && /^-?\d{1,20}$/.test(value);
   if (!isDigits && typeof value !== "bigint" && typeof value !== "number") throw mismatch("an integer", value);
@@ -18,7 +21,10 @@ export function toInteger(value: unknown, bits: 32 | 64, isSigned = true): bigin
   throw new ValueError(`the number does not fit into ${bits} bits${isSigned ? "" : " without a sign"}`);
 }
 
-/** Takes a number, or its text, which may be NaN or Infinity. @throws {ValueError} */
+/**
+ * Converts a number or its text, which may be NaN or Infinity, to a float.
+ * @throws {ValueError}
+ */
 export function toFloat(value: unknown, bits: 32 | 64): number {
   const isText = typeof value === "string" && /^(?:NaN|-?(?:Infinity|\d+(?:\.\d+)?(?:[eE][+-]?\d+)?))$/.test(value);
   if (!isText && typeof value !== "number" && typeof value !== "bigint") throw mismatch("a number", value);
@@ -28,7 +34,10 @@ export function toFloat(value: unknown, bits: 32 | 64): number {
   return number;
 }
 
-/** A short number that rounds to the same float, so that a stored 19.9 equals 19.9 in a filter. */
+/**
+ * Returns a number with few digits that rounds to the same 32-bit float, so that a stored 19.9 equals 19.9 in a
+ * filter.
+ */
 export function shortFloat(float: number): number {
   for (let digits = 6; digits <= 9; digits += 1) {
     const short = Number(float.toPrecision(digits));
@@ -37,13 +46,19 @@ export function shortFloat(float: number): number {
   return float;
 }
 
-/** Also takes the text that a CSV file has. @throws {ValueError} */
+/**
+ * Converts a boolean, or the text "true" or "false" as in a CSV file, to a boolean.
+ * @throws {ValueError}
+ */
 export function toBoolean(value: unknown): boolean {
   if (typeof value !== "boolean" && value !== "true" && value !== "false") throw mismatch("true or false", value);
   return value === true || value === "true";
 }
 
-/** Takes bytes, or base64 in either alphabet. @throws {ValueError} */
+/**
+ * Converts a byte array, or standard or URL-safe base64 text, to bytes.
+ * @throws {ValueError}
+ */
 export function toBytes(value: unknown): Uint8Array {
   if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
   if (typeof value !== "string") throw mismatch("bytes in base64", value);
@@ -69,7 +84,10 @@ export function toBase64(bytes: Uint8Array): string {
 const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const encoder = new TextEncoder();
 
-/** @throws {ValueError} */
+/**
+ * Decodes UTF-8.
+ * @throws {ValueError} if the bytes are invalid.
+ */
 export function fromUtf8(bytes: Uint8Array): string {
   try {
     return strictUtf8.decode(bytes);
@@ -78,7 +96,10 @@ export function fromUtf8(bytes: Uint8Array): string {
   }
 }
 
-/** @throws {ValueError} */
+/**
+ * Encodes a string as UTF-8.
+ * @throws {ValueError} if the value is not a string.
+ */
 export function toUtf8(value: unknown): Uint8Array {
   if (typeof value !== "string") throw mismatch("a string", value);
   return encoder.encode(value);

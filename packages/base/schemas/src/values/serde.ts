@@ -17,7 +17,7 @@ import { fromUtf8, toBytes, toUtf8 } from "./scalars.ts";
 import { Budget, type Value, ValueError, valueDepthMax } from "./value.ts";
 
 export interface EncodeOptions {
-  /** A Protobuf message's name. Default: the first in the file. */
+  /** The name of the Protobuf message to encode. Default: the first in the file. */
   readonly message?: string | undefined;
   readonly testPattern: PatternTest;
 }
@@ -48,7 +48,10 @@ export class Serde {
   readonly #avro: AvroPlan | undefined;
   readonly #protobuf: ProtobufPlan | undefined;
 
-  /** @throws {SchemaError} as `parseSchema`. */
+  /**
+   * Parses a registered schema.
+   * @throws {SchemaError} if it is invalid, or exceeds `schemaLimits`.
+   */
   constructor(source: SchemaSource & Pick<ResolvedSchema, "id" | "protobufMapEntries">) {
     const schema = parseSchema(source);
     this.#id = source.id;
@@ -128,7 +131,10 @@ export class Serde {
   }
 }
 
-/** An envelope's `"key":"c42"` arrives as the bare text c42. What starts like an object is never taken for a string. */
+/**
+ * Wraps a JSON encoder, so that it also accepts a string without quotes: the input `"key":"c42"` arrives as the
+ * bare text c42. Text that starts like an object is never taken for a string.
+ */
 function orAsString(encodeJson: (json: string) => Uint8Array): ValueEncoder["encodeText"] {
   return (given) => {
     const text = typeof given === "string" ? given : fromUtf8(given);
@@ -143,7 +149,7 @@ function orAsString(encodeJson: (json: string) => Uint8Array): ValueEncoder["enc
 
 type WritePayload = (output: ByteWriter, value: unknown) => void;
 
-/** If the whole schema is "bytes", Confluent's serializers write them without a length. */
+/** Whether the whole Avro schema is plain "bytes", which Confluent's serializers write without a length. */
 function isRawBytes({ kind, logical }: AvroPlan): boolean {
   return kind === "bytes" && logical === undefined;
 }

@@ -3,15 +3,16 @@
 import { mismatch, ValueError } from "./value.ts";
 
 const secondsPerDay = 86_400n;
-/** The years 0000 to 9999, whose text sorts in the order of time. */
+/** The bounds, in Unix seconds, of the years 0000 to 9999, whose ISO 8601 text sorts in the order of time. */
 const secondsMin = -62_167_219_200n;
 const secondsMax = 253_402_300_799n;
 const instantPattern =
   /^(\d{4}-\d\d-\d\d)[T ]([01]\d|2[0-3]):([0-5]\d)(?::([0-5]\d)(?:\.(\d{1,9}))?)?(Z|[+-]([01]\d|2[0-3]):([0-5]\d))?$/;
 
 /**
- * @param digits of a second's fraction: 3 if `count` is in milliseconds.
- * @returns text without a zone, or undefined outside the years 0000 to 9999.
+ * Formats a count of time units since 1970 as ISO 8601 text without a zone.
+ * @param digits the digits of a second's fraction: 3 if `count` is in milliseconds.
+ * @returns undefined outside the years 0000 to 9999.
  */
 export function instantText(count: bigint, digits: number): string | undefined {
   const perSecond = 10n ** BigInt(digits);
@@ -34,7 +35,11 @@ export function timeOfDayText(count: bigint, digits: number): string | undefined
   return text?.startsWith("1970-01-01") ? text.slice(11) : undefined;
 }
 
-/** @param hasZone whether the text must name its zone, or must not. @throws {ValueError} */
+/**
+ * Converts a Date or ISO 8601 text to a count of 10^-`digits` seconds since 1970.
+ * @param hasZone whether the text must name its zone, or must not.
+ * @throws {ValueError}
+ */
 export function parseInstant(value: unknown, digits: number, hasZone: boolean): bigint {
   const text = isDate(value) ? value.toJSON()?.slice(0, hasZone ? undefined : -1) : value;
   const [, date = "", hour, minute, second = 0, fraction = "", zone, offsetHour = 0, offsetMinute = 0] =
@@ -51,7 +56,10 @@ export function parseInstant(value: unknown, digits: number, hasZone: boolean): 
   return BigInt(seconds) * 10n ** BigInt(digits) + BigInt(fraction.slice(0, digits).padEnd(digits, "0"));
 }
 
-/** @returns days since 1970. @throws {ValueError} */
+/**
+ * Converts a Date, or text such as 2026-05-01, to days since 1970.
+ * @throws {ValueError}
+ */
 export function parseDate(value: unknown): bigint {
   const text = isDate(value) ? value.toJSON()?.slice(0, 10) : value;
   const expected = /^\d{4}-\d\d-\d\d$/.test(String(text))
@@ -60,7 +68,10 @@ export function parseDate(value: unknown): bigint {
   return parsedAs(expected, value, `${text}T00:00`, 0) / secondsPerDay;
 }
 
-/** @throws {ValueError} */
+/**
+ * Converts text such as 12:00:00.000 to a count of 10^-`digits` seconds since midnight.
+ * @throws {ValueError}
+ */
 export function parseTimeOfDay(value: unknown, digits: number): bigint {
   return parsedAs(`a time such as 12:00:00.${"0".repeat(digits)}`, value, `1970-01-01T${value}`, digits);
 }
@@ -77,7 +88,10 @@ export function isDate(value: unknown): value is { toJSON(): string | null } {
   return Object.prototype.toString.call(value) === "[object Date]";
 }
 
-/** Days since 1970 in the Gregorian calendar. Its years start in March, so that a leap day comes last. */
+/**
+ * Converts a Gregorian date to days since 1970. The calculation starts years in March, so that a leap day comes
+ * last.
+ */
 function daysOf(year: number, month: number, day: number): number {
   const years = month <= 2 ? year - 1 : year;
   const leapDays = Math.floor(years / 4) - Math.floor(years / 100) + Math.floor(years / 400);

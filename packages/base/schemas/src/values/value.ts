@@ -8,10 +8,10 @@ export const valueDepthMax = 100;
 export const decodedLengthBase = 16_384;
 export const decodedLengthPerByte = 128;
 export const decodedLengthMax = 16_777_216;
-/** Of one conversion to bytes, including the union branches that it tries in vain. */
+/** The most steps of work in encoding one value, including the union branches that are tried in vain. */
 export const encodeStepsMax = 2_000_000;
 
-/** Bytes or a value do not fit their schema. */
+/** Thrown if bytes or a value do not fit their schema. */
 export class ValueError extends Error {
   override readonly name: string = "ValueError";
   /** The top-level field that holds the problem, if one does. */
@@ -24,7 +24,7 @@ export class ValueError extends Error {
     this.#problem = problem;
   }
 
-  /** Prefixes the path in the message, as the error leaves a field or an array's item. */
+  /** Prepends a field name or array index to the path in a `ValueError`'s message, as the error propagates outwards. */
   static within(step: string | number, error: unknown): unknown {
     if (!(error instanceof ValueError) || error instanceof LimitError) return error;
     error.#path = (typeof step === "number" ? `[${step}]` : `.${step.slice(0, 64)}`) + error.#path;
@@ -36,7 +36,10 @@ export class ValueError extends Error {
 
 export class LimitError extends ValueError {}
 
-/** A few bytes can announce billions of nulls, so a conversion pays for whatever it creates. */
+/**
+ * Limits the work and output of encoding or decoding one value. A few bytes can announce billions of nulls, so
+ * everything created is counted.
+ */
 export class Budget {
   spent = 0;
   readonly #units: number;
@@ -47,7 +50,7 @@ export class Budget {
     this.#problem = problem;
   }
 
-  /** In characters of JSON. */
+  /** Returns the budget for decoding `byteLength` bytes, counted in characters of the resulting JSON. */
   static forDecoding(byteLength: number): Budget {
     const length = Math.min(decodedLengthMax, decodedLengthBase + decodedLengthPerByte * byteLength);
     return new Budget(length, "the decoded value would be too large");
@@ -57,7 +60,10 @@ export class Budget {
     return new Budget(encodeStepsMax, "the value takes too many steps to encode");
   }
 
-  /** @throws {LimitError} */
+  /**
+   * Deducts `units` from the budget.
+   * @throws {LimitError} if it is exhausted, or `depth` is too great.
+   */
   spend(units: number, depth = 0): void {
     this.spent += units;
     if (this.spent > this.#units) throw new LimitError(this.#problem);
@@ -65,7 +71,7 @@ export class Budget {
   }
 }
 
-/** What any decoded value costs, beyond its text and its field's name. */
+/** What each decoded value costs from the decoding budget, beyond its text and its field's name. */
 export const valueLength = 8;
 
 export function setField(object: Record<string, Value>, name: string, value: Value): void {
@@ -73,7 +79,7 @@ export function setField(object: Record<string, Value>, name: string, value: Val
   else Object.defineProperty(object, name, { value, enumerable: true, writable: true, configurable: true });
 }
 
-/** Ignores inherited properties such as `constructor`. */
+/** Reads an object's own property, ignoring inherited ones such as `constructor`. */
 export function getField(object: Readonly<Record<string, unknown>>, name: string): unknown {
   return Object.hasOwn(object, name) ? object[name] : undefined;
 }
@@ -86,7 +92,10 @@ export function mismatch(expected: string, value: unknown): ValueError {
   return new ValueError(`expected ${expected}, got ${describe(value)}`);
 }
 
-/** Names the type only, since an error may reach a log and the value may be private. */
+/**
+ * Describes a value for an error message by its type only, since the error may reach a log and the value may be
+ * private.
+ */
 function describe(value: unknown): string {
   if (value === undefined) return "nothing";
   if (value === null) return "null";
