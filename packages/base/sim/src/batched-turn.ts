@@ -5,7 +5,10 @@ import type { Turn } from "./scheduler.ts";
 
 const turnsPerIteration = 64;
 
-/** @param defer Node's `setImmediate`. */
+/**
+ * Creates the function by which the scheduler waits for the microtask queue to drain after an event.
+ * @param defer Node's `setImmediate`.
+ */
 export function batchedTurn(defer: (callback: () => void) => unknown): Turn {
   const waiting: (() => void)[] = [];
   let planned = 0;

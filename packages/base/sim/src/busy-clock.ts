@@ -2,7 +2,10 @@
 
 import type { Clock } from "@varve/runtime";
 
-/** Advances 3 ms with each reading. Calls `onTurn` before each deferred action. */
+/**
+ * Wraps a clock so that each reading advances it by 3 ms, as if the CPU were busy. Calls `onTurn` before each
+ * deferred action.
+ */
 export function busyClock(clock: Clock, onTurn: () => void = () => {}): Clock {
   let spentMs = 0;
   return {

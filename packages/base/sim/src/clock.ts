@@ -9,7 +9,7 @@ export const simulationStartMs = 1_767_225_600_000;
 
 /** The minimum timer delay, as in Node. */
 const timerDelayMsMin = 1;
-/** The duration of one event loop iteration. */
+/** The simulated duration of one event loop iteration. */
 const deferDelayMs = 0.002;
 
 /** A machine's hardware clock. It keeps running across process restarts. */
@@ -24,7 +24,7 @@ export class MachineClock {
     this.#scheduler = scheduler;
   }
 
-  /** Local milliseconds per simulated millisecond. */
+  /** The speed of the machine's clock, in local milliseconds per simulated millisecond. */
   get rate(): number {
     return this.#rate;
   }
@@ -41,7 +41,7 @@ export class MachineClock {
     this.#wallOffsetMs += byMs;
   }
 
-  /** Monotonic and unaffected by `jump`. */
+  /** The machine's monotonic time, which drifts with `rate` but is unaffected by `jump`. */
   get localMs(): number {
     return this.#anchorLocalMs + (this.#scheduler.nowMs - this.#anchorMs) * this.#rate;
   }
@@ -51,7 +51,7 @@ export class MachineClock {
   }
 }
 
-/** The clock port of one process. */
+/** The simulated clock and timers of one process. */
 export class SimClock implements Clock {
   readonly #incarnation: Incarnation;
   readonly #machine: MachineClock;
@@ -59,7 +59,10 @@ export class SimClock implements Clock {
   readonly #startMs: number;
   #lastMs = 0;
 
-  /** @param readCostMs added by each monotonic read, so that time-sliced loops exhaust their budget. */
+  /**
+   * Creates the clock of one process on a simulated machine.
+   * @param readCostMs added by each monotonic read, so that time-sliced loops exhaust their budget.
+   */
   constructor(incarnation: Incarnation, machine: MachineClock, readCostMs: number) {
     this.#incarnation = incarnation;
     this.#machine = machine;
@@ -91,7 +94,7 @@ export class SimClock implements Clock {
   }
 }
 
-/** Fires when the machine's drifting clock reaches the deadline. */
+/** A simulated timer, which fires when the machine's drifting clock reaches its deadline. */
 class SimTimer implements Timer {
   readonly #incarnation: Incarnation;
   readonly #machine: MachineClock;

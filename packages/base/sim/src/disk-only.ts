@@ -11,7 +11,7 @@ import { Random } from "./random.ts";
 import { Scheduler, type Turn } from "./scheduler.ts";
 import type { Trace } from "./trace.ts";
 
-/** The default event limit per script. */
+/** The default limit on the number of simulated events that one test script may run. */
 const scriptEventsMax = 1_000_000;
 
 export interface DiskOnlyOptions {
@@ -26,10 +26,10 @@ export interface DiskOnlyOptions {
 
 export type Outcome<Value> = { readonly kind: "finished"; readonly value: Value } | { readonly kind: "died" };
 
-/** A machine and the loop that drives it. */
+/** A single simulated machine without a network, on which storage tests run scripts and inject crashes. */
 export interface DiskOnly {
   readonly disk: SimDisk;
-  /** For pauses, the clock and the stores. */
+  /** The simulated machine, through which a test pauses the process and reaches its clock and key-value stores. */
   readonly machine: Machine;
   readonly trace: Trace;
   /**
@@ -41,7 +41,7 @@ export interface DiskOnly {
   kill(death: Death, cut?: PowerCut): void;
 }
 
-/** Cheap enough, at microseconds, to call once per crash point. */
+/** Creates a simulated machine without a network. It takes microseconds, so a test can create one per crash point. */
 export function diskOnly(options: DiskOnlyOptions): DiskOnly {
   const random = new Random(options.seed);
   const scheduler = new Scheduler(random, options.turn);

@@ -3,11 +3,11 @@
 
 import { quiet, type ScheduledEvent, type Scheduler } from "./scheduler.ts";
 
-/** A process crash keeps the page cache; a power loss can also lose unsynced data. */
+/** How a simulated process dies. A process crash keeps the page cache; a power loss can also lose unsynced data. */
 export type Death = "process" | "power";
 
 export interface IncarnationEvents {
-  /** The process is about to run. Everything until the next event is attributed to it. */
+  /** Called when the process is about to run. Everything until the next event is attributed to it. */
   entered(incarnation: Incarnation): void;
   /** The process threw an uncaught exception. */
   failed(incarnation: Incarnation, error: unknown): void;
@@ -16,10 +16,10 @@ export interface IncarnationEvents {
 export class Incarnation {
   /** The node's name. */
   readonly node: string;
-  /** 1 for the node's first incarnation. */
+  /** Counts the node's process starts, from 1. */
   readonly number: number;
   readonly scheduler: Scheduler;
-  /** Timers that have neither fired nor been cancelled. */
+  /** The number of the process's timers that have neither fired nor been cancelled. */
   pendingTimers = 0;
   readonly #events: IncarnationEvents;
   readonly #queued: (() => void)[] = [];

@@ -3,13 +3,13 @@
 import type { LogFields, Logger } from "@varve/runtime";
 import type { Incarnation } from "./incarnation.ts";
 
-/** Older lines are dropped. */
+/** The most log lines that are kept per node. Older lines are dropped. */
 const linesMax = 1_000;
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
 
 export interface LogLine {
-  /** Simulated time. */
+  /** The simulated time at which the line was logged. */
   readonly timeMs: number;
   readonly incarnation: number;
   readonly level: LogLevel;
@@ -42,7 +42,7 @@ export class LogBook {
   }
 }
 
-/** The logger port of one process. It drops lines after a crash. */
+/** The logger of one simulated process. It drops lines after the process has crashed. */
 export class SimLogger implements Logger {
   readonly #incarnation: Incarnation;
   readonly #book: LogBook;

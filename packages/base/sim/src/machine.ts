@@ -31,7 +31,7 @@ export interface MachineOptions {
   readonly died?: (death: Death) => void;
 }
 
-/** The ports of one process that need no network. */
+/** The I/O interfaces of one simulated process, apart from the network. */
 export interface MachinePorts {
   readonly clock: Clock;
   readonly entropy: Entropy;

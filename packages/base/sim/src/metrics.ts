@@ -22,7 +22,7 @@ interface LabelNode {
   observed: Observed | undefined;
 }
 
-/** Ignores updates after a crash. */
+/** The metrics of one simulated process, which tests can read. Updates after its crash are ignored. */
 export class SimMetrics implements Metrics {
   readonly #incarnation: Incarnation;
   readonly #counters = new Map<string, Observed>();

@@ -23,7 +23,7 @@ export interface NodeOptions {
   readonly openFilesMax?: number;
 }
 
-/** The parts of the world that a node uses. */
+/** The parts of the simulation that a node uses. */
 export interface NodeWorld {
   readonly random: Random;
   readonly scheduler: Scheduler;
@@ -33,7 +33,7 @@ export interface NodeWorld {
   readonly faults: { readonly disk: DiskFaults; readonly clockDriftMax: number; readonly clockOffsetMsMax: number };
 }
 
-/** The ports of one process, with TCP and readable metrics. */
+/** The I/O interfaces of one simulated process, with TCP and metrics that tests can read. */
 export type SimPorts = Ports & { readonly metrics: SimMetrics; readonly tcp: TcpNetwork };
 
 export class SimNode {
@@ -62,7 +62,7 @@ export class SimNode {
   }
 
   /**
-   * The current process's ports. The first access boots the node.
+   * The I/O interfaces of the node's current process. The first access boots the node.
    * @throws {InvariantError} if the process is dead.
    */
   get ports(): SimPorts {
@@ -82,7 +82,7 @@ export class SimNode {
     return this.#machine.alive;
   }
 
-  /** The timers of the current process that have neither fired nor been cancelled. */
+  /** The number of the current process's timers that have neither fired nor been cancelled. */
   get pendingTimers(): number {
     return this.#machine.incarnation?.pendingTimers ?? 0;
   }

@@ -18,27 +18,27 @@ import type { Random } from "./random.ts";
 import { quiet, type Scheduler } from "./scheduler.ts";
 import { hashBytes } from "./trace.ts";
 
-/** Rates are probabilities per request. */
+/** The faults and latencies of the simulated object store. Rates are probabilities per request. */
 export interface ObjectStoreFaults {
-  /** The least round trip. */
+  /** The shortest round trip of a request. */
   readonly latencyMs: number;
-  /** The mean of an exponential delay on top of it. */
+  /** The mean of a random, exponential delay that is added to `latencyMs`. */
   readonly jitterMs: number;
-  /** The request fails without effect. */
+  /** The probability that a request fails without effect. */
   readonly errorRate: number;
-  /** The request takes effect, and then fails. */
+  /** The probability that a request takes effect, but reports a failure. */
   readonly lostResponseRate: number;
-  /** No response ever comes. Half of these requests take effect. */
+  /** The probability that a request never gets a response. Half of these requests take effect. */
   readonly stallRate: number;
-  /** A put or delete fails, and takes effect up to `lateMsMax` later. */
+  /** The probability that a put or delete fails, but takes effect up to `lateMsMax` later. */
   readonly lateRate: number;
   readonly lateMsMax: number;
   readonly shortReadRate: number;
-  /** One bit of the response is flipped. The object is intact. */
+  /** The probability that one bit of a response is flipped. The stored object is intact. */
   readonly corruptReadRate: number;
-  /** A put succeeds without effect, perhaps even with the right checksum. */
+  /** The probability that a put succeeds without effect, perhaps even with the right checksum. */
   readonly droppedPutRate: number;
-  /** A put succeeds, but stores a flipped bit, and so confirms no checksum. */
+  /** The probability that a put succeeds but stores a flipped bit, and so confirms no checksum. */
   readonly corruptPutRate: number;
   readonly pageObjectsMax: number;
 }
@@ -79,27 +79,27 @@ export function drawObjectStoreFaults(random: Random): ObjectStoreFaults {
 export interface SimObject {
   readonly bytes: Uint8Array;
   readonly modifiedMs: number;
-  /** Set if the store corrupted its put. */
+  /** Whether the object was stored with injected corruption. */
   readonly isCorrupt?: boolean;
 }
 
 export type ObjectOperation = "put" | "get" | "list" | "delete";
 
-/** During an outage, requests fail at once or get no response. */
+/** The kind of an object store outage: requests fail at once, or get no response. */
 export type Outage = "failing" | "silent";
 
 interface Request<Value> {
   readonly operation: ObjectOperation;
   readonly key: string;
   readonly signal: AbortSignal | undefined;
-  /** Runs at the store. */
+  /** Executes the request on the store's objects. */
   apply(): Value | ObjectStoreError;
 }
 
 type Fate = "served" | "error" | "lost-response" | "stall" | "silent" | "late";
 
 export class SimObjectStore {
-  /** Tests may inspect, corrupt and remove objects. */
+  /** The stored objects by key. Tests may inspect, corrupt and remove them. */
   readonly objects: Map<string, SimObject> = new Map();
   faults: ObjectStoreFaults = healthyObjectStore;
   outage: Outage | undefined;
@@ -115,7 +115,7 @@ export class SimObjectStore {
     this.#wallMs = wallMs;
   }
 
-  /** The store as one process sees it. */
+  /** Returns the object store client of one simulated process. */
   port(incarnation: Incarnation): ObjectStore {
     const send = <Value>(request: Request<Value>) => this.#send(incarnation, request);
     return {
@@ -170,7 +170,7 @@ export class SimObjectStore {
     return untilAborted(response, signal);
   }
 
-  /** Schedules work at the store, which settles no promise. */
+  /** Schedules work inside the simulated store. The work must settle no promise. */
   #after(delayMs: number, run: () => void): void {
     this.#scheduler.after(delayMs, () => {
       run();

@@ -3,7 +3,7 @@
 
 const warmUpRounds = 12;
 
-/** The same seed and name give the same sequence. */
+/** A deterministic random number generator. The same seed and name give the same sequence. */
 export class Random {
   readonly #root: number;
   readonly #name: string;
@@ -12,7 +12,10 @@ export class Random {
   #c: number;
   #counter = 1;
 
-  /** @param seed an integer; all of its 53 bits count. */
+  /**
+   * Creates a generator from a seed and a name.
+   * @param seed an integer; all of its 53 bits count.
+   */
   constructor(seed: number, name = "") {
     this.#root = seed;
     this.#name = name;
@@ -22,12 +25,12 @@ export class Random {
     for (let round = 0; round < warmUpRounds; round++) this.u32();
   }
 
-  /** Derives a stream that is independent of earlier draws from this one. */
+  /** Derives a named generator, whose sequence is independent of earlier draws from this one. */
   stream(name: string): Random {
     return new Random(this.#root, `${this.#name}/${name}`);
   }
 
-  /** Uniform over [0, 2^32). Source: PractRand, sfc32. */
+  /** Draws a uniform integer in [0, 2^32). Source: PractRand, sfc32. */
   u32(): number {
     const sum = (((this.#a + this.#b) | 0) + this.#counter) | 0;
     this.#counter = (this.#counter + 1) | 0;
@@ -37,33 +40,36 @@ export class Random {
     return sum >>> 0;
   }
 
-  /** Uniform over [0, 1), in steps of 2^-32. */
+  /** Draws a uniform number in [0, 1), in steps of 2^-32. */
   fraction(): number {
     return this.u32() / 0x1_0000_0000;
   }
 
-  /** Uniform over the integers of [0, limit); `limit` is 1 to 2^32. */
+  /** Draws a uniform integer in [0, limit); `limit` is 1 to 2^32. */
   below(limit: number): number {
     return Math.floor(this.fraction() * limit);
   }
 
-  /** Uniform over the integers of [min, max]. */
+  /** Draws a uniform integer in [min, max]. */
   integer(min: number, max: number): number {
     return min + this.below(max - min + 1);
   }
 
-  /** Consumes no randomness at 0 or 1, so a disabled fault does not affect other faults. */
+  /**
+   * Returns true with the given probability. It consumes no randomness at 0 or 1, so a disabled fault does not
+   * affect other faults.
+   */
   chance(probability: number): boolean {
     if (probability <= 0) return false;
     return probability >= 1 || this.fraction() < probability;
   }
 
-  /** Exponentially distributed, capped at 20 times the mean. */
+  /** Draws an exponentially distributed number, capped at 20 times the mean. */
   exponential(mean: number): number {
     return mean <= 0 ? 0 : Math.min(20, -Math.log(1 - this.fraction())) * mean;
   }
 
-  /** One of `values`, which is not empty. */
+  /** Picks a random element of `values`, which must not be empty. */
   pick<Value>(values: readonly Value[]): Value {
     return values[this.below(values.length)] as Value;
   }

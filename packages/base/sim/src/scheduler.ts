@@ -10,8 +10,8 @@ import { Trace } from "./trace.ts";
 export type Turn = () => Promise<void>;
 
 /**
- * Returned by an event that ran only simulator code and settled no promise, to skip the microtask
- * drain.
+ * The value that a simulated event returns if it ran only simulator code and settled no promise. The scheduler
+ * then skips draining microtasks.
  */
 export const quiet = "quiet";
 
@@ -47,7 +47,7 @@ class Event implements ScheduledEvent {
   }
 }
 
-/** Fewer cancelled events are not worth a pass over the heap. */
+/** The fewest cancelled events for which it is worth rebuilding the event heap without them. */
 const sweptEventsMin = 256;
 
 export class Scheduler {
@@ -62,7 +62,10 @@ export class Scheduler {
   #nowMs = 0;
   #stepped = 0;
 
-  /** @param planned called whenever an event is scheduled. */
+  /**
+   * Creates a scheduler of simulated events, with the time at zero.
+   * @param planned called whenever an event is scheduled.
+   */
   constructor(random: Random, turn: Turn, planned?: () => void) {
     this.#ties = random.stream("ties");
     this.#turn = turn;
@@ -145,7 +148,10 @@ export class Scheduler {
     return event;
   }
 
-  /** Most timeouts are cancelled long before their time. Left in the heap, they would outnumber the live events. */
+  /**
+   * Counts a cancelled event, and purges the heap once there are many. Most timeouts are cancelled long before
+   * their time, and would otherwise outnumber the live events.
+   */
   readonly #onCancelled = (): void => {
     this.#cancelled += 1;
     if (this.#cancelled < sweptEventsMin || 2 * this.#cancelled < this.#heap.length) return;

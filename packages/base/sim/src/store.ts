@@ -8,12 +8,15 @@ import type { SimDisk } from "./disk/sim-disk.ts";
 import { type Incarnation, never } from "./incarnation.ts";
 import { hashBytes } from "./trace.ts";
 
-/** How many recent batches can be lost. They model LevelDB's write-ahead log. */
+/**
+ * How many of a simulated key-value store's latest write batches a fault can lose. They model LevelDB's
+ * write-ahead log.
+ */
 const forgettableBatchesMax = 64;
 
 type Batch = readonly StoreOperation[];
 
-/** A store's data, which outlives processes. */
+/** The data of a simulated key-value store, which outlives processes. */
 class StoreContent {
   readonly directory: Directory;
   view: Map<string, Uint8Array> = new Map();
@@ -33,7 +36,10 @@ class StoreContent {
     if (this.#batches.length > forgettableBatchesMax) apply(this.#settled, this.#batches.shift() as Batch);
   }
 
-  /** @returns false if the batch does not exist or is too old to lose. */
+  /**
+   * Loses one of the store's recent write batches; 0 is the last.
+   * @returns false if the batch does not exist or is too old to lose.
+   */
   forget(fromLast: number): boolean {
     const at = this.#batches.length - 1 - fromLast;
     if (at < 0) return false;
@@ -42,7 +48,7 @@ class StoreContent {
     return true;
   }
 
-  /** Rebuilds the view. A lost batch stays visible until the store is reopened. */
+  /** Rebuilds the store's visible entries from its write batches. A lost batch stays visible until this is called. */
   reopen(): void {
     if (!this.#hasForgotten) return;
     this.view = new Map(this.#settled);
@@ -51,7 +57,7 @@ class StoreContent {
   }
 }
 
-/** The stores on one disk. Removing a store's directory deletes the store. */
+/** The simulated key-value stores on one disk. Removing a store's directory deletes the store. */
 export class SimStores {
   readonly #disk: SimDisk;
   readonly #stores = new Map<Directory, StoreContent>();
@@ -117,7 +123,7 @@ class StorePort implements KeyValueStore {
   readonly #incarnation: Incarnation;
   readonly #path: string;
   readonly #content: StoreContent;
-  /** Serializes writes in call order. */
+  /** Settles when the latest write has ended. The next write waits for it, which keeps writes in call order. */
   #last: Promise<void> = Promise.resolve();
   #isOpen = true;
 

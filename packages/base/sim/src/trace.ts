@@ -3,7 +3,7 @@
 
 import { hashText } from "./random.ts";
 
-/** The size of the recent-event ring. Must be a power of two. */
+/** How many recent events the trace keeps in its ring buffer. Must be a power of two. */
 const tailEventsMax = 1_024;
 
 export class Trace {
@@ -47,7 +47,7 @@ export class Trace {
     this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);
   }
 
-  /** How often each kind was counted, by name. */
+  /** How often each kind of event or fault was counted, by name. */
   get counts(): ReadonlyMap<string, number> {
     return this.#counts;
   }
@@ -56,7 +56,7 @@ export class Trace {
     return this.#events;
   }
 
-  /** 64 bits, in hexadecimal. */
+  /** The 64-bit hash of all events so far, in hexadecimal. Two runs with the same events have the same hash. */
   get hash(): string {
     return hex(this.#high) + hex(this.#low);
   }

@@ -12,7 +12,10 @@ export type CountFault = (fault: string) => void;
 const bytesMin = 512;
 /** The size of a bad sector. */
 export const sectorBytes = 4_096;
-/** Per file or directory. Beyond it the oldest change becomes durable, like background writeback. */
+/**
+ * The most unsynced changes per file or directory. Beyond it the oldest becomes durable, as with background
+ * writeback.
+ */
 export const unsyncedChangesMax = 4_096;
 
 type Change =
@@ -53,20 +56,23 @@ class Image {
 export class FileContent {
   readonly #cached = new Image();
   readonly #durable = new Image();
-  /** Oldest first. */
+  /** The file's unsynced changes, oldest first. */
   #pending: Change[] = [];
-  /** A failed fsync dropped changes, so the images differ by more than `#pending`. */
+  /**
+   * Whether a failed fsync has dropped changes, so that the cached and durable content differ by more than
+   * `#pending`.
+   */
   #hasLost = false;
-  /** Wall-clock time. */
+  /** The wall-clock time of the file's last change. */
   modifiedMs = 0;
-  /** False once unlinked. Unlinked files do not count as used space. */
+  /** Whether the file still has a name. Unlinked files do not count as used space. */
   isLinked = true;
   /** Whether a fault has ever changed the content, or made part of it unreadable. */
   isCorrupted = false;
   /** Sectors that are unreadable until fully overwritten. */
   readonly #badSectors = new Set<number>();
 
-  /** Length that processes see. */
+  /** The file's length as processes see it, including unsynced changes. */
   get size(): number {
     return this.#cached.size;
   }
@@ -76,7 +82,10 @@ export class FileContent {
     return this.#pending.length > 0;
   }
 
-  /** @param sequence increases with every change. */
+  /**
+   * Writes to the file's page cache.
+   * @param sequence increases with every change.
+   */
   write(sequence: number, bytes: Uint8Array, position: number): void {
     for (const sector of this.#badSectors) {
       if (position <= sector * sectorBytes && position + bytes.length >= (sector + 1) * sectorBytes)
@@ -114,13 +123,13 @@ export class FileContent {
     return count;
   }
 
-  /** The whole content, as a copy. */
+  /** Returns a copy of the file's whole content, either as cached or as it would survive a power loss. */
   image(which: "cached" | "durable"): Uint8Array {
     const image = which === "cached" ? this.#cached : this.#durable;
     return image.bytes.slice(0, image.size);
   }
 
-  /** Makes the changes up to `sequence` durable. */
+  /** Makes the file's changes durable, up to the one numbered `sequence`. */
   sync(sequence: number): void {
     for (const change of this.#take(sequence)) apply(this.#durable, change);
   }
@@ -166,7 +175,7 @@ export class FileContent {
     this.#hasLost = false;
   }
 
-  /** Silently corrupts both images. */
+  /** Silently corrupts the file, both in the page cache and on disk. */
   overwrite(position: number, bytes: Uint8Array): void {
     this.isCorrupted = true;
     for (const image of [this.#cached, this.#durable]) {
@@ -175,7 +184,7 @@ export class FileContent {
     }
   }
 
-  /** Silently resizes both images. */
+  /** Silently resizes the file, both in the page cache and on disk. */
   overwriteLength(length: number): void {
     this.isCorrupted = true;
     this.#cached.resize(length);
@@ -232,7 +241,7 @@ function survivors(
   return kept;
 }
 
-/** Applies some sectors of a write. The file's new length may or may not persist. */
+/** Simulates a torn write by applying only some of its sectors. The file's new length may or may not persist. */
 function tear(image: Image, change: Change & { kind: "write" }, random: Random, countFault: CountFault): void {
   countFault("disk.fault.torn");
   const sectorBytes = random.pick([512, 4096]);

@@ -1,6 +1,9 @@
 // Disk faults that last until a test ends them: slow fsyncs, and fsyncs or reads that hang.
 
-/** "sync" includes the fsync of a directory and the write of a store. "read" excludes cached metadata. */
+/**
+ * A kind of disk operation that a fault can block. "sync" includes the fsync of a directory and a key-value
+ * store's write. "read" excludes cached metadata.
+ */
 export type DeviceOperation = "sync" | "read";
 
 export class DiskDegradation {
@@ -19,7 +22,7 @@ export class DiskDegradation {
     for (const resume of waiting) resume();
   }
 
-  /** @returns whether the operation is blocked. If so, `unblock` calls `resume`. */
+  /** Returns whether this kind of disk operation is blocked. If so, `unblock` will call `resume`. */
   holds(operation: DeviceOperation, resume: () => void): boolean {
     const waiting = this.#blocked.get(operation);
     waiting?.push(resume);

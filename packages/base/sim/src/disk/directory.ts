@@ -6,7 +6,7 @@ import { type CountFault, type FileContent, type PowerCut, unsyncedChangesMax } 
 
 export type Entry = FileContent | Directory;
 
-/** An atomic change to one or more entries. */
+/** An atomic change to one or more directory entries. */
 interface EntryChange {
   readonly sequence: number;
   readonly steps: readonly (readonly [name: string, entry: Entry | undefined])[];
@@ -25,14 +25,14 @@ export class Directory {
   #cached: Map<string, Entry> = new Map();
   readonly #durable: Map<string, Entry> = new Map();
   #pending: EntryChange[] = [];
-  /** Memoized, because invariant checks list directories after every event. */
+  /** The directory's sorted names, cached because invariant checks list directories after every event. */
   #names: readonly string[] | undefined;
 
   get isEmpty(): boolean {
     return this.#cached.size === 0;
   }
 
-  /** Names that processes see, sorted by code unit. */
+  /** Lists the directory as processes see it, sorted by code unit. */
   names(): readonly string[] {
     this.#names ??= [...this.#cached.keys()].sort();
     return this.#names;
@@ -62,7 +62,7 @@ export class Directory {
     this.#change({ sequence, steps: [leave], dependsOn: [arrival], targetDirectory: to });
   }
 
-  /** Makes the changes up to `sequence` durable. */
+  /** Makes the directory's changes durable, up to the one numbered `sequence`. */
   sync(sequence: number): void {
     for (
       let change = this.#pending[0];

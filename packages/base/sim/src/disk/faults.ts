@@ -2,36 +2,39 @@
 
 import type { Random } from "../random.ts";
 
-/** Probabilities are per operation. Times are simulated milliseconds. */
+/**
+ * The faults and latencies of a simulated disk. Probabilities are per operation, and times are simulated
+ * milliseconds.
+ */
 export interface DiskFaults {
   /**
-   * An fsync fails. A file's unwritten pages are marked clean; for a directory, the file system
-   * becomes read-only.
+   * The probability that an fsync fails. A file's unwritten pages are marked clean; for a directory, the file
+   * system becomes read-only.
    */
   readonly syncFails: number;
-  /** A read fails with `unreadable`. */
+  /** The probability that a read fails with `unreadable`. */
   readonly readFails: number;
-  /** Opening a file, or listing or syncing a directory, fails with EMFILE and has no effect. */
+  /** The probability that opening a file, or listing or syncing a directory, fails with EMFILE and has no effect. */
   readonly tooManyFiles: number;
   /**
-   * ENOSPC regardless of `capacityBytes`. A create, rename, remove or truncate has no effect; an
-   * extending write is partly applied.
+   * The probability of ENOSPC regardless of `capacityBytes`. A create, rename, remove or truncate has no effect;
+   * an extending write is partly applied.
    */
   readonly noSpace: number;
-  /** A file's fsync fails with ENOSPC, with the same data loss as `syncFails`. */
+  /** The probability that a file's fsync fails with ENOSPC, with the same data loss as `syncFails`. */
   readonly syncWantsRoom: number;
-  /** An operation takes `stallMs` on average instead of its usual time. */
+  /** The probability that an operation takes `stallMs` on average, instead of its usual time. */
   readonly stalls: number;
   readonly stallMs: number;
-  /** Mean latencies. */
+  /** The mean latency of a read. The following fields are mean latencies too. */
   readonly readMs: number;
   readonly writeMs: number;
   readonly syncMs: number;
-  /** Opening, renaming, removing, listing. */
+  /** The mean latency of opening, renaming, removing or listing. */
   readonly nameMs: number;
 }
 
-/** No faults. */
+/** The settings of a simulated disk without faults. */
 export const healthyDisk: DiskFaults = {
   syncFails: 0,
   readFails: 0,
@@ -46,7 +49,10 @@ export const healthyDisk: DiskFaults = {
   nameMs: 0.1,
 };
 
-/** Draws latencies and stalls. I/O errors are opt-in, because a failed fsync must stop the broker. */
+/**
+ * Chooses a simulated disk's latencies and stalls at random. I/O errors are opt-in, because a failed fsync must
+ * stop the broker.
+ */
 export function drawDiskFaults(random: Random): DiskFaults {
   return {
     ...healthyDisk,

@@ -1,10 +1,10 @@
 // The file systems that a simulated disk can imitate, and their rules for names.
 
 /**
- * - `posix`: Linux's.
- * - `case-insensitive`: a name keeps its case but matches any other, as on a Mac.
- * - `windows`: also case-insensitive, with forbidden names and the sharing rules of held-files.ts.
- * - `windows-no-flush`: a Windows volume that cannot fsync a directory; see metadata-journal.ts.
+ * The file systems that can be simulated. `posix` is Linux's. With `case-insensitive`, a name keeps its case but
+ * matches any other, as on a Mac. `windows` is also case-insensitive, and has forbidden names and the sharing
+ * rules of held-files.ts. `windows-no-flush` is a Windows volume that cannot fsync a directory; see
+ * metadata-journal.ts.
  */
 export const fileSystems = ["posix", "case-insensitive", "windows", "windows-no-flush"] as const;
 export type FileSystem = (typeof fileSystems)[number];

@@ -6,18 +6,24 @@ import type { Random } from "../random.ts";
 import type { Scheduler } from "../scheduler.ts";
 import { Directory, type Entry } from "./directory.ts";
 
-/** Counts the operations that failed because a file stayed open. No injected fault excuses one. */
+/**
+ * The name of the trace counter for operations that failed because a file stayed open on simulated Windows. No
+ * injected fault excuses one.
+ */
 export const heldTooLongCounter = "disk.held-too-long";
 
-/** The limits of the real port's `retryWhileHeld`. */
+/**
+ * The limits on retrying an operation while its file is held open. They equal those of the real disk's
+ * `retryWhileHeld`.
+ */
 const retries = { totalMsMax: 30_000, backoffMsMin: 10, backoffMsMax: 500 };
 
 class SharingViolation extends DiskError {}
 
 export class HeldFiles {
-  /** The probability that another program takes a file when the process closes it. */
+  /** The probability that another program, such as a virus scanner, opens a file when the process closes it. */
   scanChance = 0.05;
-  /** The longest time for which that program holds the file. Most holds are far shorter. */
+  /** The longest time for which another program keeps a file open. Most holds are far shorter. */
   scanMsMax = 2_000;
   readonly #random: Random;
   readonly #scheduler: Scheduler;
@@ -50,14 +56,20 @@ export class HeldFiles {
     this.#heldUntilMs.set(entry, this.#scheduler.nowMs + durationMs);
   }
 
-  /** @throws {DiskError} which `retry` waits out, if another program holds the entry. */
+  /**
+   * Checks that no other program holds the file.
+   * @throws {DiskError} which `retry` waits out.
+   */
   requireOpenable(path: string, entry: Entry): void {
     if ((this.#heldUntilMs.get(entry) ?? 0) <= this.#scheduler.nowMs) return;
     this.#scheduler.trace.count("disk.fault.held");
     throw new SharingViolation("io", path, "another program holds the file");
   }
 
-  /** @throws {DiskError} which `retry` waits out, if any program holds the entry or a file below it. */
+  /**
+   * Checks that no program holds the entry, or a file below it, open.
+   * @throws {DiskError} which `retry` waits out.
+   */
   requireClosed(path: string, entry: Entry): void {
     if (this.#handleCounts.has(entry)) throw new SharingViolation("io", path, "this process holds the file open");
     this.requireOpenable(path, entry);

@@ -18,12 +18,15 @@ export class MetadataJournal {
     if (this.#uncommitted.push({ sequence, directories }) >= unsyncedChangesMax) this.#commitOldest();
   }
 
-  /** Makes the changes up to `sequence` durable. */
+  /** Makes the journaled directory changes durable, up to the one numbered `sequence`. */
   commit(sequence: number): void {
     while (this.#uncommitted[0] !== undefined && this.#uncommitted[0].sequence <= sequence) this.#commitOldest();
   }
 
-  /** Keeps a prefix of the uncommitted changes. @returns how many are lost. */
+  /**
+   * Simulates a power loss, which keeps a prefix of the uncommitted directory changes.
+   * @returns how many are lost.
+   */
   cutPower(cut: PowerCut, random: Random): number {
     const { length } = this.#uncommitted;
     const lost = cut === "keep" ? 0 : cut === "drop" ? length : random.below(length + 1);

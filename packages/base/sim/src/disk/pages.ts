@@ -7,12 +7,15 @@ import type { FileContent } from "./content.ts";
 import type { SimDisk } from "./sim-disk.ts";
 
 const poisonByte = 0xdf;
-/** Encoders copy shorter chunks, which a real disk never maps. So these have their bytes from the start. */
+/**
+ * The size below which encoders copy a buffer. A real disk never maps so little, so a simulated mapping of that
+ * size is filled with its bytes at once.
+ */
 const copiedBytesMax = 4_096;
 
 export class SimPages {
   readonly #disk: SimDisk;
-  /** The end of the highest range that was mapped. */
+  /** For each file, the end of the highest byte range that has been memory-mapped. */
   readonly #mappedEnds = new WeakMap<FileContent, number>();
 
   constructor(disk: SimDisk) {
@@ -30,7 +33,10 @@ export class SimPages {
     };
   }
 
-  /** Call before a write at `position`, or a truncation to it. */
+  /**
+   * Checks a write at `position`, or a truncation to it, against the file's memory-mapped ranges. Call it before
+   * the change.
+   */
   beforeChange(content: FileContent, position: number): void {
     if (position < (this.#mappedEnds.get(content) ?? 0)) this.#disk.count("disk.mapped-bytes-changed");
   }

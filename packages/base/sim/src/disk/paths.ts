@@ -11,7 +11,10 @@ export interface ResolvedPath {
   readonly name: string;
 }
 
-/** @throws {DiskError} not-found if the parent is missing. */
+/**
+ * Splits a path into its parent directory and base name.
+ * @throws {DiskError} not-found if the parent is missing.
+ */
 export function resolvePath(root: Directory, path: string, fileSystem: FileSystem): ResolvedPath {
   const names = namesOf(path, fileSystem);
   const baseName = names.pop()!;

@@ -29,7 +29,10 @@ export class DiskPort implements Disk {
     return this.#disk.openFilesMax;
   }
 
-  /** Filled, so that code which relies on zeros fails here too. */
+  /**
+   * Allocates a buffer for a read. It is filled with garbage, so that code which relies on zeros fails in
+   * simulation too.
+   */
   readBuffer(length: number): Uint8Array {
     return new Uint8Array(length).fill(0xa5);
   }
@@ -186,7 +189,7 @@ export class DiskPort implements Disk {
     return this.#disk.heldFiles?.retry(attempt) ?? attempt();
   }
 
-  /** @returns the sequence number for one atomic change to these directories. */
+  /** Starts one atomic change to these directories, and returns its sequence number. */
   #beginChange(...directories: Directory[]): number {
     const sequence = this.#disk.nextSequence();
     this.#disk.metadataJournal?.append(sequence, directories);

@@ -14,7 +14,7 @@ import { HeldFiles } from "./held-files.ts";
 import { MetadataJournal } from "./metadata-journal.ts";
 import { type ResolvedPath, resolvePath } from "./paths.ts";
 
-/** When a crash hits an effect: before it, halfway, or after it but before the caller is notified. */
+/** When a crash hits a disk mutation: before it, halfway, or after it but before the caller is notified. */
 export type Moment = "before" | "torn" | "after";
 
 export interface SimDiskOptions {
@@ -22,12 +22,12 @@ export interface SimDiskOptions {
   readonly scheduler: Scheduler;
   /** The node's name in the trace. */
   readonly name?: string;
-  /** Crashes the machine at the effect chosen by `dieAt`. For a power loss it must call `cutPower`. */
+  /** Crashes the machine at the disk mutation that `dieAt` has chosen. For a power loss it must call `cutPower`. */
   readonly die?: (death: Death) => void;
   readonly faults?: DiskFaults;
-  /** Default: posix. */
+  /** The file system to simulate. Default: posix. */
   readonly fileSystem?: FileSystem | undefined;
-  /** Default: 1 TiB. */
+  /** The size of the simulated disk. Default: 1 TiB. */
   readonly capacityBytes?: number;
   readonly openFilesMax?: number;
 }
@@ -36,17 +36,17 @@ export interface SimDiskOptions {
 export interface Effect<Value> {
   readonly kind: string;
   readonly path: string;
-  /** Goes into the trace: a position, a length, or a hash of the content. */
+  /** A number that describes the mutation in the trace: a position, a length, or a hash of the content. */
   readonly value?: number;
   apply(): Value;
-  /** Applies part of the effect, for a crash in the middle of it. */
+  /** Applies part of the mutation, for a crash in the middle of it. */
   tear?(random: Random): void;
 }
 
 /** What a stalled directory blocks: only mutations, or file reads too. */
 export type StallScope = "changes" | "all";
 
-/** An asynchronous effect that was requested and is not yet applied. */
+/** An asynchronous disk mutation that was requested and is not yet applied. */
 interface InFlight {
   readonly effect: Effect<unknown>;
 }
@@ -56,31 +56,34 @@ const tebibyte = 1_099_511_627_776;
 /** The free space needed to create a file or directory. */
 export const entryBytes = 64;
 
-/** Outlives the processes that use it through port.ts. */
+/** A simulated disk. It outlives the processes that use it through port.ts. */
 export class SimDisk {
   readonly random: Random;
   readonly scheduler: Scheduler;
   readonly name: string;
   readonly fileSystem: FileSystem;
-  /** Who holds which file open. Undefined except on Windows. */
+  /** Tracks which programs hold which files open. Undefined unless the disk simulates Windows. */
   readonly heldFiles: HeldFiles | undefined;
-  /** Decides which names survive a power loss. Undefined if directories can be fsynced. */
+  /**
+   * Decides which directory changes survive a power loss, on a file system that cannot fsync directories.
+   * Undefined on others.
+   */
   readonly metadataJournal: MetadataJournal | undefined;
   faults: DiskFaults;
   readonly degradation: DiskDegradation = new DiskDegradation();
-  /** May be set below `usedBytes`; files then cannot grow until space is freed. */
+  /** The size of the disk. It may be set below `usedBytes`; files then cannot grow until space is freed. */
   capacityBytes: number;
   openFilesMax: number;
   /** If set, processes that boot afterwards can map files. A cache lookup misses with probability `evictions`. */
   pageCache: { readonly evictions: number } | undefined;
   readonly root: Directory = new Directory();
-  /** Excludes unlinked files. */
+  /** The space in use on the disk, excluding unlinked files. */
   usedBytes = 0;
-  /** Files that the process holds open. */
+  /** The number of files that the process holds open. */
   openFiles = 0;
-  /** The number of effects so far. Ordinals start at 1. */
+  /** The number of disk mutations so far. They are numbered from 1. */
   effects = 0;
-  /** A test hook, called just before each effect. */
+  /** A test hook, called just before each disk mutation. */
   onEffect: ((ordinal: number, kind: string, path: string) => void) | undefined;
   readonly #die: (death: Death) => void;
   readonly #inFlight = new Set<InFlight>();
@@ -115,7 +118,7 @@ export class SimDisk {
     return ++this.#sequence;
   }
 
-  /** Schedules a crash at the effect with this ordinal, replacing any earlier one. */
+  /** Schedules a crash at the disk mutation with this number, replacing any crash scheduled earlier. */
   dieAt(ordinal: number, moment: Moment, death: Death): void {
     this.#crashPoint = { ordinal, moment, death };
   }
@@ -140,7 +143,7 @@ export class SimDisk {
     return this.#hasStopped;
   }
 
-  /** Fails the next effect of this kind on `path` without applying it. */
+  /** Makes the next mutation of this kind on `path` fail without being applied. */
   failNext(kind: string, path: string, error: DiskErrorKind): void {
     this.#nextFailure = { kind, path, error };
   }
@@ -157,7 +160,10 @@ export class SimDisk {
     this.#stalledDirectory = { path, untilMs: this.scheduler.nowMs + durationMs, scope };
   }
 
-  /** Releases the lock, and applies, tears or drops each in-flight effect. The page cache survives. */
+  /**
+   * Handles a process crash: releases the disk's lock, and applies, tears or drops each mutation in flight. The
+   * page cache survives.
+   */
   processDied(): void {
     this.#lockedBy = undefined;
     for (const { effect } of this.#inFlight) {
@@ -229,7 +235,10 @@ export class SimDisk {
     file.overwriteLength(length);
   }
 
-  /** @throws {DiskError} not-found. */
+  /**
+   * Looks up a file's content.
+   * @throws {DiskError} not-found.
+   */
   file(path: string): FileContent {
     const { directory, name } = this.resolve(path);
     const entry = directory.get(name);
@@ -238,7 +247,10 @@ export class SimDisk {
     return entry;
   }
 
-  /** @param path "" is the root. @throws {DiskError} not-found. */
+  /**
+   * Looks up a directory; "" is the root.
+   * @throws {DiskError} not-found.
+   */
   directory(path: string): Directory {
     if (path === "") return this.root;
     const { directory, name } = this.resolve(path);
@@ -255,7 +267,10 @@ export class SimDisk {
     return resolvePath(this.root, path, this.fileSystem);
   }
 
-  /** @throws {DiskError} no-space when `bytes` more do not fit. */
+  /**
+   * Checks that `bytes` more fit on the disk.
+   * @throws {DiskError} no-space.
+   */
   requireSpace(path: string, bytes: number): void {
     if (bytes > this.capacityBytes - this.usedBytes) {
       this.count("disk.fault.full");
@@ -267,7 +282,10 @@ export class SimDisk {
     }
   }
 
-  /** @throws {DiskError} locked. */
+  /**
+   * Locks the disk for one process.
+   * @throws {DiskError} locked, if a process holds the lock.
+   */
   lock(incarnation: Incarnation): void {
     if (this.#lockedBy?.alive) throw new DiskError("locked", "", "another process holds this data directory");
     this.#lockedBy = incarnation;
@@ -277,7 +295,7 @@ export class SimDisk {
     if (this.#lockedBy === incarnation) this.#lockedBy = undefined;
   }
 
-  /** Applies `effect` now, unless a crash is scheduled at it. */
+  /** Applies a disk mutation now, unless a crash is scheduled at it. */
   perform<Value>(effect: Effect<Value>): Value | undefined {
     const ordinal = ++this.effects;
     this.onEffect?.(ordinal, effect.kind, effect.path);
@@ -296,7 +314,7 @@ export class SimDisk {
     return undefined;
   }
 
-  /** Applies `effect` after a random latency. Settles only if the process is still alive. */
+  /** Applies a disk mutation after a random latency. Settles only if the process is still alive. */
   schedule<Value>(incarnation: Incarnation, meanMs: number, effect: Effect<Value>): Promise<Value> {
     const inFlight: InFlight = { effect };
     this.#inFlight.add(inFlight);
@@ -309,7 +327,7 @@ export class SimDisk {
   }
 
   /**
-   * Like `schedule`, for a read-only operation, which has no ordinal and is dropped by a crash.
+   * Runs a read-only operation after a random latency. It is not counted as a mutation, and a crash drops it.
    * @param path the file to read from the device; empty if the kernel has the result cached.
    */
   query<Value>(incarnation: Incarnation, meanMs: number, path: string, query: () => Value): Promise<Value> {
@@ -351,7 +369,10 @@ export class SimDisk {
     );
   }
 
-  /** @throws {DiskError} if the fault is injected. */
+  /**
+   * Injects ENOSPC or EMFILE at random, with the configured probability.
+   * @throws {DiskError}
+   */
   maybeFail(kind: "no-space" | "too-many-files", path: string): void {
     if (this.injectsError(kind)) throw new DiskError(kind, path, "injected fault");
   }
@@ -410,7 +431,10 @@ export class SimDisk {
     });
   }
 
-  /** @param heldBy the narrowest stall scope that blocks this operation. */
+  /**
+   * Returns the time until which an injected stall blocks an operation on `path`.
+   * @param heldBy the narrowest stall scope that blocks this operation.
+   */
   #stalledUntilOf(path: string, heldBy: StallScope): number {
     const directory = this.#stalledDirectory;
     const isHeld = directory !== undefined && (heldBy === "changes" || directory.scope === "all");

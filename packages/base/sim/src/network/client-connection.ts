@@ -9,7 +9,7 @@ import { SimStream } from "./stream.ts";
 
 const cancelled: StreamStatus = { status: "CANCELLED", message: "the connection was closed here" };
 
-/** Connects, then calls either `up` or `failed` once, in the client's process. */
+/** Opens a simulated connection, then calls either `up` or `failed` once, in the client's process. */
 export type Dial = (
   address: string,
   owner: SideOwner,
@@ -24,7 +24,7 @@ export class ClientConnection implements MessageConnection, SideOwner {
   readonly #incarnation: Incarnation;
   readonly #dial: Dial;
   readonly #waiting: SimStream[] = [];
-  /** All live connections, including those draining after a GOAWAY. */
+  /** The client's ends of all live connections, including those draining after a GOAWAY. */
   readonly #sides = new Set<Side>();
   #current: Side | undefined;
   #isDialling = false;

@@ -2,19 +2,22 @@
 
 import type { Random } from "../random.ts";
 
-/** Rates are probabilities per packet unless noted. Times are simulated milliseconds. */
+/**
+ * The faults and latencies of the simulated network. Rates are probabilities per packet unless noted. Times are
+ * simulated milliseconds.
+ */
 export interface NetworkFaults {
   readonly lossRate: number;
   readonly duplicateRate: number;
   /** One-way latency is `delayMsMin` plus an exponential delay with mean `delayMsMean`. */
   readonly delayMsMin: number;
   readonly delayMsMean: number;
-  /** The connection that carries the packet breaks. */
+  /** The probability that the connection which carries a packet breaks. */
   readonly breakRate: number;
-  /** The link delays all packets for `clogMs` on average. */
+  /** The probability per packet that the link delays all packets, for `clogMs` on average. */
   readonly clogRate: number;
   readonly clogMs: number;
-  /** Per attempt: a connection is refused. */
+  /** The probability that a connection attempt is refused. */
   readonly refuseRate: number;
   /** Link bandwidth in each direction. */
   readonly bytesPerMs: number;
@@ -44,7 +47,7 @@ export const healthyNetwork: NetworkFaults = {
   streamBufferBytes: 262_144,
 };
 
-/** Draws network conditions that a cluster must tolerate. */
+/** Chooses at random network conditions that a cluster must tolerate. */
 export function drawNetworkFaults(random: Random): NetworkFaults {
   return {
     lossRate: random.pick([0, 0, 0.001, 0.01, 0.1]),

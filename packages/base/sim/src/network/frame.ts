@@ -2,7 +2,7 @@
 
 import type { StreamStatus } from "@varve/runtime";
 
-/** `stream` is the stream's ID within its connection. */
+/** A frame on a simulated HTTP/2 connection. `stream` is the stream's ID within its connection. */
 export type Frame = { readonly bytes: number } & (
   | {
       readonly kind: "open";
@@ -10,7 +10,7 @@ export type Frame = { readonly bytes: number } & (
       readonly method: string;
       readonly authorization: string | undefined;
     }
-  /** The next `length` bytes of `message`, which the receiver owns after the last part. */
+  /** A data frame with the next `length` bytes of `message`, which the receiver owns after the last part. */
   | {
       readonly kind: "data";
       readonly stream: number;
@@ -26,12 +26,12 @@ export type Frame = { readonly bytes: number } & (
   | { readonly kind: "credit"; readonly stream: number; readonly credit: number }
   | { readonly kind: "ping" }
   | { readonly kind: "pong" }
-  /** The listener accepts no new streams on this connection. */
+  /** A GOAWAY frame: the listener accepts no new streams on this connection. */
   | { readonly kind: "go-away" }
   | { readonly kind: "close" }
 );
 
-/** A frame without content. Source: RFC 9113, 4.1. */
+/** The size of an HTTP/2 frame without content. Source: RFC 9113, 4.1. */
 export const frameHeaderBytes = 9;
 /** The gRPC length prefix, counted in a message's first frame. */
 export const messageHeaderBytes = 5;

@@ -31,7 +31,7 @@ export class Links {
   readonly scheduler: Scheduler;
   faults: NetworkFaults;
   readonly #random: Random;
-  /** By sender, and then by receiver. */
+  /** The one-way links between hosts, by sender and then by receiver. */
   readonly #links = new Map<string, Map<string, Link>>();
   readonly #filters = new Set<PacketFilter>();
 
@@ -112,7 +112,7 @@ export class Links {
     return true;
   }
 
-  /** The random stream of one link. */
+  /** Returns the random number generator of the link from one host to another. */
   randomOf(from: string, to: string): Random {
     return this.#link(from, to).random;
   }

@@ -25,10 +25,10 @@ export class Listener implements MessageListener, SideOwner {
   readonly incarnation: Incarnation;
   readonly options: ListenOptions;
   readonly #accept: Accept;
-  /** Unbinds the address. */
+  /** Unbinds the listener's address. */
   readonly #release: () => void;
   readonly #sides = new Set<Side>();
-  /** Created with a connection's first stream. */
+  /** The state of each accepted connection, created when its first stream arrives. */
   readonly #connections = new Map<
     Side,
     { readonly connection: IncomingConnection; readonly owner: ConnectionOwner | undefined }

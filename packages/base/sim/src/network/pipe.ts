@@ -12,15 +12,18 @@ const resendMsMax = 3_000;
 const resendsMax = 15;
 /** Duplicate acks that trigger a fast retransmit. Source: RFC 5681. */
 const duplicateAcksMax = 3;
-/** So many timeouts in a row are an outage, and not a queue on a slow link. */
+/**
+ * From this many retransmission timeouts in a row, the cause is taken to be an outage, and not a queue on a slow
+ * link.
+ */
 const outageResendsMin = 4;
 const smallPacketBytesMax = 1_000;
 
-/** The two ends of a pipe. */
+/** The sender and the receiver of one direction of a simulated TCP connection. */
 export interface PipeEnds<Frame> {
   readonly from: string;
   readonly to: string;
-  /** The listener's port, at the end that accepted the connection. */
+  /** The listener's port, if the sending end is the one that accepted the connection. */
   readonly fromPort: number | undefined;
   readonly toPort: number | undefined;
   /** Supplies the next frame when the send window has space. */
@@ -45,14 +48,14 @@ interface Packet {
 export class Pipe<Frame extends { readonly bytes: number }> {
   readonly #links: Links;
   readonly #ends: PipeEnds<Frame>;
-  /** Undelivered frames, each with its exclusive end position. */
+  /** The undelivered frames, each with its exclusive end position in the byte stream. */
   readonly #frames: { readonly end: number; readonly frame: Frame }[] = [];
   #framesEnd = 0;
   #sentEnd = 0;
   #ackedEnd = 0;
   readonly #unacked: Packet[] = [];
   #duplicateAcks = 0;
-  /** The end of what was unacked in the last outage. */
+  /** The position in the byte stream up to which data was unacknowledged in the last outage. */
   #recoveryEnd = 0;
   #resendMs = resendMsMin;
   #resends = 0;

@@ -10,18 +10,21 @@ import type { Links } from "./links.ts";
 import { Pipe } from "./pipe.ts";
 import { type Carrier, SimStream } from "./stream.ts";
 
-/** A ping is sent after half this time. The connection fails if no frame arrives for all of it. */
+/**
+ * The default keepalive timeout. A ping is sent after half this time, and the connection fails if no frame arrives
+ * for all of it.
+ */
 const silenceMsMaxDefault = 20_000;
 export const resetBytes = 40;
-/** The probability that one in-flight message is delivered despite a pause. */
+/** The probability that one in-flight message is delivered although its stream has been paused. */
 const slipRate = 0.25;
 /** The mean delay before an endpoint notices a broken connection. */
 export const breakNoticeMsMean = 5;
 
-/** The listener or client connection that owns a side. */
+/** The listener or client connection that owns one end of a simulated connection. */
 export interface SideOwner {
   readonly messageBytesMax: number;
-  /** See `ConnectOptions`. */
+  /** The keepalive timeout: the connection fails if no frame arrives for this long. */
   readonly silenceMsMax?: number | undefined;
   /**
    * The peer opened a stream.
@@ -61,10 +64,13 @@ export class Side implements Carrier {
   readonly #host: Host;
   readonly #owner: SideOwner;
   readonly #streamsMax: number;
-  /** Fixed at connect time, because sides with different windows could deadlock. */
+  /**
+   * The flow control window of each stream. It is fixed at connect time, because ends with different windows could
+   * deadlock.
+   */
   readonly streamWindowBytes: number;
   readonly #streams = new Map<number, SimStream>();
-  /** Streams waiting because of `#streamsMax`. */
+  /** The streams that wait to open because the connection is at the peer's stream limit. */
   readonly #queued: SimStream[] = [];
   readonly #controlFrames: Frame[] = [];
   readonly #ready: SimStream[] = [];
@@ -106,7 +112,7 @@ export class Side implements Carrier {
     return this.#links.faults.streamBufferBytes;
   }
 
-  /** Connects two sides. */
+  /** Connects the client's and the server's end of a simulated connection. */
   static join(links: Links, client: Side, server: Side): void {
     const pipe = (from: Side, to: Side) =>
       new Pipe<Frame>(links, {
@@ -213,7 +219,7 @@ export class Side implements Carrier {
     this.#in?.breakAfter(bytes, () => this.break("heard"));
   }
 
-  /** The process died. If the machine is still up, its kernel resets the connection. */
+  /** Handles the death of this end's process. If the machine is still up, its kernel resets the connection. */
   died(death: "process" | "power"): void {
     this.#isUp = false;
     this.#keepalive?.cancel();
@@ -323,7 +329,7 @@ export class Side implements Carrier {
     });
   }
 
-  /** Sends a reset, which may be lost. */
+  /** Sends a connection reset to the peer. The packet may be lost. */
   #reset(): void {
     const other = this.#other;
     if (other === undefined) return;

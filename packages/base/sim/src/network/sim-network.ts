@@ -39,7 +39,10 @@ class SimHost implements Host {
   readonly name: string;
   isPowered = true;
   hasDns = true;
-  /** The names that the running process has resolved. As with `AddressCache`, they work without DNS. */
+  /**
+   * The host names that the running process has resolved. As with `AddressCache`, they keep working during a DNS
+   * outage.
+   */
   readonly knownNames = new Set<string>();
   readonly listeners = new Map<number, Listener | TcpBinding>();
   readonly sides = new Set<Side>();
@@ -61,7 +64,7 @@ export class SimNetwork {
   }
 
   /**
-   * The message network of one process. Its host name is the node's name. A loopback listener is
+   * Returns the simulated gRPC network of one process. Its host name is the node's name. A loopback listener is
    * reachable only from the same host.
    */
   port(incarnation: Incarnation): MessageNetwork {
@@ -79,7 +82,7 @@ export class SimNetwork {
     };
   }
 
-  /** The TCP port of one process. It shares addresses and faults with `port`. */
+  /** Returns the simulated TCP interface of one process. It shares addresses and faults with `port`. */
   tcpPort(incarnation: Incarnation): TcpNetwork {
     const host = this.#host(incarnation.node);
     return {
@@ -97,7 +100,7 @@ export class SimNetwork {
     };
   }
 
-  /** The process on `node` has died. */
+  /** Tells the network that the process on `node` has died. */
   died(node: string, death: Death): void {
     const host = this.#host(node);
     host.isPowered = death !== "power";
@@ -129,7 +132,10 @@ export class SimNetwork {
     this.links.healAll();
   }
 
-  /** Without DNS, the node reaches only the hosts that its process has resolved before. */
+  /**
+   * Starts or ends a DNS outage for one node. Without DNS, the node reaches only the hosts that its process has
+   * resolved before.
+   */
   setDns(node: string, state: "up" | "down"): void {
     this.#host(node).hasDns = state === "up";
   }

@@ -16,18 +16,18 @@ import type { Incarnation } from "../incarnation.ts";
 import { hashBytes } from "../trace.ts";
 import { dataBytesMax, type Frame, frameHeaderBytes, messageHeaderBytes } from "./frame.ts";
 
-/** The side of a connection that carries the stream. */
+/** The end of a simulated connection that carries a stream. */
 export interface Carrier {
   readonly messageBytesMax: number;
   readonly streamWindowBytes: number;
   readonly streamBufferBytes: number;
-  /** The stream has frames to send. */
+  /** Tells the connection that the stream has frames to send. */
   wake(stream: SimStream): void;
   /** Sends a control frame ahead of queued data. */
   send(frame: Frame): void;
-  /** The stream has closed. */
+  /** Tells the connection that the stream has closed. */
   removeStream(stream: SimStream): void;
-  /** Randomly true, to deliver an in-flight message despite a pause. */
+  /** Decides at random whether an in-flight message is delivered although the stream is paused. */
   deliversDespitePause(): boolean;
 }
 
@@ -37,7 +37,10 @@ const unread: StreamStatus = { status: "RESOURCE_EXHAUSTED", message: "stream re
 const unreadMsMax = 60_000;
 /** The write buffer limit before the stream has a connection. */
 const unconnectedBufferBytes = 65_536;
-/** Invalid as a batch length, a magic byte and a protobuf tag. */
+/**
+ * The byte with which a released message is overwritten, to expose later use. It is invalid as a batch length, a
+ * magic byte and a protobuf tag.
+ */
 const poisonByte = 0xdf;
 
 export class SimStream implements OutgoingStream {
@@ -58,7 +61,7 @@ export class SimStream implements OutgoingStream {
   #outboxBytes = 0;
   #sentOfFirst = 0;
   #hasBegunFirst = false;
-  /** When the outbox last made progress. */
+  /** When the stream's queue of outgoing frames last made progress. */
   #waitsSinceMs = 0;
   #credit = 0;
   #finalFrame: { readonly kind: "end" } | { readonly kind: "status"; readonly status: StreamStatus } | undefined;
@@ -168,7 +171,10 @@ export class SimStream implements OutgoingStream {
     scheduler.afterInOrder(0, () => this.#incarnation.deliver(() => this.#events?.closed(status)));
   }
 
-  /** Called by the keepalive timer, within an event of this process. */
+  /**
+   * Resets a finished stream if the peer has left its data unread for too long. The keepalive timer calls it,
+   * within an event of this process.
+   */
   resetIfUnread(): void {
     if (this.#finalFrame?.kind !== "status" || this.#outbox.length === 0) return;
     if (this.#incarnation.scheduler.nowMs - this.#waitsSinceMs < unreadMsMax) return;
@@ -281,7 +287,10 @@ export class SimStream implements OutgoingStream {
     if (this.#otherStatus !== undefined) this.close(this.#otherStatus);
   }
 
-  /** A borrowed message of any size is poisoned by its last release, so a missed retain shows. */
+  /**
+   * Hands a message to the stream's owner. A borrowed message of any size is overwritten at its last release, so
+   * that a missing retain shows.
+   */
   #deliver(message: Uint8Array): void {
     if (this.#events?.borrowsMessages === true) lease(message.buffer, () => message.fill(poisonByte));
     this.#events?.message(message);

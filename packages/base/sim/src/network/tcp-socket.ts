@@ -23,7 +23,7 @@ import { concatBytes } from "./stream.ts";
 const keepaliveIntervalMs = 30_000;
 const keepaliveTimeoutMs = 60_000;
 const tryWriteBytesMax = 16_384;
-/** One `tryWrite` in this many takes only a part. */
+/** One `tryWrite` call in this many accepts only part of its bytes. */
 const partialWriteOdds = 4;
 
 type Segment = { readonly bytes: number } & (
@@ -62,7 +62,10 @@ export class SimSocket implements TcpSocket {
   #events: TcpEvents | undefined;
   /** Free bytes in the peer's receive buffer. */
   #credit: number;
-  /** The start of a partial `tryWrite`. It leaves with the rest, so that the split changes no packet. */
+  /**
+   * The bytes that a partial `tryWrite` has accepted. They are sent with the rest, so that the split changes no
+   * packet.
+   */
   #writtenPart: Uint8Array | undefined;
   #isPaused = false;
   #isReadScheduled = false;
@@ -96,7 +99,7 @@ export class SimSocket implements TcpSocket {
     this.#scheduleKeepalive();
   }
 
-  /** Hands the socket to its process, ahead of any event. */
+  /** Hands the connected socket to its process, before any of the socket's events. */
   start(accept: (socket: TcpSocket) => TcpEvents | undefined): void {
     this.#notify(() => {
       this.#events = accept(this);
@@ -114,7 +117,10 @@ export class SimSocket implements TcpSocket {
     this.#out.pump();
   }
 
-  /** The bytes decide how many are taken, so that a seed's random draws do not depend on this call. */
+  /**
+   * Simulates a non-blocking write, which may accept only some bytes. Their content decides how many, so that a
+   * seed's random draws do not depend on this call.
+   */
   tryWrite(chunks: readonly Uint8Array[]): number {
     const length = byteLengthOf(chunks);
     const isIdle = this.#state === "open" && this.#writes.length === 0 && this.#writtenPart === undefined;
@@ -153,7 +159,7 @@ export class SimSocket implements TcpSocket {
     this.destroy();
   }
 
-  /** The process died. If the machine is still up, its kernel resets the connection. */
+  /** Handles the death of the socket's process. If the machine is still up, its kernel resets the connection. */
   died(death: Death): void {
     if (death === "process") this.destroy();
     else this.#close("aborted");
@@ -238,7 +244,10 @@ export class SimSocket implements TcpSocket {
     });
   }
 
-  /** Merges and splits segments at random. Tiny chunks are common, to split length prefixes. */
+  /**
+   * Delivers received bytes, merging and splitting segments at random. Tiny chunks are common, to split length
+   * prefixes.
+   */
   #read(): void {
     const random = this.#random;
     const buffered = concatBytes(this.#unread.splice(0, random.integer(1, 4)));
@@ -274,7 +283,7 @@ export class SimSocket implements TcpSocket {
     this.#links.send(this.#host.name, this.peer.#host.name, resetBytes, arrive, this.#dialledPort);
   }
 
-  /** After "ended", the pipe still retransmits the segments it holds. */
+  /** Closes the socket. After a graceful end ("ended"), segments already sent are still retransmitted. */
   #close(state: "ended" | "aborted"): void {
     if (this.#isClosed) return;
     this.#state = state;
