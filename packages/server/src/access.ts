@@ -31,7 +31,7 @@ export function createAccessControl(config: ServerConfig, ports: ServerPorts): A
   });
 }
 
-/** Returns a listener for committed images. */
+/** Returns a listener that updates the node's access control from each committed metadata image. */
 export function followAccess(access: AccessControl): (image: MetadataImage) => void {
   // Not the whole image, whose topics would stay in memory until the next change of access.
   let before: Pick<MetadataImage, "users" | "acls" | "quotas"> = emptyImage;

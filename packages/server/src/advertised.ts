@@ -10,8 +10,9 @@ export function kafkaListenerName(position: number): string {
 }
 
 /**
- * A wildcard host becomes the one that other nodes use. Without such a host it stays, and each
- * client gets the host that it connected to. The machine's own name would break port forwarding.
+ * Chooses the addresses that a broker advertises to clients. A wildcard host becomes the one that other nodes use.
+ * Without such a host it stays, and each client gets the host that it connected to. The machine's own name would
+ * break port forwarding.
  * @param bound the client listeners, with their real ports.
  * @param clusterAddress empty on a single node.
  */

@@ -15,7 +15,10 @@ import type { ServerPorts } from "./server-ports.ts";
 import { transportLimits } from "./settings.ts";
 
 export interface ClientListeners {
-  /** The bound addresses, in the order of their settings. */
+  /**
+   * The bound addresses of the gRPC listeners, in the order of their settings. So are those of the Kafka listeners
+   * below.
+   */
   readonly grpcAddresses: readonly string[];
   readonly kafkaAddresses: readonly string[];
   /** Memory for requests in flight, which the protocol gateways share too. */
@@ -35,7 +38,10 @@ interface Served {
   readonly schemas: SchemaApiFor;
 }
 
-/** @throws if an address cannot be bound; nothing is left open then. */
+/**
+ * Opens a broker's gRPC and Kafka listeners.
+ * @throws if an address cannot be bound; nothing is left open then.
+ */
 export async function listenForClients(
   config: ServerConfig,
   ports: ServerPorts,
@@ -112,8 +118,9 @@ async function listenForKafka(
 }
 
 /**
- * Until its listeners are published, a broker would be missing from its own Metadata responses. A
- * decommissioned one is meant to be missing: it stays ready, and directs clients to the others.
+ * Whether the broker is ready for Kafka clients. Until its listeners are published, it would be missing from its
+ * own Metadata responses. A decommissioned one is meant to be missing: it stays ready, and directs clients to the
+ * others.
  */
 function canServeKafka({ brokers, retiredBrokers }: MetadataImage, nodeId: NodeId): boolean {
   const registered = brokers.get(nodeId);

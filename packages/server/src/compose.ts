@@ -61,7 +61,7 @@ class Components {
 }
 
 /**
- * Resolves once the server is serving. Waits for free disk space and, in a cluster, for a quorum.
+ * Starts a server, and resolves once it is serving. Waits for free disk space and, in a cluster, for a quorum.
  * @throws {DataDirectoryError} if the directory belongs to another process, node or cluster.
  * @throws {ConfigError} if another process runs with this node's id.
  * @throws {CorruptionError} if stored data is corrupt.

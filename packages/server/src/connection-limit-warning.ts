@@ -37,7 +37,10 @@ export class ConnectionLimitWarning {
     return [{ kind: "connection-limit", severity: "warning", what, next, resources: [clusterResource] }];
   }
 
-  /** Call for each rejected socket. A finding visits every connection, so most calls make none. */
+  /**
+   * Logs at intervals that the gateways' connection limit is reached. Call it for each rejected socket; most calls
+   * do nothing, since the warning visits every connection.
+   */
   log(host: ConnectionHost): void {
     const { clock, logger } = this.#context.gateway.ports;
     if (clock.monotonicMs() - this.#loggedMs < logIntervalMs) return;

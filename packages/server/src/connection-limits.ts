@@ -3,16 +3,25 @@
 import { enabledProtocols, type ServerConfig } from "@varve/model";
 import type { ServerPorts } from "./server-ports.ts";
 
-/** 0 for listeners that are off. The log leaves a file descriptor for each connection. */
+/**
+ * The most connections that the gateway and Kafka listeners accept; 0 for listeners that are off. The log leaves a
+ * file descriptor for each.
+ */
 export interface ConnectionLimits {
-  /** Of all protocol gateways together. */
+  /** The most connections of all protocol gateways together. */
   readonly gateways: number;
   readonly kafka: number;
 }
 
-/** Of the descriptors that are left. The rest is for the log and the other listeners. */
+/**
+ * The largest fraction of the remaining file descriptors that one kind of listener may use. The rest is for the
+ * log and the other listeners.
+ */
 const descriptorShare = 0.8;
-/** That rest is at least this many, or half of a lower limit. */
+/**
+ * The file descriptors that one kind of listener must leave to the log and the other listeners: this many, or half
+ * of a lower limit.
+ */
 const otherDescriptorsMin = 640;
 
 export function connectionLimits(config: ServerConfig, { disk }: Pick<ServerPorts, "disk">): ConnectionLimits {
@@ -24,11 +33,11 @@ export function connectionLimits(config: ServerConfig, { disk }: Pick<ServerPort
 
 /** How the process's descriptors are divided between sockets and the log. */
 export interface DescriptorBudget {
-  /** The descriptors that the log leaves to connections before it takes its share. */
+  /** The file descriptors that the log leaves to connections before it takes its share. */
   readonly promised: number;
-  /** The sockets of all client listeners together: gRPC, Kafka, HTTP and the protocol gateways. */
+  /** The most sockets of all client listeners together: gRPC, Kafka, HTTP and the protocol gateways. */
   readonly clientSocketsMax: number;
-  /** The sockets of the cluster listener that carry no stream. */
+  /** The most sockets of the cluster listener that carry no stream. */
   readonly idlePeerSocketsMax: number;
 }
 

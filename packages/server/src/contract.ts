@@ -12,9 +12,9 @@ import type { ServerView } from "./server-view.ts";
 import type { Siblings } from "./siblings.ts";
 
 export interface ServerHooks extends ProbeHooks {
-  /** Must end the process at once, without a shutdown or any further response. */
+  /** Called on a fatal error. It must end the process at once, without a shutdown or any further response. */
   readonly fatal: (reason: ExitReason, error: Error) => void;
-  /** Serves `gateway.listener`; omit to ignore that setting. */
+  /** Serves the HTTP API on `gateway.listener`; omit it to ignore that setting. */
   readonly serveGateway?: ServeGateway;
   /** The release that the node reports. */
   readonly version?: string | undefined;
@@ -24,24 +24,27 @@ export interface ServerHooks extends ProbeHooks {
   readonly loopDelayMs?: () => number;
   readonly processUsage?: BrokerOptions["processUsage"];
   readonly memoryCapacity?: BrokerOptions["memoryCapacity"];
-  /** Lets the simulator reach the journal's bulk paths with small batches. */
+  /** Overrides the journal's size thresholds, so that the simulator reaches its bulk paths with small batches. */
   readonly journalTuning?: LogStoreOptions["tuning"];
-  /** Lets the simulator reach the paths for many logs with a few. */
+  /**
+   * Lowers the limit on log files open for writing, so that the simulator reaches the code for many logs with a
+   * few.
+   */
   readonly writeFilesMax?: number | undefined;
-  /** Follows every leap of the wall clock unchecked, for a test cluster that skips time. */
+  /** Whether to follow every jump of the wall clock unchecked, for a test cluster that skips time. */
   readonly trustsClock?: boolean;
   readonly siblings?: Siblings | undefined;
 }
 
 export interface RunningServer {
   readonly clusterId: string;
-  /** The first of `addresses`, the bound gRPC listeners. Empty on a controller-only node. */
+  /** The address of the first gRPC listener in `addresses`. Empty on a controller-only node. */
   readonly address: string;
   readonly addresses: readonly string[];
   /** The bound Kafka listeners. */
   readonly kafkaAddresses: readonly string[];
   readonly httpAddress: string | undefined;
-  /** The bound `gateway.listener`. */
+  /** The bound address of the HTTP API (`gateway.listener`). */
   readonly gatewayAddress: string | undefined;
   /** The bound listeners of the enabled protocol gateways. */
   readonly protocolAddresses: ProtocolAddresses;
@@ -53,8 +56,8 @@ export interface RunningServer {
   /** The checks behind `/readyz` and `/stopz`, also without an HTTP listener. */
   readonly probes: Pick<NodeStatus, "readiness" | "stopChecks">;
   /**
-   * Within `shutdown.grace.ms`, waits until the node is safe to stop, hands over leaderships and
-   * finishes requests. Then syncs and closes.
+   * Shuts the node down. Within `shutdown.grace.ms`, it waits until the node is safe to stop, hands over
+   * leaderships and finishes requests. Then it syncs and closes.
    */
   stop(): Promise<void>;
 }

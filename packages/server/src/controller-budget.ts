@@ -6,7 +6,10 @@ import type { ServerConfig } from "@varve/model";
 import type { ServerHooks } from "./contract.ts";
 import type { ServerPorts } from "./server-ports.ts";
 
-/** On a node that is also a broker, the broker's memory budget counts the metadata. Any other gets its own. */
+/**
+ * Returns the memory budget for a controller's metadata. On a node that is also a broker, the broker's budget
+ * counts the metadata; any other node gets its own.
+ */
 export function controllerBudgetOf(
   controller: Controller,
   config: ServerConfig,

@@ -8,7 +8,10 @@ export function reportedFeatureLevels(config: ServerConfig): FeatureLevelRange {
   return { ...supportedFeatureLevels, max: Math.min(supportedFeatureLevels.max, config["feature.level.max"]) };
 }
 
-/** Returns a listener for committed images. It exports the level and locks older versions out of the data directory. */
+/**
+ * Returns a listener for committed metadata images. It exports the cluster's feature level as a metric, and locks
+ * older versions out of the data directory.
+ */
 export function watchFeatureLevel(
   { logger, metrics }: Pick<Ports, "logger" | "metrics">,
   logs: Pick<LogStore, "raiseFormat">,

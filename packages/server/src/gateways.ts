@@ -66,19 +66,22 @@ export class Gateways {
     return this.#protocols?.addresses ?? {};
   }
 
-  /** The pool of clients that all protocols share. The first call loads the SDK. */
+  /** Returns the pool of internal clients that all protocol gateways share. The first call loads the SDK. */
   load(): Promise<Gateway> {
     this.#gateway ??= this.#create();
     return this.#gateway;
   }
 
-  /** The reflection and Records services of the client listener. */
+  /** Loads the reflection and Records services of the gRPC client listener, on first use. */
   loadGrpc(): Promise<GrpcGateway> {
     this.#grpc ??= this.#createGrpc();
     return this.#grpc;
   }
 
-  /** Call before `listen`. @throws if an address is in use. */
+  /**
+   * Opens the listeners of the enabled protocol gateways. Call it before `listen`.
+   * @throws if an address is in use.
+   */
   async listenForProtocols(pool: MemoryPool): Promise<void> {
     if (enabledProtocols(this.#config).length === 0) return;
     const { broker, access } = this.#served;
@@ -90,7 +93,10 @@ export class Gateways {
     });
   }
 
-  /** @throws if the address is in use. */
+  /**
+   * Opens the HTTP API on `gateway.listener`, if that is set.
+   * @throws if the address is in use.
+   */
   async listen(serve: ServeGateway): Promise<void> {
     const config = this.#config;
     const address = config["gateway.listener"];

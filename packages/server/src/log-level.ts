@@ -6,7 +6,7 @@ import type { Logger } from "@varve/runtime";
 
 const levels = serverConfigTable["log.level"].choices;
 
-/** Returns a listener for committed images. */
+/** Returns a listener that applies `log.level` from each committed metadata image. */
 export function followLogLevel(
   config: ServerConfig,
   logger: Logger,

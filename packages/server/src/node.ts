@@ -37,7 +37,7 @@ import type { Siblings } from "./siblings.ts";
 
 export interface NodeServerOptions {
   readonly config: ServerConfig;
-  /** Human-readable logs instead of JSON. */
+  /** Whether to write human-readable logs instead of JSON. */
   readonly pretty: boolean;
   /** The release that the node reports. */
   readonly version?: string;
@@ -46,18 +46,22 @@ export interface NodeServerOptions {
 
 /** How often the event loop's delay is sampled. */
 const loopDelaySampleMs = 100;
-/** How long a stall counts against readiness. */
+/** How long an event loop stall counts against the node's readiness. */
 const readinessWindowMs = 5_000;
 
-/** The store that `remote.storage.url` names. @throws {ConfigError} */
+/**
+ * Opens the object store that `remote.storage.url` names.
+ * @throws {ConfigError}
+ */
 export async function loadObjectStore(config: ServerConfig, environment: Environment): Promise<ObjectStore> {
   return (await import("./node/object-store/open.ts")).openObjectStore(config, environment);
 }
 
 /**
- * Resolves once the server is serving. A disk failure, violated invariant or uncaught error ends
- * the process with the matching exit code.
- * @throws {ConfigError} if a file that a setting names, `data.path` or LevelDB is unusable; otherwise as `startServer`.
+ * Starts a server in this Node process, and resolves once it is serving. A disk failure, violated invariant or
+ * uncaught error ends the process with the matching exit code.
+ * @throws {ConfigError} if a file that a setting names, `data.path` or LevelDB is unusable; otherwise as
+ * `startServer`.
  */
 export async function startNodeServer(
   { config, pretty, version, siblings }: NodeServerOptions,

@@ -9,23 +9,23 @@ export interface ReadinessCheck {
   readonly problem: string | undefined;
   /** What the caller should know although the check passes. */
   readonly note?: string | undefined;
-  /** The check only waits for the node to catch up with the cluster. `/healthz` omits it. */
+  /** True if the check only waits for the node to catch up with the cluster. `/healthz` omits such checks. */
   readonly isCatchUp?: boolean;
 }
 
 export interface Observed {
   readonly logger: Logger;
   readonly tls: ServerTls | undefined;
-  /** Guards the metrics. The probes need no login. */
+  /** Authenticates and authorizes requests for the metrics. The health probes need no login. */
   readonly gatekeeper: Gatekeeper<unknown>;
-  /** True while the gatekeeper cannot decide, because the node has not loaded the users and ACLs. */
+  /** Returns true while access to the metrics cannot be decided, because the node has not loaded the users and ACLs. */
   readonly isAwaitingAcls?: () => boolean;
   /** Renders the response to a metrics scrape. */
   exposeMetrics(): Promise<{ readonly contentType: string; readonly text: string }>;
-  /** The checks of `/livez`. Without any, responding is enough. */
+  /** Runs the checks of the liveness probe, `/livez`. Without this method, responding is enough. */
   liveness?(): Promise<readonly ReadinessCheck[]>;
   readiness(): readonly ReadinessCheck[] | Promise<readonly ReadinessCheck[]>;
-  /** All pass while the node is safe to stop. */
+  /** Runs the checks of `/stopz`, which all pass while the node is safe to stop. */
   stopChecks(): Promise<readonly ReadinessCheck[]>;
 }
 

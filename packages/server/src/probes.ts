@@ -37,20 +37,20 @@ export class Probes {
     this.#open = () => serveHttp(address, observed);
   }
 
-  /** Undefined until it is open, or if HTTP is disabled. */
+  /** The address of the health and metrics listener. Undefined until it is open, or if HTTP is disabled. */
   get address(): string | undefined {
     return this.#listener?.address;
   }
 
   /**
-   * Does nothing if it is open already.
+   * Opens the health and metrics listener, unless it is open already.
    * @throws if the address is in use.
    */
   async open(): Promise<void> {
     this.#listener ??= await this.#open?.();
   }
 
-  /** Call once the users and ACLs are loaded. Until then the metrics are withheld. */
+  /** Starts serving the metrics, which are withheld until then. Call it once the users and ACLs are loaded. */
   admitScrapes(): void {
     this.#areAclsKnown = true;
   }

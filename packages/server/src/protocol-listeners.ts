@@ -33,7 +33,10 @@ interface Served {
 const level = featureLevels.protocolGateways;
 const belowLevel = `the protocol gateways are served once all nodes are up and the cluster reaches feature level ${level}`;
 
-/** @throws if an address cannot be bound; nothing is left open then. */
+/**
+ * Opens the listeners of the enabled protocol gateways.
+ * @throws if an address cannot be bound; nothing is left open then.
+ */
 export async function listenForProtocols(
   context: ProtocolContext,
   ports: ServerPorts,

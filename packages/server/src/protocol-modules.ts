@@ -14,13 +14,19 @@ export type ProtocolModule =
 export interface ProtocolModules {
   readonly ConnectionHost: typeof ConnectionHost;
   readonly gateways: { readonly [Name in ProtocolName]?: ProtocolModule };
-  /** Loaded with AMQP, STOMP or the management API. Another node loads it when it has to run their reaper. */
+  /**
+   * The code for AMQP's exchanges, loaded with AMQP, STOMP or the management API. Another node loads it when it
+   * has to run their cleanup.
+   */
   readonly exchanges?: Pick<typeof Exchanges, "exchangeApiOf" | "reapExchanges"> | undefined;
-  /** Loaded with the registry's listener. Another node loads it for its first call about schemas. */
+  /**
+   * The code of the schema registry, loaded with its listener. Another node loads it for its first call about
+   * schemas.
+   */
   readonly registry?: Pick<typeof Registry, "schemaApiOf"> | undefined;
 }
 
-/** The settings that need further code. */
+/** The settings, besides the protocols' main listeners, that require further code to be loaded. */
 type ModuleConfig = Partial<Pick<ServerConfig, "pulsar.http.listener">>;
 
 const protocolLoaders: { readonly [Name in ProtocolName]: (config: ModuleConfig) => Promise<ProtocolModule> } = {

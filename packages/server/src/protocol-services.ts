@@ -8,7 +8,10 @@ import type { Logger } from "@varve/runtime";
 import type { ExchangeApiFor, SchemaApiFor } from "@varve/security";
 import type { ProtocolModules } from "./protocol-modules.ts";
 
-/** Call before the broker starts. */
+/**
+ * Registers the gateways' background services with the catalog, whose shards any broker may lead. Call it before
+ * the broker starts.
+ */
 export function hostProtocolServices(
   catalog: Pick<Catalog, "host">,
   { logger, protocols }: { readonly logger: Logger; readonly protocols?: ProtocolModules | undefined },

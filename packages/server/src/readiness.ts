@@ -3,13 +3,13 @@
 import type { LogStore } from "@varve/log";
 import type { ReadinessCheck } from "./observed.ts";
 
-/** A longer event loop stall makes the server unready. */
+/** The longest event loop stall with which the server still counts as ready. */
 export const loopDelayMsMax = 1000;
 
 export interface ReadinessOptions {
   readonly isServing: boolean;
   readonly logs: Pick<LogStore, "writeRejection" | "syncStall" | "descriptorShortage" | "logs">;
-  /** Undefined where it is not measured. */
+  /** The longest recent event loop stall. Undefined where it is not measured. */
   readonly loopDelayMs: number | undefined;
 }
 

@@ -17,38 +17,44 @@ import type { OidcLogins, VerifyToken } from "@varve/security";
 import type { serveKafka } from "@varve/transport-kafka";
 import type { ProtocolModules } from "./protocol-modules.ts";
 
-/** What the security settings refer to, already loaded. */
+/** The certificates, token checks and password that the security settings refer to, already loaded. */
 export interface SecurityPorts {
   readonly hashing: Hashing;
-  /** For the client and HTTP listeners, and for connections between nodes. */
+  /** The TLS settings for the client and HTTP listeners, and for connections between nodes. */
   readonly tls?: { readonly clients: ServerTls; readonly cluster: ServerTls } | undefined;
   readonly verifyToken?: VerifyToken | undefined;
   readonly oidc?: OidcLogins | undefined;
   readonly superUserPassword?: string | undefined;
-  /** Defaults to the server's logger. */
+  /** The logger for audit events. Defaults to the server's logger. */
   readonly auditLogger?: Logger | undefined;
 }
 
 export interface ServerPorts extends Omit<Ports, "network"> {
-  /** Lazy, because on Node it imports a library. */
+  /** Loads the gRPC network. It is lazy, because on Node it imports a library. */
   readonly loadNetwork: () => Promise<MessageNetwork>;
   readonly tcp: TcpNetwork;
-  /** Without it, push subscriptions fail. */
+  /** Sends HTTP POST requests. Without it, push subscriptions fail. */
   readonly post?: HttpPost | undefined;
-  /** For gateways, on a node without `security`. */
+  /** The hash functions for the gateways, on a node without `security`. */
   readonly hashing?: Hashing | undefined;
-  /** Required with TLS or access control. */
+  /** The loaded certificates and secrets. Required with TLS or access control. */
   readonly security?: SecurityPorts | undefined;
   /** The store that `remote.storage.url` names. Without one, topics cannot be tiered. */
   readonly objectStore?: ObjectStore | undefined;
-  /** Imported on demand if absent. A simulation passes it in, since an import takes real time. */
+  /**
+   * The Kafka protocol's module, imported on demand if absent. A simulation passes it in, since an import takes
+   * real time.
+   */
   readonly kafkaTransport?: { readonly serveKafka: typeof serveKafka } | undefined;
-  /** Like `kafkaTransport`. */
+  /** The gateway module, imported on demand if absent. A simulation passes it in. */
   readonly gateway?: { readonly Gateway: typeof Gateway } | undefined;
-  /** Like `kafkaTransport`. */
+  /** Creates the gRPC gateway; imported on demand if absent. A simulation passes it in. */
   readonly grpcGateway?: CreateGrpcGateway | undefined;
-  /** Like `kafkaTransport`. */
+  /** The mirror module, imported on demand if absent. A simulation passes it in. */
   readonly mirror?: { readonly Mirrors: typeof Mirrors } | undefined;
-  /** Like `kafkaTransport`, for all enabled protocols. See `loadProtocolModules`. */
+  /**
+   * The modules of all enabled protocols, which `loadProtocolModules` imports if absent. A simulation passes them
+   * in.
+   */
   readonly protocols?: ProtocolModules | undefined;
 }

@@ -19,12 +19,12 @@ export interface ControllerView extends MetadataView {
   readonly isActive: boolean;
 }
 
-/** One replica. */
+/** A read-only view of one partition's replica on a broker. */
 export interface PartitionView {
   readonly id: PartitionId;
-  /** "idle": the replica is neither leader nor follower. */
+  /** The replica's role. It is "idle" while it is neither leader nor follower. */
   readonly role: "leader" | "follower" | "idle";
-  /** Meaningless while idle, and undefined before the first role. */
+  /** The leader epoch of the replica's role. Meaningless while idle, and undefined before the first role. */
   readonly leaderEpoch: number | undefined;
   /** The locally known high watermark. */
   readonly highWatermark: Offset;
@@ -35,16 +35,19 @@ export interface BrokerView {
   /** The applied metadata that requests are served from. */
   readonly metadata: MetadataView;
   partitions(): Iterable<PartitionView>;
-  /** Not read-only: the simulator calls it in place of code inside the node. */
+  /**
+   * The broker's catalog, the cluster's key-value store. Unlike the rest of the view it is writable: the simulator
+   * calls it in place of code inside the node.
+   */
   readonly catalog: Catalog;
 }
 
 export interface ServerView {
   readonly nodeId: NodeId;
-  /** Generated at each process start. */
+  /** A unique id of this server process, generated at each start. */
   readonly incarnation: string;
-  /** Undefined without the broker role. */
+  /** The broker's state. Undefined on a node without the broker role. */
   readonly broker: BrokerView | undefined;
-  /** Undefined without the controller role. */
+  /** The controller's state. Undefined on a node without the controller role. */
   readonly controller: ControllerView | undefined;
 }

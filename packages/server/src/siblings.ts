@@ -16,19 +16,25 @@ export interface ServingBroker {
 }
 
 export interface Siblings {
-  /** Including this one. They share the node's memory. */
+  /** The number of brokers on this node, including this one. They share the node's memory. */
   readonly brokerCount: number;
   /** Returns networks whose gateway listeners share their ports with the other brokers. */
   sharePorts(networks: Networks): Networks;
-  /** Takes the place of `serve`: the first broker serves the probes and metrics of all. */
+  /** Serves HTTP in place of `serve`, such that the node's first broker serves the probes and metrics of all. */
   serveHttp(
     address: string,
     observed: Observed,
     serve: (address: string, observed: Observed) => Promise<HttpListener>,
   ): Promise<HttpListener>;
   onServing(serving: ServingBroker): void;
-  /** Call once this broker's gateways are drained. The others' may need its partitions until this resolves. */
+  /**
+   * Resolves once the gateways of all brokers on this node are drained; until then they may need this broker's
+   * partitions. Call it once this broker's own are drained.
+   */
   whenGatewaysDrained(): Promise<void>;
-  /** The first broker stops last, because the others may need its controller. */
+  /**
+   * On a node's first broker, resolves once its other brokers have stopped. The first stops last, because they may
+   * need its controller.
+   */
   whenDependentsStopped(): Promise<void>;
 }

@@ -7,12 +7,12 @@ import { deriveCredential } from "@varve/security";
 import type { ServerPorts } from "./server-ports.ts";
 
 const retryMs = 250;
-/** Startup waits this long for the first attempt. */
+/** The longest that startup waits for the first attempt to create the super user. */
 const startupWaitMsMax = 5_000;
 
 /**
- * Resolves after the first attempt. If that fails, as it does until every node has started or been
- * upgraded, more follow in the background until `closing` aborts.
+ * Creates the first super user of a cluster without users, and resolves after the first attempt. If that fails, as
+ * it does until every node has started or been upgraded, more follow in the background until `closing` aborts.
  */
 export async function createSuperUser(
   config: ServerConfig,

@@ -6,7 +6,10 @@ import { effectiveSetting, type TopicImage, topicByName } from "@varve/metadata"
 import { ClusterError, type ServerConfig } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
 
-/** An empty entry per topic name, written before the topic is created. */
+/**
+ * The catalog table of topics that a gateway created with too few replicas. It has an empty entry per topic name,
+ * written before the topic is created.
+ */
 export const growingTopicsTable: CatalogTable = {
   name: "growing-topics",
   shardBy: "table",
@@ -15,12 +18,18 @@ export const growingTopicsTable: CatalogTable = {
 };
 
 const pollMs = 1_000;
-/** An entry whose topic is missing for this long is dropped: its creation failed, or it was deleted. */
+/**
+ * How long a topic that awaits more replicas may be missing before its catalog entry is dropped: its creation
+ * failed, or it was deleted.
+ */
 const creationMs = 60_000;
 
 type GrowingBroker = Pick<Broker, "image" | "api" | "catalog">;
 
-/** Call before the broker starts. */
+/**
+ * Registers the service that adds the missing replicas of topics that were created before enough brokers had
+ * registered. Call it before the broker starts.
+ */
 export function hostTopicGrowth(config: ServerConfig, broker: GrowingBroker, clock: Clock): void {
   broker.catalog.host(growingTopicsTable, (table) => new TopicGrowth(config, broker, clock, table));
 }
@@ -30,7 +39,7 @@ class TopicGrowth implements CatalogService {
   readonly #broker: GrowingBroker;
   readonly #clock: Clock;
   readonly #table: HostedTable;
-  /** The version of each entry that is being watched. */
+  /** The version of each catalog entry whose topic is being watched, by topic name. */
   readonly #watched = new Map<string, number>();
 
   constructor(config: ServerConfig, broker: GrowingBroker, clock: Clock, table: HostedTable) {
@@ -67,7 +76,10 @@ class TopicGrowth implements CatalogService {
     }
   }
 
-  /** @returns whether it has all its replicas. */
+  /**
+   * Adds replicas to a topic, up to the default replication factor.
+   * @returns whether it has all of them.
+   */
   async #grow(topic: TopicImage): Promise<boolean> {
     const { image } = this.#broker;
     const wanted = effectiveSetting(image, this.#config, "default.replication.factor");

@@ -11,7 +11,11 @@ export interface LocalClientSource {
   readonly gateways: Pick<Gateways, "load"> | undefined;
 }
 
-/** See `VerifyOldBroker`. It throws CORRUPT_MESSAGE at a corrupt range. */
+/**
+ * Verifies part of a replica on a 0.3.0 broker, which lacks `VerifyLog`, through the call of `varve partition
+ * verify`.
+ * @throws {ClusterError} CORRUPT_MESSAGE at a corrupt range.
+ */
 export async function verifyOldBroker(
   { broker, gateways }: LocalClientSource,
   brokerId: NodeId,

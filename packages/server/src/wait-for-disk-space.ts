@@ -2,7 +2,10 @@
 
 import { type Ports, sleep } from "@varve/runtime";
 
-/** Far below the threshold for appends, because only a running node can delete data. */
+/**
+ * The free disk space that a node needs to start. It is far below the threshold for appends, because only a
+ * running node can delete data.
+ */
 const startFreeBytesMin = 1_048_576;
 const pollIntervalMs = 1_000;
 

@@ -4,13 +4,19 @@
 import type { Clock, Timer } from "@varve/runtime";
 import { toleranceMs } from "./majority.ts";
 
-/** A wall time this soon after the last checked one is no leap, so most reads skip the monotonic clock. */
+/**
+ * A wall time within this long after the last checked one is taken to be no clock jump, so most reads skip the
+ * monotonic clock.
+ */
 const uncheckedMsMax = 100;
 
 export interface ClockListener {
-  /** Runs inside the read that finds the leap, which returns the time as this call leaves it. */
+  /**
+   * Called when the machine's wall clock is found to have jumped. It runs inside that read of the clock, which
+   * returns the time as this call leaves it.
+   */
   onLeap(): void;
-  /** The latest time that deletions may assume; infinite if there is no doubt. */
+  /** The latest wall time that deletions by age may assume; infinite unless the clock is in doubt. */
   deletionLimitMs(): number;
 }
 
@@ -29,17 +35,20 @@ export class CheckedClock implements Clock {
     this.#machineOriginMs = this.#checkedAtMs - machine.monotonicMs();
   }
 
-  /** The origin of the machine's clock, as of the last check. */
+  /**
+   * The machine's wall time minus its monotonic time, as of the last check. It changes only if the wall clock
+   * steps or drifts.
+   */
   get machineOriginMs(): number {
     return this.#machineOriginMs;
   }
 
-  /** The origin of `wallMs`, as of the last check. */
+  /** The corrected wall time minus the monotonic time, as of the last check. */
   get originMs(): number {
     return this.#machineOriginMs + this.#correctionMs;
   }
 
-  /** What `wallMs` adds to the machine's time; an integer. */
+  /** The correction that `wallMs` adds to the machine's wall time, in whole milliseconds. */
   get correctionMs(): number {
     return this.#correctionMs;
   }
@@ -75,13 +84,16 @@ export class CheckedClock implements Clock {
     this.#machine.defer(callback);
   }
 
-  /** Sets the correction, which settles a pending leap. */
+  /** Sets the correction to the machine's wall time, which also resolves a pending clock jump. */
   correct(byMs: number): void {
     this.#correctionMs = Math.round(byMs);
     this.#hasPendingLeap = false;
   }
 
-  /** Compares the machine's wall clock with its monotonic clock. @returns the machine's time. */
+  /**
+   * Detects a jump of the machine's wall clock, by comparing it with the monotonic clock.
+   * @returns the machine's wall time.
+   */
   check(): number {
     const beforeMs = this.#machineOriginMs;
     const readLeapMs = () => {

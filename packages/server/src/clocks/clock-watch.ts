@@ -10,37 +10,46 @@ import { Doubts } from "./doubts.ts";
 import { judge, majorityOf, type Readings, toleranceMs } from "./majority.ts";
 
 const intervalMs = 5_000;
-/** Replaces `intervalMs` while a leap is pending, or the clock has yet to be compared. */
+/**
+ * The shorter interval between clock comparisons while a clock jump is unresolved, or the clock has yet to be
+ * compared.
+ */
 const retryMs = 500;
-/** A reading is off by up to half of its round trip, so a slower one is dropped. */
+/**
+ * The longest round trip for reading a peer's clock. A reading is off by up to half of it, so a slower one is
+ * dropped.
+ */
 export const roundTripMsMax = 2_000;
-/** How long a leap waits for reference nodes that do not respond. */
+/** How long a node ignores a jump of its clock while it waits for peers that do not respond. */
 const pendingMsMax = 10_000;
-/** A correction changes by at least this much, so that the noise of readings does not shake the time. */
+/** The smallest change of the clock correction, so that the noise of readings does not shake the time. */
 const stepMsMin = 100;
 
 export interface ClockPeers {
   readonly nodeId: NodeId;
-  /** The current reference nodes, which may include this one. */
+  /** Returns the nodes whose clocks vote on the true time, which may include this one. */
   references(): readonly Voter[];
   /** Reads the clock of a node's machine. An older release reports none. */
   read(node: Voter): Promise<PeerResponse<number | undefined>>;
 }
 
-/** One reading of all reference nodes. */
+/** One round of reading the clocks of all nodes that vote on the time. */
 interface Comparison extends Omit<Readings, "originsMs"> {
   readonly origins: Map<NodeId, number>;
-  /** How many of the other reference nodes have not responded. */
+  /** How many of the other voting nodes have not reported their clocks. */
   silentCount: number;
   longestTripMs: number;
 }
 
 export interface ClockStatus {
   readonly isConfirmed: boolean;
-  /** How far the machine's clock of each reference node is ahead of this machine's. */
+  /** For each node that votes on the time, how far its machine's clock is ahead of this machine's. */
   readonly offsetsMs: ReadonlyMap<NodeId, number>;
   readonly voteCount: number;
-  /** The sum of the leaps that the node follows unconfirmed, and how much longer it doubts them. */
+  /**
+   * The sum of the clock jumps that the node has accepted without a majority's confirmation, and how much longer
+   * it doubts them.
+   */
   readonly leap: { readonly byMs: number; readonly leftMs: number } | undefined;
 }
 
@@ -51,20 +60,27 @@ export class ClockWatch {
   readonly #doubts = new Doubts();
   #peers: ClockPeers | undefined;
   #timer: Timer | undefined;
-  /** Responses to any other comparison are ignored. */
+  /** The clock comparison in progress. Responses to any other are ignored. */
   #running: Comparison | undefined;
   #latest: Comparison | undefined;
-  /** The callers of `compare`. */
+  /** Resolves each pending call of `compare`. */
   readonly #waiting: (() => void)[] = [];
-  /** Whether a majority agrees with the server's clock, as it is corrected. */
+  /** Whether a majority of the voting nodes agrees with the server's corrected clock. */
   #isConfirmed = false;
-  /** Whether a majority has ever responded. */
+  /** Whether a majority of the voting nodes has ever responded. */
   #hasCompared = false;
-  /** Whether the correction comes from a majority, and not just from a pending leap. */
+  /**
+   * Whether a majority has found the machine's clock wrong. False if the correction only hides a jump that is not
+   * judged yet.
+   */
   #isWrong = false;
   #leapAtMs = 0;
 
-  /** @param isAlone whether the node is a cluster by itself. Any other deletes nothing by age before it has compared clocks. */
+  /**
+   * Starts watching the machine's clock for jumps.
+   * @param isAlone whether the node is a cluster by itself. Any other deletes nothing by age before it has
+   * compared clocks.
+   */
   constructor(machine: Clock, logger: Pick<Logger, "info" | "warn">, isAlone: boolean) {
     this.#logger = logger;
     this.#isAlone = isAlone;
@@ -75,7 +91,7 @@ export class ClockWatch {
     if (!isAlone) this.#doubts.notePeers(Number.NEGATIVE_INFINITY, machine.monotonicMs());
   }
 
-  /** The machine's clock minus the majority's. Undefined while it is within the tolerance, or unknown. */
+  /** How far the machine's clock is ahead of the majority's. Undefined while it is within the tolerance, or unknown. */
   get errorMs(): number | undefined {
     this.clock.machineMs();
     return this.#isConfirmed && this.clock.correctionMs !== 0 ? -this.clock.correctionMs : undefined;
@@ -93,7 +109,7 @@ export class ClockWatch {
     return { isConfirmed: this.#isConfirmed, offsetsMs, voteCount, leap };
   }
 
-  /** Compares the clocks from now on. */
+  /** Starts comparing this node's clock with its peers' at intervals. */
   start(peers: ClockPeers): void {
     this.#peers = peers;
     void this.#run();
@@ -172,7 +188,10 @@ export class ClockWatch {
     this.#schedule(clock.hasPendingLeap || !this.#hasCompared ? retryMs : intervalMs);
   }
 
-  /** @returns whether the machines' clocks have a majority. */
+  /**
+   * Corrects the server's clock to the majority's time.
+   * @returns false if the clocks read so far have no majority.
+   */
   #followMajority(comparison: Comparison): boolean {
     const { machineOriginMs, originMs, correctionMs } = this.clock;
     // A wrong clock must come well within the tolerance, so that one at its edge does not come and go.
@@ -228,7 +247,10 @@ export class ClockWatch {
       });
   }
 
-  /** Goes on with the machine's time, since a laptop that wakes looks just like a wrong clock. */
+  /**
+   * Accepts an unconfirmed jump, and goes on with the machine's time. A laptop that wakes looks just like a wrong
+   * clock.
+   */
   #followLeap(): void {
     const { clock } = this;
     const byMs = -clock.correctionMs;

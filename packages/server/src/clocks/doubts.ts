@@ -7,18 +7,21 @@ export const doubtMs = 3_600_000;
 const leapsMax = 16;
 
 interface Doubt {
-  /** The origin of the other time; see majority.ts. */
+  /** Another clock that may be the true one, given as its wall time minus this node's monotonic time. */
   readonly originMs: number;
-  /** In monotonic time, like every `nowMs` below. */
+  /** When the doubt ends, in monotonic time like every `nowMs` below. */
   readonly untilMs: number;
 }
 
 export class Doubts {
-  /** The times from before each unconfirmed leap, oldest first. */
+  /** The clock as it was before each unconfirmed jump, oldest first. */
   #leaps: readonly Doubt[] = [];
   #peers: Doubt | undefined;
 
-  /** A leap back to the time from before an earlier leap ends the doubts since then. */
+  /**
+   * Records an unconfirmed jump of the clock. A jump back to the time from before an earlier one instead ends the
+   * doubts since then.
+   */
   noteLeap(fromOriginMs: number, toOriginMs: number, nowMs: number): void {
     const leaps = this.leaps(nowMs);
     const undone = leaps.findIndex(({ originMs }) => Math.abs(originMs - toOriginMs) <= toleranceMs);
@@ -26,7 +29,10 @@ export class Doubts {
     this.#leaps = undone >= 0 ? leaps.slice(0, undone) : [...leaps.slice(0, leapsMax - 1), leap];
   }
 
-  /** Sets the earliest origin that a peer may have, or undefined if no peer disagrees. A repeat does not extend the doubt. */
+  /**
+   * Records the earliest clock of a peer that disagrees, as its wall time minus this node's monotonic time;
+   * undefined if none does. A repeat does not extend the doubt.
+   */
   notePeers(originMs: number | undefined, nowMs: number): void {
     this.#peers = originMs === undefined ? undefined : { originMs, untilMs: this.#peers?.untilMs ?? nowMs + doubtMs };
   }
@@ -40,7 +46,7 @@ export class Doubts {
     return this.#leaps.filter(({ untilMs }) => nowMs < untilMs);
   }
 
-  /** The earliest wall time that may be true; infinite without a doubt. */
+  /** The earliest wall time that may be the true one. Infinite if the clock is not in doubt. */
   earliestMs(nowMs: number): number {
     const doubts = this.#leaps.concat(this.#peers ?? []).filter(({ untilMs }) => nowMs < untilMs);
     return Math.max(0, Math.floor(nowMs + Math.min(...doubts.map(({ originMs }) => originMs))));

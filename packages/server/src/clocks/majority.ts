@@ -6,9 +6,15 @@
 import type { BrokerImage } from "@varve/metadata";
 import type { Voter } from "../config/voters.ts";
 
-/** Clocks that are this close agree. It is far above NTP's error, and far below any usual retention or expiry. */
+/**
+ * The largest difference at which two nodes' clocks count as agreeing. It is far above NTP's error, and far below
+ * any usual retention or expiry.
+ */
 export const toleranceMs = 5_000;
-/** Brokers join the reference nodes up to this count, so a node's cost does not grow with the cluster. */
+/**
+ * The number of nodes whose clocks vote, up to which brokers are added to the controllers. It keeps a node's cost
+ * from growing with the cluster.
+ */
 const referenceCount = 5;
 
 export type Verdict =
@@ -17,17 +23,20 @@ export type Verdict =
   | { readonly kind: "no-majority" };
 
 export interface Readings {
-  /** The origins of the other reference nodes that have reported their clocks. */
+  /** The clocks that the other voting nodes have reported, each as its wall time minus this node's monotonic time. */
   readonly originsMs: readonly number[];
-  /** Whether the judged clock belongs to a reference node, and so has a vote. */
+  /** Whether the node whose clock is judged is itself among the voting nodes. */
   readonly hasVote: boolean;
-  /** How many reference nodes there are. */
+  /** The number of nodes whose clocks vote. */
   readonly voteCount: number;
 }
 
 type Candidate = Pick<BrokerImage, "id" | "host" | "clusterAddress" | "isFenced">;
 
-/** The nodes whose clocks count: the controllers, and then the first live brokers on other hosts. */
+/**
+ * Chooses the nodes whose clocks vote on the true time: the controllers, and then the first live brokers on other
+ * hosts.
+ */
 export function referenceNodes(controllers: readonly Voter[], brokers: Iterable<Candidate>): readonly Voter[] {
   const nodes = [...controllers];
   const isChosen = ({ id }: Candidate) => nodes.some(({ nodeId }) => nodeId === id);
@@ -43,12 +52,16 @@ export function referenceNodes(controllers: readonly Voter[], brokers: Iterable<
   return nodes;
 }
 
-/** At least two, since one clock cannot show which of two is wrong. */
+/** The number of clocks that make a majority. It is at least two, since one clock cannot show which of two is wrong. */
 export function majorityOf(voteCount: number): number {
   return Math.max(2, Math.floor(voteCount / 2) + 1);
 }
 
-/** Judges the clock with that origin. @param withinMs how close it must be to a majority of the clocks. */
+/**
+ * Decides whether a clock agrees with the majority.
+ * @param originMs the clock's wall time minus this node's monotonic time.
+ * @param withinMs how close it must be to a majority of the clocks.
+ */
 export function judge(originMs: number, readings: Readings, withinMs: number = toleranceMs): Verdict {
   const majority = majorityOf(readings.voteCount);
   const sorted = readings.originsMs.toSorted((a, b) => a - b);

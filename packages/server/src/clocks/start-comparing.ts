@@ -13,9 +13,9 @@ import { referenceNodes } from "./majority.ts";
 
 export interface ClockWiring {
   readonly nodeId: NodeId;
-  /** The configured controllers, which count until the metadata lists them. */
+  /** The controllers from the node's config, whose clocks count until the metadata lists the controllers. */
   readonly voters: readonly Voter[];
-  /** Undefined on a node that is a cluster by itself. */
+  /** Opens a connection to another node. Undefined on a node that is a cluster by itself. */
   readonly connect: ConnectPeer | undefined;
   readonly broker: Broker | undefined;
   readonly image: () => MetadataImage;

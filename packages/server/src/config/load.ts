@@ -21,9 +21,9 @@ import { clusterProblems } from "./voters.ts";
 export interface ConfigSources {
   /** Values from the config file, and its name for error messages. */
   readonly file?: { readonly name: string; readonly values: ReadonlyMap<string, unknown> };
-  /** `VARVE_NODE_ID` sets `node.id`. Variables without the prefix are ignored. */
+  /** The environment variables. `VARVE_NODE_ID` sets `node.id`; variables without the prefix are ignored. */
   readonly environment: ReadonlyMap<string, string>;
-  /** Unparsed values by setting key. */
+  /** The unparsed values of command-line flags, by setting key. */
   readonly flags: ReadonlyMap<string, string>;
 }
 
@@ -36,13 +36,19 @@ export type LoadedConfig =
     }
   | { readonly kind: "problems"; readonly problems: readonly string[] };
 
-/** Sets `data.dir` unless anything else does. The container image uses it, so that a config file can override it. */
+/**
+ * The environment variable that sets `data.dir` unless anything else does. The container image uses it, so that a
+ * config file can override it.
+ */
 export const defaultDataDirVariable = "VARVE_DEFAULT_DATA_DIR";
 
-/** Variables meant for the client, the launcher, the runtime, the tests or deploy/compose.yaml. */
+/**
+ * Matches the `VARVE_` variables that are not server settings, but meant for the client, the launcher, the
+ * runtime, the tests or deploy/compose.yaml.
+ */
 const otherVariables =
   /^VARVE_(?:BOOTSTRAP|CONFIG|DEFAULT_DATA_DIR|DISABLE_NODE_INTERNALS|FORMAT|TIMEOUT|TEST_.*|UP_.*|IMAGE|(?:[A-Z]+_)?PORT_[1-3])$/;
-/** The client's credentials. */
+/** Matches the `VARVE_` variables that hold a client's credentials, and are not server settings. */
 const loginVariables =
   /^VARVE_(?:PROFILE|PROFILES_FILE|TLS(?:_CA|_CERT|_KEY|_SERVER_NAME)?|USER|MECHANISM|(?:PASSWORD|TOKEN)(?:_FILE)?)$/;
 /**
@@ -53,12 +59,12 @@ const loginVariables =
 const serviceLink =
   /^VARVE_(?:\w+_)?(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:PROTO|PORT|ADDR))?|PORT(?==\w+:\/\/))=/;
 
-/** `node.id` → `VARVE_NODE_ID`. */
+/** Returns the environment variable of a setting: `VARVE_NODE_ID` for `node.id`. */
 export function environmentName(key: string): string {
   return `VARVE_${key.toUpperCase().replaceAll(".", "_")}`;
 }
 
-/** `node.id` → `node-id`. */
+/** Returns the command-line flag of a setting: `node-id` for `node.id`. */
 export function flagName(key: string): string {
   return key.replaceAll(".", "-");
 }
@@ -118,7 +124,7 @@ export function loadServerConfig(sources: ConfigSources): LoadedConfig {
   return problems.length > 0 ? { kind: "problems", problems } : { kind: "ok", config, sourceOf, warnings };
 }
 
-/** What is wrong with settings whose values have the right types. */
+/** Checks a parsed server config for invalid or conflicting settings, and returns a message for each. */
 export function configProblems(config: ServerConfig): readonly string[] {
   const checks = [listenerProblems, clusterProblems, brokersProblems, securityProblems, objectStoreProblems];
   return checks.flatMap((check) => check(config));

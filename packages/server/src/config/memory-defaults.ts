@@ -11,6 +11,7 @@ const scaledKeys = [
 ] as const;
 
 /**
+ * Shrinks the default buffer sizes to fit a broker's memory.
  * @param isSet whether the operator has set a key, which then keeps its value.
  * @param capacity the memory budget of each of the node's brokers.
  */

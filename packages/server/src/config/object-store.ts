@@ -6,7 +6,7 @@ import { isObjectKey } from "@varve/runtime";
 
 export type StoreLocation =
   | { readonly kind: "directory"; readonly url: URL }
-  /** `prefix` is empty or ends with a slash. */
+  /** An S3 bucket. `prefix` is empty or ends with a slash. */
   | { readonly kind: "s3"; readonly bucket: string; readonly prefix: string };
 
 const s3Url = /^s3:\/\/([^/]*)(?:\/(.*?)\/?)?$/;
@@ -18,7 +18,7 @@ const s3OnlyKeys = [
   "remote.storage.proxy.url",
 ] as const;
 
-/** @returns undefined if `text` is not a valid `remote.storage.url`. */
+/** Parses `remote.storage.url` into a directory or an S3 bucket. Undefined if it is invalid. */
 export function parseStoreUrl(text: string): StoreLocation | undefined {
   if (text.startsWith("file:///")) {
     const url = plainUrl(text);
@@ -69,7 +69,7 @@ function uploadProblems(config: ServerConfig): string[] {
   return [...problems, ...changed.map((key) => `${key} needs an s3: URL in remote.storage.url`)];
 }
 
-/** A region becomes part of a host name. */
+/** Whether the text is valid as an S3 region, which becomes part of a host name. */
 export function isRegion(text: string): boolean {
   return /^[a-z0-9-]{1,63}$/i.test(text);
 }

@@ -3,7 +3,7 @@
 import { isLoopback, type ServerConfig, type ServerConfigKey, superUsersOf, userNameProblem } from "@varve/model";
 import { oidcProblems } from "./oidc.ts";
 
-/** What a listener on a non-loopback address would lack; undefined if nothing. */
+/** Names the security settings that a listener on a non-loopback address would lack; undefined if it lacks none. */
 export function missingSecurity(config: ServerConfig): string | undefined {
   const missing = [
     config["tls.cert.file"] === "" ? "tls.cert.file" : config["tls.required"] ? undefined : "tls.required=true",
@@ -19,7 +19,7 @@ export function securityProblems(config: ServerConfig): readonly string[] {
 const jwksKey = "sasl.oauthbearer.jwks.endpoint.url";
 const jwksCaKey = "sasl.oauthbearer.jwks.endpoint.ca.file";
 
-/** If the first setting is given, the second must be too. */
+/** Pairs of security settings: if the first is given, the second must be too. */
 const dependencies: readonly (readonly [ServerConfigKey, ServerConfigKey])[] = [
   ["tls.cert.file", "tls.key.file"],
   ["tls.key.file", "tls.cert.file"],

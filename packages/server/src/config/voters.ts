@@ -8,7 +8,10 @@ export interface Voter {
   readonly address: string;
 }
 
-/** Requires a validated config. Empty for a standalone node. */
+/**
+ * Returns the controllers in `controller.quorum.voters`, which must have been validated. Empty for a standalone
+ * node.
+ */
 export function votersOf(config: ServerConfig): readonly Voter[] {
   return config["controller.quorum.voters"].map((text) => parseVoter(text)!);
 }

@@ -9,7 +9,7 @@ import { ClusterError } from "@varve/model";
 import type * as croner from "croner";
 import { dayMs, TimeZone } from "./time-zone.ts";
 
-/** "5/10" is common, and means "5-59/10". */
+/** The options of the cron parser. They allow the common "5/10", which means "5-59/10". */
 const syntax = { sloppyRanges: true } as const;
 const names: Readonly<Record<string, string>> = {
   "@yearly": "0 0 1 1 *",
@@ -20,15 +20,21 @@ const names: Readonly<Record<string, string>> = {
   "@midnight": "0 0 * * *",
   "@hourly": "0 * * * *",
 };
-/** These years have every combination of date and weekday. */
+/** A range of years that has every combination of date and weekday. */
 const calendarCycle = "2028-2055";
 
 let library: typeof croner | undefined;
 const load = () => (library ??= createRequire(import.meta.url)("croner") as typeof croner);
 
-/** A parsed pattern takes 80 KB, so few are kept. */
+/**
+ * Returns the matching dates for a cron expression's day fields, from a cache. A parsed pattern takes 80 KB, so
+ * few are kept.
+ */
 const daysOf = memoized(64, (fields) => new Days(fields));
-/** A zone takes 30 KB and each schedule holds its own, so the spellings that Intl accepts for it share one. */
+/**
+ * Returns a time zone by name, from a cache. A zone takes 30 KB and each schedule holds its own, so the spellings
+ * that Intl accepts for it share one.
+ */
 const zoneOf = memoized(
   1_000,
   (name) => new TimeZone(name),
@@ -37,9 +43,9 @@ const zoneOf = memoized(
 const localTicksOf = memoized(10_000, parseExpression);
 
 /**
- * When clocks go forward, the ticks that are skipped become one tick at that moment. When they go
- * back, a repeated time ticks only the first time. An expression that matches every hour ignores both
- * rules, and so keeps its pace.
+ * Parses a cron expression into a function that finds its next tick in a time zone. When clocks go forward, the
+ * ticks that are skipped become one tick at that moment. When they go back, a repeated time ticks only the first
+ * time. An expression that matches every hour ignores both rules, and so keeps its pace.
  * @throws {ClusterError} INVALID_CONFIG for a bad expression or zone, or an expression without ticks.
  */
 export function parseCron(expression: string, timeZone: string): NextTick {
@@ -63,7 +69,7 @@ export function parseCron(expression: string, timeZone: string): NextTick {
 
 interface LocalTicks {
   readonly isHourly: boolean;
-  /** The first match at or after a local time. */
+  /** Returns the first local time, at or after `localMs`, that matches the cron expression. */
   readonly firstFrom: (localMs: number) => number;
 }
 
@@ -91,7 +97,7 @@ function parseExpression(expression: string): LocalTicks {
     flags.flatMap((isSet, value) => (isSet ? value : [])),
   ) as [number[], number[], number[]];
 
-  /** The first match at or after a second of the day, if the day has one left. */
+  /** Returns the first matching second of the day at or after `from`, if the day has one left. */
   const secondFrom = (from: number): number | undefined => {
     for (const hour of hours) {
       if ((hour + 1) * 3_600 <= from) continue;
@@ -115,7 +121,7 @@ function parseExpression(expression: string): LocalTicks {
   };
 }
 
-/** The dates that match the fields day, month and weekday. */
+/** The dates that match a cron expression's day, month and weekday fields. */
 class Days {
   readonly exist: boolean;
   readonly #cron: croner.Cron;
@@ -131,13 +137,13 @@ class Days {
     this.#cron = new Cron(`0 0 0 ${fields}`, options);
   }
 
-  /** The midnight of the first match at or after this one. */
+  /** Returns the midnight of the first matching date at or after `midnightMs`. */
   firstFrom(midnightMs: number): number {
     return this.#found(midnightMs);
   }
 }
 
-/** Keeps the last `sizeMax` results. Arguments with the same `keyOf` share one. */
+/** Caches the last `sizeMax` results of a function. Arguments with the same `keyOf` share one. */
 function memoized<Value, Key = string>(
   sizeMax: number,
   compute: (argument: Key) => Value,

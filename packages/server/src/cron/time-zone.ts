@@ -6,7 +6,7 @@ export const dayMs = 86_400_000;
 const cachedDaysMax = 64;
 
 export interface OffsetChange {
-  /** The first moment with the new offset. */
+  /** The first moment at which the time zone has its new UTC offset. */
   readonly atMs: number;
   readonly offsetBeforeMs: number;
 }
@@ -14,17 +14,20 @@ export interface OffsetChange {
 export interface ZoneOffset {
   /** Local time minus UTC. */
   readonly offsetMs: number;
-  /** Present if the offset changes within a day before or after. */
+  /** The zone's change of UTC offset, if there is one within a day before or after. */
   readonly change: OffsetChange | undefined;
 }
 
-/** Assumes that changes are at least three days apart. */
+/** Looks up a time zone's UTC offsets. It assumes that their changes are at least three days apart. */
 export class TimeZone {
   readonly #format: Intl.DateTimeFormat | undefined;
   /** By day since the epoch: the offset at the end of the next day, and the change since the previous one. */
   readonly #days = new Map<number, ZoneOffset>();
 
-  /** @throws {ClusterError} INVALID_CONFIG */
+  /**
+   * Loads a time zone by its IANA name.
+   * @throws {ClusterError} INVALID_CONFIG if it is unknown.
+   */
   constructor(name: string) {
     // Intl loads several megabytes of data on first use.
     if (name === "UTC") return;

@@ -9,19 +9,22 @@ import type { Gate, Gatekeeper } from "@varve/security";
 export class HttpAccess {
   readonly #gatekeeper: Gatekeeper<unknown>;
   readonly #security = new WeakMap<Socket, ConnectionSecurity>();
-  /** Created by the first guarded request, so that probes have no login deadline. */
+  /**
+   * The login state of each socket. It is created by the first request that needs a login, so that probes have no
+   * login deadline.
+   */
   readonly #gates = new WeakMap<Socket, Gate<unknown>>();
 
   constructor(gatekeeper: Gatekeeper<unknown>) {
     this.#gatekeeper = gatekeeper;
   }
 
-  /** A socket counts as plaintext unless this is called. */
+  /** Records a socket's TLS details. A socket counts as plaintext unless this is called. */
   secured(socket: Socket, security: ConnectionSecurity): void {
     this.#security.set(socket, security);
   }
 
-  /** Undefined if the caller may describe the cluster. */
+  /** Authenticates an HTTP request, and returns a failure unless its caller may describe the cluster. */
   async checkDescribe({ socket, headers: { authorization } }: IncomingMessage): Promise<Failure | undefined> {
     if (socket.destroyed) return { code: "NETWORK_EXCEPTION", message: "the connection has closed" };
     const gate = this.#gates.get(socket) ?? this.#openGate(socket);

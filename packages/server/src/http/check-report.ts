@@ -2,7 +2,10 @@
 
 import type { ReadinessCheck } from "../observed.ts";
 
-/** @param summary the text when all checks pass. */
+/**
+ * Renders a health probe's checks as text, and says whether they pass.
+ * @param summary the text when all checks pass.
+ */
 export function checkReport(
   summary: string,
   checks: readonly ReadinessCheck[],

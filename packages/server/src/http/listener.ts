@@ -8,14 +8,14 @@ import { HttpAccess } from "./access.ts";
 import { checkReport } from "./check-report.ts";
 
 /**
- * Probes are short-lived, so a low cap is enough. One more closes the oldest, so that idle clients
- * cannot block a probe.
+ * The most connections to the health and metrics listener. One more closes the oldest, so that idle clients cannot
+ * block a probe. Probes are short-lived, so a low cap is enough.
  */
 export const connectionsMax = 64;
 const requestTimeoutMs = 10_000;
 const base = "http://localhost";
 
-/** Any other failure of a login is 401. */
+/** The HTTP status for each error of a login or its authorization. Any other error gives 401. */
 const statusOfError: Readonly<Partial<Record<ErrorCode, number>>> = {
   CLUSTER_AUTHORIZATION_FAILED: 403,
   THROTTLING_QUOTA_EXCEEDED: 429,
@@ -23,6 +23,7 @@ const statusOfError: Readonly<Partial<Record<ErrorCode, number>>> = {
 };
 
 /**
+ * Serves the health probes and metrics over HTTP.
  * @param address `host:port`; port 0 picks a free one.
  * @throws if the address is in use.
  */
@@ -66,7 +67,10 @@ export async function serveHttp(address: string, observed: Observed): Promise<Ht
   };
 }
 
-/** @returns the open connections. */
+/**
+ * Caps the server's connections by closing the oldest.
+ * @returns the live set of open connections.
+ */
 function limitConnections(server: Server): ReadonlySet<Socket> {
   const sockets = new Set<Socket>();
   server.on("connection", (socket: Socket) => {

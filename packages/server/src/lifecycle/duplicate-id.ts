@@ -9,7 +9,10 @@ import { anySignal, type Clock, type Timer } from "@varve/runtime";
 import { ConfigError } from "../config/config-error.ts";
 import type { Voter } from "../config/voters.ts";
 
-/** How long the first search may delay the start. It goes on in the background. */
+/**
+ * How long the first search for another process with this node's id may delay the start. The search goes on in the
+ * background.
+ */
 const firstSearchMsMax = 1_000;
 const callTimeoutMs = 5_000;
 const searchIntervalMs = 1_000;
@@ -19,11 +22,11 @@ export interface DuplicateSearchOptions {
   readonly identity: PeerIdentity;
   readonly voters: readonly Voter[];
   readonly connect: ConnectPeer;
-  /** The partition logs in this node's data directory. */
+  /** The number of partition logs in this node's data directory. */
   readonly logCount: number;
 }
 
-/** See `NodeApi.locateNode`. */
+/** Returns the cluster addresses that the metadata has for a node, as a controller and as a broker. */
 export function addressesOf({ brokers, controllers }: MetadataImage, nodeId: NodeId): readonly string[] {
   const addresses = [controllers.find((one) => one.nodeId === nodeId)?.address, brokers.get(nodeId)?.clusterAddress];
   return [...new Set(addresses.flatMap((address) => address || []))];
@@ -46,8 +49,9 @@ export class DuplicateSearch {
   }
 
   /**
-   * Searches until `close`, and waits only for this node's address in the voter list. Call before
-   * contacting the quorum, which itself rejects a duplicate that comes from any other address.
+   * Searches for another process with this node's id until `close`, but waits only for this node's address in the
+   * voter list. Call it before contacting the quorum, which itself rejects a duplicate that comes from any other
+   * address.
    * @throws {ConfigError} if that address responds in time.
    */
   async start(): Promise<void> {
@@ -59,7 +63,10 @@ export class DuplicateSearch {
     this.found.throwIfAborted();
   }
 
-  /** Call before registering. @throws {ConfigError} if the first search has found a duplicate in time. */
+  /**
+   * Waits for the first search for another process with this node's id. Call it before registering.
+   * @throws {ConfigError} if one was found in time.
+   */
   async whenSearched(): Promise<void> {
     await this.#firstSearch;
     this.found.throwIfAborted();
@@ -70,7 +77,10 @@ export class DuplicateSearch {
     this.#lifetime.abort();
   }
 
-  /** `all` resolves once the addresses that one controller knows are probed too, or none knows any. */
+  /**
+   * Probes the addresses at which a process with this node's id could run. `configured` resolves after the one in
+   * the voter list; `all` once those that one controller knows are probed too, or none knows any.
+   */
   #search(): Record<"configured" | "all", Promise<void>> {
     const { clock, identity, voters } = this.#options;
     const probes = new Map<string, Promise<void>>();
@@ -109,7 +119,10 @@ export class DuplicateSearch {
     this.#found.abort(new ConfigError(`node.id: node ${nodeId} is already running at ${address}; ${advice}`));
   }
 
-  /** @returns undefined if the call fails. */
+  /**
+   * Calls another node with a timeout.
+   * @returns undefined if the call fails.
+   */
   async #call<Value>(
     { nodeId, address }: Voter,
     call: (node: NodeApi, signal: AbortSignal) => Promise<Value>,

@@ -7,22 +7,25 @@ import { type Ports, sleep } from "@varve/runtime";
 import type { PeerCalls } from "./peer-calls.ts";
 
 const pollIntervalMs = 200;
-/** After this long without a rejoin, look for logs that cannot be copied. */
+/**
+ * If a restarted broker rejoins no ISR for this long, it looks for partitions whose leader has no intact log to
+ * copy.
+ */
 const stallMs = 5_000;
 const leaderTimeoutMs = 2_000;
-/** Partitions examined after one stall. */
+/** The most partitions whose leaders are asked about their logs after one stall. */
 const examinedMax = 1_000;
 
 export interface IsrRejoinOptions extends Pick<Ports, "clock" | "logger"> {
   readonly nodeId: NodeId;
   readonly calls: Pick<PeerCalls, "call">;
-  /** Includes this incarnation's registration. */
+  /** Returns the current metadata, which includes this incarnation's registration. */
   readonly image: () => MetadataImage;
 }
 
 interface Behind {
   readonly count: number;
-  /** At most `examinedMax`. */
+  /** The first `examinedMax` partitions whose ISR this broker has yet to rejoin, with their leaders. */
   readonly first: readonly { readonly id: PartitionId; readonly leader: NodeId }[];
 }
 
@@ -30,14 +33,14 @@ export class IsrRejoin {
   readonly #options: IsrRejoinOptions;
   /** Keys of the partitions whose leader has no intact log. */
   readonly #uncopyable = new Set<string>();
-  /** The last scan stays for good, so it must not keep its topics in memory. */
+  /** The cached result of the last scan for ISRs to rejoin. It stays for good, so it holds its topics only weakly. */
   #scan: { readonly topics: WeakSet<MetadataImage["topics"]>; readonly behind: Behind } | undefined;
 
   constructor(options: IsrRejoinOptions) {
     this.#options = options;
   }
 
-  /** Names no topic. */
+  /** Why the broker is not ready, if it has ISRs left to rejoin. The message names no topic. */
   get problem(): string | undefined {
     const { count } = this.#behind();
     const { nodeId, image } = this.#options;
@@ -47,7 +50,7 @@ export class IsrRejoin {
     return count === 0 ? undefined : `${state}; partitions whose ISR this broker has yet to rejoin: ${count}`;
   }
 
-  /** Resolves once the check has passed, or `signal` has aborted. */
+  /** Resolves once this broker has rejoined its ISRs, or `signal` has aborted. */
   async watch(signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#options;
     const beganMs = clock.monotonicMs();
@@ -67,7 +70,10 @@ export class IsrRejoin {
     logger.info("this broker has rejoined its ISRs", { milliseconds: Math.round(clock.monotonicMs() - beganMs) });
   }
 
-  /** Skips partitions without a leader to copy from, topics that are being restored, and replicas that a move is still adding. */
+  /**
+   * Finds the partitions whose ISR this broker has yet to rejoin. Skips those without a leader to copy from,
+   * topics that are being restored, and replicas that a move is still adding.
+   */
   #behind(): Behind {
     const { nodeId, image } = this.#options;
     const { topics, brokers } = image();
@@ -92,7 +98,10 @@ export class IsrRejoin {
     return this.#scan.behind;
   }
 
-  /** An unreachable leader excuses nothing: the fault may be this node's, and must halt a rollout. */
+  /**
+   * Stops waiting for partitions whose leader has no intact log. An unreachable leader excuses nothing: the fault
+   * may be this node's, and must halt a rollout.
+   */
   async #excuseUncopyable({ first }: Behind): Promise<void> {
     const { calls, image, logger } = this.#options;
     const found = [...Map.groupBy(first, ({ leader }) => leader)].map(async ([nodeId, partitions]) => {

@@ -15,18 +15,18 @@ import { StopGuard } from "./stop-guard.ts";
 
 export interface NodeStatusOptions extends Pick<Ports, "clock" | "entropy" | "logger"> {
   readonly nodeId: NodeId;
-  /** `broker.session.timeout.ms` */
+  /** The setting `broker.session.timeout.ms`. */
   readonly sessionTimeoutMs: number;
   readonly loopDelayMs: (() => number) | undefined;
 }
 
-/** The components of a node that has joined. It has a broker, a controller or both. */
+/** The components of a node that has joined its cluster. It has a broker, a controller or both. */
 export interface JoinedNode {
   readonly logs: LogStore;
   readonly broker: Broker | undefined;
   readonly controller: Controller | undefined;
   readonly quorum: Quorum | undefined;
-  /** Undefined on a single node. */
+  /** Opens a connection to another node. Undefined in a single-node cluster. */
   readonly connect: ConnectPeer | undefined;
   /** Whether the broker gets its metadata from the controller in this process. */
   readonly hasLocalMetadata: boolean;
@@ -49,12 +49,12 @@ export class NodeStatus {
     return this.#joined?.guard.phase ?? (this.#joined === undefined || this.#isBehindQuorum ? "starting" : "running");
   }
 
-  /** Names what the startup waits for from now on. */
+  /** Records what the startup is waiting for from now on, which the health probes report. */
   waitsFor(what: string | (() => string)): void {
     this.#awaited = typeof what === "string" ? () => what : what;
   }
 
-  /** Call once the node has joined the cluster. Begins to watch it catch up. */
+  /** Records that the node has joined the cluster, and begins to watch it catch up. */
   join(node: JoinedNode): void {
     const { broker, controller, quorum, connect, hasLocalMetadata } = node;
     const { clock, nodeId } = this.#options;
@@ -75,12 +75,12 @@ export class NodeStatus {
     });
   }
 
-  /** Call once all listeners are open. */
+  /** Marks the node as serving. Call it once all listeners are open. */
   acceptRequests(): void {
     this.#isServing = true;
   }
 
-  /** The checks of `/readyz`. */
+  /** Runs the checks of the readiness probe, `/readyz`. */
   readiness(): readonly ReadinessCheck[] {
     if (this.#isStopping) return [{ name: "listener", problem: "shutting down" }];
     if (this.#joined === undefined) return [{ name: "listener", problem: this.#startupProblem }];
@@ -103,12 +103,15 @@ export class NodeStatus {
     return checks;
   }
 
-  /** The checks of `/stopz`. */
+  /** Runs the checks of `/stopz`, which pass if the node is safe to stop. */
   async stopChecks(): Promise<readonly ReadinessCheck[]> {
     return this.#joined?.guard.checks() ?? [{ name: "listener", problem: this.#startupProblem }];
   }
 
-  /** Fails readiness from now on. @returns the guard that times the shutdown. */
+  /**
+   * Makes the readiness probe fail from now on.
+   * @returns the guard that decides when the node may stop.
+   */
   beginShutdown(): StopGuard {
     invariant(this.#joined !== undefined, "only a node that has joined shuts down");
     this.#isStopping = true;

@@ -15,13 +15,16 @@ export class PeerCalls {
   readonly #connect: ConnectPeer;
   readonly #connections = new Map<NodeId, PeerConnection>();
 
-  /** @param connect its owner closes the connections that are open at shutdown. */
+  /**
+   * Creates a caller of other nodes.
+   * @param connect opens a connection. Its owner closes those that are open at shutdown.
+   */
   constructor(clock: Clock, connect: ConnectPeer) {
     this.#clock = clock;
     this.#connect = connect;
   }
 
-  /** Fails with REQUEST_TIMED_OUT after `timeoutMs`. */
+  /** Calls another node. The result is a REQUEST_TIMED_OUT failure after `timeoutMs`. */
   async call<Value>(
     { nodeId, address }: Voter,
     timeoutMs: number,

@@ -14,7 +14,7 @@ export interface QuorumCatchUpOptions {
   readonly quorum: Pick<Quorum, "members">;
 }
 
-/** Resolves once caught up, or when `signal` aborts. */
+/** Resolves once a restarted controller has the metadata that the quorum has committed, or when `signal` aborts. */
 export async function catchUpWithQuorum(
   { clock, calls, controller, quorum }: QuorumCatchUpOptions,
   signal: AbortSignal,

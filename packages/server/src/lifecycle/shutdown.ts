@@ -9,9 +9,15 @@ import type { Gateways } from "../gateways.ts";
 import type { Siblings } from "../siblings.ts";
 import type { NodeStatus } from "./node-status.ts";
 
-/** Waiting for a safe moment leaves this much of the grace period, or half of a short one. */
+/**
+ * The part of the shutdown grace period that is reserved for handing over leaderships, or half of a short one. The
+ * wait for a safe moment to stop ends before it.
+ */
 const handOverMs = 10_000;
-/** Once the other nodes are gone, a write that waits for them can never be acked. */
+/**
+ * How long requests in flight may take once all other nodes are gone. A write that waits for them can never be
+ * acked.
+ */
 const lastRequestsMs = 2_000;
 const closingWarningMs = 10_000;
 
@@ -21,7 +27,7 @@ export interface ShutdownTargets {
   readonly gateways: Gateways | undefined;
   readonly listener: ClientListeners | undefined;
   readonly controller: Controller | undefined;
-  /** Undefined if there is no other controller to notify. */
+  /** The listener for other nodes. Undefined if there is no other controller to notify. */
   readonly clusterListener: PeerListener | undefined;
   readonly siblings: Siblings | undefined;
 }
@@ -51,7 +57,10 @@ export async function leaveCluster(
   await broker?.waitForRelease();
 }
 
-/** Settles as `closing` does. No deadline applies, since a process cannot exit while one of its threads hangs in an fsync. */
+/**
+ * Waits for `closing`, and logs a warning if it is slow. No deadline applies, since a process cannot exit while
+ * one of its threads hangs in an fsync.
+ */
 export async function warnWhileClosing(
   { clock, logger }: Pick<Ports, "clock" | "logger">,
   closing: Promise<void>,

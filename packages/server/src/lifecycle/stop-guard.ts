@@ -11,15 +11,21 @@ import type { PeerCalls } from "./peer-calls.ts";
 import { type OtherNodes, quorumRisk, type ReplicaRisk, replicaPeers, replicaRisk } from "./stop-risks.ts";
 
 const surveyTimeoutMs = 500;
-/** `/stopz` needs no login, so its requests share one survey for this long. */
+/**
+ * How long `/stopz` reuses the states that it has fetched from the peers. It needs no login, so its requests must
+ * not each cause calls.
+ */
 const surveyReuseMs = 100;
-/** Between surveys during a shutdown. Up to as much again is added at random, to break ties. */
+/** The interval at which a shutdown polls its peers' states. Up to as much again is added at random, to break ties. */
 const pollIntervalMs = 50;
 /** How long a shutdown gives an unreachable peer to respond: it may be just reconnecting. */
 const unreachableMsMax = 2_000;
 const reportIntervalMs = 5_000;
 
-/** Of the peers that are not fenced, a "silent" one let the call time out, and an "unreachable" one failed it. */
+/**
+ * A peer's state, as seen by a node that wants to stop. Among peers that are not fenced, a "silent" one let the
+ * call time out, and an "unreachable" one failed it.
+ */
 type PeerState = NodePhase | "silent" | "unreachable" | "down";
 type Survey = ReadonlyMap<NodeId, PeerState>;
 
@@ -27,16 +33,16 @@ export interface StopGuardOptions extends Pick<Ports, "clock" | "entropy" | "log
   readonly nodeId: NodeId;
   /** `broker.session.timeout.ms`. For this long, a silent peer may only be pausing. */
   readonly sessionTimeoutMs: number;
-  /** Undefined on a single node. */
+  /** Makes calls to other nodes. Undefined in a single-node cluster. */
   readonly calls: PeerCalls | undefined;
   readonly image: () => MetadataImage;
 }
 
 /** What is left of the cluster when a node has handed over its leaderships. */
 interface Departure {
-  /** Every other voter is leaving or does not respond, so none can take over or fence this node. */
+  /** Whether every other voter is leaving or does not respond, so that none can take over or fence this node. */
   readonly isQuorumGone: boolean;
-  /** So is every other replica, as when the whole cluster stops. */
+  /** Whether all other voters and replicas are leaving or do not respond, as when the whole cluster stops. */
   readonly isClusterGone: boolean;
 }
 
@@ -44,7 +50,10 @@ export class StopGuard {
   readonly #options: StopGuardOptions;
   #phase: "waiting" | "leaving" | undefined;
   #shared: { readonly survey: Promise<Survey>; expiresMs: number } | undefined;
-  /** The last scans, valid until the topics or the peers change. They keep the topics weakly, since the next use may be months away. */
+  /**
+   * Caches the brokers that share a partition with this node, and below the risk to those partitions, until the
+   * topics or the peers change. The topics are held weakly, since the next use may be months away.
+   */
   #peers: { readonly topics: WeakSet<MetadataImage["topics"]>; readonly ids: ReadonlySet<NodeId> } | undefined;
   #risk:
     | { readonly topics: WeakSet<MetadataImage["topics"]>; readonly key: string; readonly risk: ReplicaRisk }
@@ -54,12 +63,12 @@ export class StopGuard {
     this.#options = options;
   }
 
-  /** Undefined until `waitForTurn` is called. */
+  /** This node's shutdown phase, as it tells its peers. Undefined until `waitForTurn` is called. */
   get phase(): NodePhase | undefined {
     return this.#phase;
   }
 
-  /** The checks of `/stopz`. They name no topic. */
+  /** Runs the checks of `/stopz`, which pass if this node is safe to stop. Their messages name no topic. */
   async checks(): Promise<readonly ReadinessCheck[]> {
     const { nodeId, image } = this.#options;
     const running = nodesIn(await this.#sharedSurvey(), ["running"]);
@@ -99,9 +108,12 @@ export class StopGuard {
   async waitForTurn(waitMsMax: number): Promise<void> {
     const { clock, entropy, logger, sessionTimeoutMs } = this.#options;
     const beganMs = clock.monotonicMs();
-    /** A peer that has responded since the signal may be restarting; one that was down may be gone. */
+    /**
+     * The peers that have responded since the shutdown began. Such a peer may be restarting; one that was down all
+     * along may be gone.
+     */
     const seen = new Set<NodeId>();
-    /** Until when a peer counts as staying if it falls silent. */
+    /** For each peer, until when it counts as staying up if it falls silent. */
     const staysUntilMs = new Map<NodeId, number>();
     let reportedMs: number | undefined;
     let obstacle: string | undefined;
@@ -137,7 +149,10 @@ export class StopGuard {
     else if (reportedMs !== undefined) logger.info("shutdown continues", { waitedMs });
   }
 
-  /** Surveys the peers again, since they may have been signalled after this node. */
+  /**
+   * Finds out whether the rest of the cluster is stopping too. It asks the peers again, since they may have been
+   * signalled after this node.
+   */
   async departure(): Promise<Departure> {
     const { nodeId, image } = this.#options;
     const survey = await this.#survey();
@@ -147,7 +162,7 @@ export class StopGuard {
     return { isQuorumGone, isClusterGone: isQuorumGone && gone.size === survey.size };
   }
 
-  /** What is worth waiting for, if anything. */
+  /** Returns why this node should wait before it stops. Undefined if stopping is safe, or waiting cannot help. */
   #obstacle(survey: Survey, staying: ReadonlySet<NodeId>, expected: ReadonlySet<NodeId>): string | undefined {
     const { nodeId } = this.#options;
     const image = this.#options.image();
@@ -179,7 +194,7 @@ export class StopGuard {
     return survey;
   }
 
-  /** Asks the voters and the brokers that share a partition with this node. */
+  /** Fetches the state of each voter, and of each broker that shares a partition with this node. */
   async #survey(): Promise<Survey> {
     const { nodeId: ownId, calls, image } = this.#options;
     if (calls === undefined) return new Map();

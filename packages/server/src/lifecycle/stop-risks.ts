@@ -8,36 +8,42 @@ import type { NodeId } from "@varve/model";
 export interface OtherNodes {
   /** Nodes that keep serving after this one stops. */
   readonly available: ReadonlySet<NodeId>;
-  /** Those, and the nodes that are starting or may restart soon. */
+  /** The available nodes, plus those that are starting or may restart soon. */
   readonly expected: ReadonlySet<NodeId>;
 }
 
 export interface ReplicaRisk {
-  /** Local partitions that would have too few in-sync replicas. */
+  /** The number of local partitions that would have too few in-sync replicas if this node stopped. */
   readonly count: number;
-  /** The brokers that they lack. */
+  /** The brokers that those endangered partitions lack in their ISRs, or that are unavailable. */
   readonly missing: readonly NodeId[];
-  /** Those of them that have this node in the ISR, and that the expected nodes would make safe. */
+  /**
+   * The number of endangered partitions for which waiting helps: this node is in their ISR, and the nodes expected
+   * back would make them safe.
+   */
   readonly curableCount: number;
-  /** `<topic>-<partition>` of the first curable one. */
+  /** The first endangered partition for which waiting helps, as `<topic>-<partition>`. */
   readonly firstCurable: string | undefined;
-  /** Local partitions that fall below min ISR whenever any replica stops. */
+  /** The number of local partitions that fall below min ISR whenever any replica stops. */
   readonly withoutSpareCount: number;
 }
 
 export interface QuorumRisk {
   readonly voterCount: number;
-  /** The voters that the quorum would lack; empty if it is safe. */
+  /** The voters that the quorum would lack if this node stopped; empty if stopping is safe. */
   readonly missing: readonly NodeId[];
-  /** Whether the expected nodes would make it safe. */
+  /** Whether the nodes that are starting or may restart soon would make it safe for the quorum to lose this node. */
   readonly isCurable: boolean;
-  /** False if there is no majority even with this node and the expected ones. */
+  /** Whether the quorum can have a majority, counting this node and those that are expected back. */
   readonly canElect: boolean;
-  /** The quorum loses its majority whenever this node stops. */
+  /** Whether the quorum loses its majority whenever this node stops. */
   readonly hasNoSpare: boolean;
 }
 
-/** One pass over the image, without allocating per partition. */
+/**
+ * Finds the local partitions that would fall below min ISR if this node stopped. It makes one pass over the
+ * metadata, without allocating per partition.
+ */
 export function replicaRisk(image: MetadataImage, nodeId: NodeId, { available, expected }: OtherNodes): ReplicaRisk {
   const missing = new Set<NodeId>();
   let [count, curableCount, withoutSpareCount] = [0, 0, 0];
@@ -77,7 +83,10 @@ export function replicaRisk(image: MetadataImage, nodeId: NodeId, { available, e
   return { count, missing: [...missing].sort((a, b) => a - b), curableCount, firstCurable, withoutSpareCount };
 }
 
-/** A node that is no voter needs the majority too, to hand over its leaderships and leave the ISRs. */
+/**
+ * Works out whether the controllers keep their majority if this node stops. A node that is no voter needs the
+ * majority too, to hand over its leaderships and leave the ISRs.
+ */
 export function quorumRisk(image: MetadataImage, nodeId: NodeId, { available, expected }: OtherNodes): QuorumRisk {
   const voterCount = image.controllers.length;
   const others = image.controllers.map((voter) => voter.nodeId).filter((id) => id !== nodeId);

@@ -51,7 +51,10 @@ export function watchMetadataLimits(broker: Pick<Broker, "image" | "limits">): v
   ]);
 }
 
-/** Counts the parts of each topic and user. An update takes time in proportion to the changes since the last. */
+/**
+ * Counts the items, such as partitions and access keys, that each topic and user has in the metadata. An update
+ * takes time in proportion to the changes since the last.
+ */
 class MetadataEntities {
   readonly partitions = new EntityAmounts();
   readonly accessKeys = new EntityAmounts();

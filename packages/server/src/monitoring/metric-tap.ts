@@ -9,19 +9,19 @@ const jobCounter = "varve_queue_jobs_total";
 export class MetricTap implements Metrics {
   readonly #metrics: Metrics;
   readonly #backlogs = new Map<string, () => unknown>();
-  /** By the label `event`. */
+  /** The totals of job events, by the metric's label `event`. */
   readonly #jobs = new Map<string, number>();
 
   constructor(metrics: Metrics) {
     this.#metrics = metrics;
   }
 
-  /** Largest first. */
+  /** Returns a backlog gauge's current values per group and topic, largest first. */
   backlogs(name: BacklogGauge): readonly GaugeSeries<"group" | "topic">[] {
     return (this.#backlogs.get(name)?.() ?? []) as readonly GaugeSeries<"group" | "topic">[];
   }
 
-  /** The total of these events since the start. */
+  /** Returns the total count of these job events since the broker started. */
   jobs(...events: readonly string[]): number {
     return events.reduce((sum, event) => sum + (this.#jobs.get(event) ?? 0), 0);
   }

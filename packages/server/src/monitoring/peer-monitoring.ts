@@ -10,7 +10,7 @@ import type { FiguresApi } from "./node-figures.ts";
 
 interface Sources {
   readonly broker: Broker;
-  /** This node's own. */
+  /** Reads this node's own version, disk usage and counters. */
   readonly figures: FiguresApi;
   readonly connect: ConnectPeer | undefined;
 }

@@ -14,7 +14,10 @@ export interface PemFile {
 
 const serverAndClientAuth = ["1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"];
 
-/** @throws {ConfigError} unless the file holds at least one certificate, and only whole ones. */
+/**
+ * Parses the certificates of a PEM file.
+ * @throws {ConfigError} unless the file holds at least one certificate, and only whole ones.
+ */
 export function parseCertificates({ label, text }: PemFile): readonly X509Certificate[] {
   const blocks = text.split("-----BEGIN CERTIFICATE-----").slice(1);
   if (blocks.length === 0) throw new ConfigError(`${label} holds no PEM certificate`);
@@ -25,7 +28,10 @@ export function parseCertificates({ label, text }: PemFile): readonly X509Certif
   }
 }
 
-/** @throws {ConfigError} */
+/**
+ * Checks that a private key belongs to a file's first certificate, and that TLS accepts the pair.
+ * @throws {ConfigError}
+ */
 export function checkPair(cert: PemFile, key: PemFile): void {
   const [leaf] = parseCertificates(cert);
   if (!leaf!.checkPrivateKey(parseKey(key)))
@@ -46,7 +52,7 @@ function parseKey({ label, text }: PemFile): KeyObject {
   }
 }
 
-/** Undefined if the file's first certificate is valid now. */
+/** Returns an error message if the file's first certificate has expired, or is not valid yet. */
 export function validityProblem(cert: PemFile): string | undefined {
   const { validFrom, validTo } = parseCertificates(cert)[0]!;
   if (Date.now() > Date.parse(validTo))
@@ -56,7 +62,10 @@ export function validityProblem(cert: PemFile): string | undefined {
     : undefined;
 }
 
-/** @throws {ConfigError} if other nodes would reject the certificate. */
+/**
+ * Checks that a certificate can identify this node to the others.
+ * @throws {ConfigError} if other nodes would reject the certificate.
+ */
 export function checkNodeCertificate(cert: PemFile, ca: PemFile, nodeId: number, clusterId: string): void {
   const chain = parseCertificates(cert);
   const { subjectAltName = "", keyUsage = serverAndClientAuth } = chain[0]!;

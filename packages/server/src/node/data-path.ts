@@ -5,7 +5,10 @@ import type { Logger, Metrics } from "@varve/runtime";
 import { DataPath } from "@varve/runtime/node";
 import { ConfigError } from "../config/config-error.ts";
 
-/** @throws {ConfigError} if the native path is required and unavailable. */
+/**
+ * Chooses between the native and the portable implementation of I/O, by the setting `data.path`.
+ * @throws {ConfigError} if the native path is required and unavailable.
+ */
 export function chooseDataPath(choice: ServerConfig["data.path"], logger: Logger, metrics: Metrics): DataPath {
   let dataPath: DataPath;
   try {

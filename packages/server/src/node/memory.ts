@@ -3,7 +3,10 @@
 import type { MeasureCapacity, Metrics } from "@varve/runtime";
 import { nodeMemoryCapacity, processMemoryLimits } from "@varve/runtime/node";
 
-/** @param brokerCount the broker processes that share this node's container. */
+/**
+ * Exports the heap's limit as a metric, and returns a function that measures the memory that a broker may use.
+ * @param brokerCount the broker processes that share this node's container.
+ */
 export function measureMemory(metrics: Metrics, brokerCount: number): MeasureCapacity {
   const limits = processMemoryLimits(brokerCount);
   metrics.gauge(

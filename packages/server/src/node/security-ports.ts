@@ -21,6 +21,7 @@ interface Observers {
 const rejectionLogIntervalMs = 10_000;
 
 /**
+ * Loads the certificates, keys, first password and audit file that the security settings name.
  * @param stopped ends the reloading of the tls files and the JWKS.
  * @throws {ConfigError}
  */

@@ -6,7 +6,7 @@ import { ConfigError } from "../config/config-error.ts";
 const fileBytesMax = 1_048_576;
 
 /**
- * Accepts the byte order marks that Windows tools write.
+ * Reads a small text file that a setting names. Accepts the byte order marks that Windows tools write.
  * @throws {ConfigError} which never quotes the contents.
  */
 export async function readSettingFile(key: string, path: string): Promise<string> {

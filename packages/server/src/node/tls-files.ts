@@ -37,7 +37,7 @@ export class TlsFiles {
   readonly #config: ServerConfig;
   readonly #logger: Logger;
   #loaded: Loaded;
-  /** What the previous poll read. */
+  /** The contents of the TLS files at the previous poll. */
   #seen: string;
   #problem: string | undefined;
 
@@ -48,7 +48,10 @@ export class TlsFiles {
     this.#seen = loaded.contents;
   }
 
-  /** @throws {ConfigError} */
+  /**
+   * Loads and checks the node's TLS files.
+   * @throws {ConfigError}
+   */
   static async open(
     config: ServerConfig,
     { logger, metrics }: { readonly logger: Logger; readonly metrics: Metrics },
@@ -81,7 +84,7 @@ export class TlsFiles {
     return this.#loaded.cluster;
   }
 
-  /** Adopts changed files once two polls agree, so that a half-written bundle is never used. */
+  /** Rereads the TLS files, and adopts changes once two polls agree, so that a half-written bundle is never used. */
   async poll(): Promise<void> {
     try {
       const files = await readFiles(this.#config);
@@ -119,7 +122,10 @@ function contentsOf(files: Files): string {
   return fileKeys.map((key) => files[key]?.text).join("\0");
 }
 
-/** @throws {ConfigError} */
+/**
+ * Parses and checks the contents of the TLS files.
+ * @throws {ConfigError}
+ */
 function load(config: ServerConfig, files: Files): Loaded {
   const cert = files["tls.cert.file"]!;
   const key = files["tls.key.file"]!;

@@ -8,7 +8,10 @@ import { hostOf, isLoopback, isWildcard, type NodeId, nodeOfBroker } from "@varv
 import { dialFailure, type Ports, sleep, type TcpNetwork } from "@varve/runtime";
 
 const intervalMs = 3_000;
-/** By the second failure, a broker that has died or is cut off has been fenced or demoted. */
+/**
+ * How many failed dials in a row get another broker's address reported. By the second, a broker that has died or
+ * is cut off has been fenced or demoted.
+ */
 const failuresMin = 2;
 
 type MonitorPorts = Pick<Ports, "clock" | "metrics"> & { readonly tcp: TcpNetwork };
@@ -51,7 +54,10 @@ export class AddressMonitor {
     return others.find(({ id }) => id > this.#nodeId) ?? others[0];
   }
 
-  /** Whether a fault of either broker explains a failure. Other findings name those. */
+  /**
+   * Whether a known fault of this broker or the watched one explains a failed dial. Other health findings name
+   * those faults.
+   */
   #isExplained(watched: BrokerImage): boolean {
     const { image, view } = this.#broker;
     const isOut = (broker: BrokerImage | undefined) =>
@@ -84,7 +90,10 @@ export class AddressMonitor {
       });
   }
 
-  /** Only warnings: a new firewall rule between brokers need not affect any client. */
+  /**
+   * Reports the watched broker's addresses that have become unreachable. These are only warnings: a new firewall
+   * rule between brokers need not affect any client.
+   */
   #findings(): readonly HealthFinding[] {
     const watched = this.#watched;
     if (watched === undefined || this.#isExplained(watched)) return [];
@@ -98,7 +107,7 @@ export class AddressMonitor {
   }
 }
 
-/** A loopback or wildcard address would lead to this machine. */
+/** Returns a broker's advertised addresses, without loopback and wildcard ones, which would lead to this machine. */
 function addressesOf({ addresses, listeners = [] }: BrokerImage): readonly string[] {
   return [...addresses, ...listeners.map(({ address }) => address)].filter((address) => {
     const host = hostOf(address);

@@ -7,7 +7,10 @@ import { votersOf } from "../config/voters.ts";
 
 export interface ConnectionSources {
   readonly broker: { readonly image: MetadataImage };
-  /** Undefined on a single node. Its owner closes the connections that are open at shutdown. */
+  /**
+   * Opens a connection to another node; undefined in a single-node cluster. Its owner closes the connections that
+   * are open at shutdown.
+   */
   readonly connect: ConnectPeer | undefined;
 }
 
@@ -31,7 +34,7 @@ export class NodeConnections {
     return [...this.#sources.broker.image.brokers.values()].filter(({ isFenced }) => !isFenced).map(({ id }) => id);
   }
 
-  /** Of the node's cluster listener; empty if unknown. */
+  /** Returns the address of a node's cluster listener; empty if unknown. */
   addressOf(nodeId: NodeId): string {
     const { brokers, controllers } = this.#sources.broker.image;
     return (
@@ -40,7 +43,10 @@ export class NodeConnections {
     );
   }
 
-  /** @throws {ClusterError} BROKER_NOT_AVAILABLE if the node's address is unknown. */
+  /**
+   * Returns the interface for calling another node, connecting on first use.
+   * @throws {ClusterError} BROKER_NOT_AVAILABLE if the node's address is unknown.
+   */
   apiOf(nodeId: NodeId): NodeApi {
     const { connect } = this.#sources;
     const address = this.addressOf(nodeId);

@@ -17,16 +17,20 @@ import {
 import type { Clock } from "@varve/runtime";
 import { type ConnectionSources, NodeConnections } from "./node-connections.ts";
 
-/** The same as between nodes. */
+/** The time limit for a call between gateways of the same node, which equals that between nodes. */
 const localCallMsMax = 30_000;
 /**
- * The callee fetches a larger request with a call of its own, so that bulk data flows one way on each
- * connection. Node 20's HTTP/2 reads nothing while a write is blocked, and could otherwise deadlock.
+ * The largest request that a call between gateways carries itself. The callee fetches a larger one with a call of
+ * its own, so that bulk data flows one way on each connection. Node 20's HTTP/2 reads nothing while a write is
+ * blocked, and could otherwise deadlock.
  */
 const directRequestBytesMax = 16_384;
-/** Its request is a ticket: a unique word, a space and the name of a service. */
+/**
+ * The service that announces a large request to the callee. Its own request is a ticket: a unique word, a space
+ * and the name of the real service.
+ */
 const indirectService = "links.indirect";
-/** Responds to a ticket with the request. */
+/** The service by which the callee fetches a large request, giving its ticket. */
 const fetchService = "links.fetch";
 
 export class PeerLinks implements NodeLinks, LinkPeerApi {
@@ -35,7 +39,7 @@ export class PeerLinks implements NodeLinks, LinkPeerApi {
   readonly #broker: ConnectionSources["broker"];
   readonly #connections: NodeConnections;
   readonly #handlers = new Map<string, LinkHandler>();
-  /** The large requests of pending calls, by ticket. */
+  /** The large requests of pending calls, which their callees will fetch, by ticket. */
   readonly #offered = new Map<string, Uint8Array>();
   #tickets = 0;
 

@@ -80,8 +80,9 @@ export function clusterView(
 }
 
 /**
- * A suspended generator keeps the old values of its variables, which would pin an image for good. So this holds it.
- * @returns a function that waits for the next image, and resolves to the names of the topics that it changed.
+ * Returns a function that waits for the next metadata image, and resolves to the names of the topics that it
+ * changed. The image is held here, since a suspended generator keeps the old values of its variables, and would
+ * pin one for good.
  */
 function followTopics(broker: Broker): (signal: AbortSignal) => Promise<string[]> {
   let before = broker.image;

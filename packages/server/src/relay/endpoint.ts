@@ -21,7 +21,7 @@ export class RelayEndpoint {
   readonly nodeId: NodeId;
   /** The gRPC server, while it listens. */
   #server: { readonly options: ListenOptions; readonly accept: Accept } | undefined;
-  /** The connections that have relayed a stream, each with its close callback. */
+  /** The connections from other nodes that have carried a gateway client's stream, each with its close callback. */
   readonly #connections = new Map<IncomingConnection, () => void>();
 
   constructor({ clusterId, nodeId }: { readonly clusterId: string; readonly nodeId: NodeId }) {
@@ -33,7 +33,10 @@ export class RelayEndpoint {
     return this.#server !== undefined;
   }
 
-  /** The network for the gRPC server, on which the address `relayListener` is this endpoint. */
+  /**
+   * Wraps a network so that a gRPC server which listens on the address `relayListener` gets this endpoint's
+   * streams, instead of binding a port.
+   */
   clientNetwork(network: MessageNetwork): MessageNetwork {
     return {
       connect: (address, options) => network.connect(address, options),
@@ -45,7 +48,10 @@ export class RelayEndpoint {
     };
   }
 
-  /** The network for the cluster listener, which then also accepts relayed streams. Its TLS admits only nodes. */
+  /**
+   * Wraps a network so that the cluster listener also accepts the streams of other nodes' gateway clients. Its TLS
+   * admits only nodes.
+   */
   clusterNetwork(network: MessageNetwork): MessageNetwork {
     return {
       connect: (address, options) => network.connect(address, options),
@@ -62,7 +68,7 @@ export class RelayEndpoint {
     };
   }
 
-  /** Hands a stream of `relayMethod` to the gRPC server. */
+  /** Hands a gateway client's stream to the broker's gRPC server. */
   accept(stream: IncomingStream): StreamEvents | StreamStatus {
     const { connection, peer, authorization } = stream;
     if (this.#server === undefined)

@@ -3,7 +3,10 @@
 import { ClusterError, type NodeId } from "@varve/model";
 import type { Principal } from "@varve/security";
 
-/** The cluster listener's method for all relayed streams. Its messages are those of the method in the header. */
+/**
+ * The cluster listener's gRPC method through which a node opens a client stream at a broker for its gateways. The
+ * stream's messages are those of the method that its header names.
+ */
 export const relayMethod = "/varve.v1.Relay/Open";
 
 export interface RelayHeader {
@@ -20,7 +23,11 @@ export function encodeRelayHeader(header: RelayHeader): string {
   return scheme + encodeURIComponent(JSON.stringify(header));
 }
 
-/** @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Parses the header in which a node names the broker, method and principal of a stream that it opens for a
+ * gateway.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function decodeRelayHeader(authorization = ""): RelayHeader {
   try {
     const header = JSON.parse(decodeURIComponent(authorization.slice(scheme.length))) as RelayHeader;

@@ -12,16 +12,16 @@ import {
 } from "@varve/runtime";
 import type { RelayEndpoint } from "./endpoint.ts";
 
-/** Undelivered bytes in one direction of a stream, above which `write` returns false. */
+/** The most undelivered bytes in one direction of an in-process stream before `write` returns false. */
 const queuedBytesMax = 1_048_576;
 const cancelled: StreamStatus = { status: "CANCELLED", message: "the stream was cancelled" };
 
-/** One direction of a stream. It delivers in a later event loop turn, as a network would. */
+/** One direction of an in-process stream. It delivers in a later event loop turn, as a network would. */
 class Pipe {
   receiver: StreamEvents | undefined;
   sender: StreamEvents | undefined;
   readonly #clock: Clock;
-  /** A function runs once the messages before it are delivered. */
+  /** The messages to deliver. A function among them runs once the messages before it are delivered. */
   #queue: (Uint8Array | (() => void))[] = [];
   #queuedBytes = 0;
   #isFull = false;
@@ -43,7 +43,7 @@ class Pipe {
     return !this.#isFull;
   }
 
-  /** Takes no more messages, and calls `last` after the queued ones. */
+  /** Ends this direction of the stream, and calls `last` once the queued messages are delivered. */
   end(last: () => void): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
@@ -86,13 +86,16 @@ export class LocalConnection implements MessageConnection {
   readonly #endpoint: RelayEndpoint;
   readonly #clock: Clock;
   readonly #peer: string;
-  /** One per open stream. */
+  /** A function for each open stream, which aborts it. */
   readonly #aborts = new Set<(status: StreamStatus) => void>();
   /** The broker's view of this connection, until either end closes it. */
   #incoming: IncomingConnection | undefined;
   #isClosed = false;
 
-  /** @param peer unique in this process. */
+  /**
+   * Creates an in-process connection to this node's broker.
+   * @param peer the client's address as the broker sees it, unique in this process.
+   */
   constructor(endpoint: RelayEndpoint, clock: Clock, address: string, peer: string) {
     this.#endpoint = endpoint;
     this.#clock = clock;

@@ -12,9 +12,9 @@ import {
   toClusterError,
 } from "@varve/transport-grpc";
 
-/** Of the requests in flight, as for a gRPC stream. */
+/** The most bytes of in-process produce requests in flight, as for a gRPC stream. */
 const windowBytes = 16_777_216;
-/** After appending this much, the call lets the event loop turn. */
+/** After appending this many bytes, an in-process produce stream yields to the event loop. */
 const turnBytes = 1_048_576;
 const labels = { method: "produce" } as const;
 
@@ -87,7 +87,7 @@ export class LocalProduceCall implements ProduceCall {
     this.#close(new ClusterError("NETWORK_EXCEPTION", "the local produce call was cancelled"));
   }
 
-  /** Tells the client if `change` has made the call ready. */
+  /** Runs `change`, and tells the client if the stream has become ready for more requests. */
   #update(change: () => void): void {
     const wasReady = this.isReady;
     change();

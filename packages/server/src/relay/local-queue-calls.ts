@@ -12,7 +12,10 @@ type Acquired = Promise<readonly Outcome<AcquiredJobs>[]>;
 const acquireLabels = { method: "acquire" } as const;
 const otherLabels = { method: "queues" } as const;
 
-/** @param isServing false once the broker takes no more requests from clients. */
+/**
+ * Wraps the broker's queue calls for a gateway in the same process, and counts them in the gRPC metrics.
+ * @param isServing false once the broker takes no more requests from clients.
+ */
 export function localQueueCalls(queues: Calls, metrics: TransportMetrics, isServing: () => boolean): Calls {
   const admit = (labels: typeof acquireLabels | typeof otherLabels) => {
     if (!isServing()) throw new ClusterError("NETWORK_EXCEPTION", "this node is not serving clients");
@@ -46,7 +49,7 @@ export function countedSubscription(subscription: JobSubscription, metrics: Tran
   };
 }
 
-/** Counts the response's bytes, and spares the gateway a second pass over them. */
+/** Adds an acquire response's bytes to the metrics, and spares the gateway a second pass over them. */
 function received(response: Acquired, { sentBytes }: TransportMetrics): Acquired {
   return response.then((outcomes) =>
     outcomes.map((outcome) => {

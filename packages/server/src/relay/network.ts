@@ -18,7 +18,10 @@ import { encodeRelayHeader, relayMethod } from "./header.ts";
 import { LocalConnection } from "./local-connection.ts";
 import { SpreadConnection } from "./spread-connection.ts";
 
-/** Of a connection's streams. A broker may count a stream a little longer than its client does. */
+/**
+ * The fraction of a connection's stream limit that a gateway's client uses. A broker may count a stream a little
+ * longer than its client does.
+ */
 const usedStreamsShare = 0.9;
 
 export interface RelayDiallerOptions {
@@ -30,7 +33,10 @@ export interface RelayDiallerOptions {
   /** The setting `connection.streams`. */
   readonly streamsMax: number;
   readonly image: () => MetadataImage;
-  /** Calls to such a broker fail at once, so that they do not delay what this node can serve alone. */
+  /**
+   * Whether this node has lost its link to a broker. Calls to such a broker fail at once, so that they do not
+   * delay what this node can serve alone.
+   */
   readonly isCutOffFrom: (brokerId: NodeId) => boolean;
 }
 
@@ -42,7 +48,10 @@ export class RelayDialler {
     this.#options = { ...options, network: watchedNetwork(options.network, options.clock, callerQuietMs) };
   }
 
-  /** Its addresses are those of `relayAddress`. */
+  /**
+   * Returns the network on which a gateway's client reaches every broker as `principal`. Its addresses are those
+   * of `relayAddress`.
+   */
   networkOf(principal: Principal): MessageNetwork {
     const { endpoint, network, clock, streamsMax } = this.#options;
     return {
@@ -72,7 +81,7 @@ export class RelayDialler {
     };
   }
 
-  /** Follows the broker to a new cluster address. */
+  /** Connects to a broker on another node, and follows it if its cluster address changes. */
   #remote(nodeId: NodeId, options: ConnectOptions): MessageConnection {
     const { network, image, clock, isCutOffFrom } = this.#options;
     const connecting = { ...options, isData: true, tls: this.#tlsTo(nodeId) };
@@ -128,7 +137,10 @@ export class RelayDialler {
   }
 }
 
-/** A problem between the nodes is an outage, and must not look like the caller's failed login or bad request. */
+/**
+ * Converts the status of a failed stream between nodes for a gateway's client. A problem between the nodes is an
+ * outage, and must not look like the caller's failed login or bad request.
+ */
 function asClientStatus(nodeId: NodeId, status: StreamStatus): StreamStatus {
   if (status.isTlsFailure) return { status: "UNAVAILABLE", message: status.message };
   const isOld = lacksMethod(status, relayMethod);

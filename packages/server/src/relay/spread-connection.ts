@@ -12,9 +12,9 @@ export class SpreadConnection implements MessageConnection {
   readonly address: string;
   readonly #dial: () => MessageConnection;
   readonly #streamsMax: number;
-  /** The first stays open while it is idle. */
+  /** The underlying connections. The first stays open while it is idle. */
   readonly #carriers: Carrier[];
-  /** Of the connections that have closed. */
+  /** The bytes received on the underlying connections that have since closed. */
   #receivedBytes = 0;
   #isClosed = false;
 

@@ -9,10 +9,16 @@ export interface Credentials {
 
 export type CredentialSource = () => Promise<Credentials>;
 
-/** For keys without an expiry. EC2 publishes new ones at least five minutes before the old ones expire. */
+/**
+ * How often S3 keys without an expiry are reloaded. EC2 publishes new ones at least five minutes before the old
+ * ones expire.
+ */
 const refreshMs = 60_000;
 const expiryMarginMs = 300_000;
-/** Keeps a store that rejects every request from flooding the source. */
+/**
+ * The shortest interval between reloads that return the same rejected S3 keys, so that a store that rejects every
+ * request cannot flood their source.
+ */
 const futileReloadMsMin = 1_000;
 
 export class CredentialCache {
@@ -26,7 +32,10 @@ export class CredentialCache {
     this.#load = load;
   }
 
-  /** If a refresh fails, the previous keys stay in use, since they may still be valid. */
+  /**
+   * Returns the S3 credentials, reloading them if they are due. If that fails, the previous keys stay in use,
+   * since they may still be valid.
+   */
   async get(): Promise<Credentials> {
     return this.#current !== undefined && performance.now() < this.#refreshAtMs ? this.#current : this.#reload();
   }

@@ -23,25 +23,40 @@ import {
 import { retryWhileHeld, syncDirectory } from "@varve/runtime/node";
 
 export interface DirectoryStoreOptions {
-  /** An absolute path. It must exist. */
+  /** The absolute path of the store's directory, which must exist. */
   readonly root: string;
-  /** A local file in which the node notes the root, so that it never writes the marker there again. A command has none, and adopts a root only by a put. */
+  /**
+   * A local file in which the node notes that it has initialized the store's directory, so that it never writes
+   * the marker file there again. A CLI command has none, and initializes a directory only by a put.
+   */
   readonly usedFile: string | undefined;
   readonly pageObjectsMax?: number;
 }
 
-/** No key starts with a dot, so neither name can be an object's. */
+/**
+ * The names of the store's marker file and of its directory of uploads. No key starts with a dot, so neither can
+ * be an object's.
+ */
 const markerName = ".varve-store";
 const uploadsName = ".uploads";
-/** A hung mount blocks this many of libuv's threads, and leaves the others to the log. */
+/**
+ * The most concurrent file system calls of a node's directory store. A hung mount blocks only this many of libuv's
+ * threads, and leaves the others to the log.
+ */
 const systemCallsMax = 2;
-/** A command has no log, and its fsyncs overlap. */
+/**
+ * The most concurrent file system calls when a CLI command uses the store. It has no log to protect, and its
+ * fsyncs overlap.
+ */
 const commandSystemCallsMax = 6;
 /** An upload that has not grown for this long was left by a crash. */
 const abandonedMs = 3_600_000;
 /** Bounds the dirty pages of an upload, which a journal fsync on the same disk might wait for. */
 const unsyncedBytesMax = 16_777_216;
-/** A concurrent delete may remove an empty directory that a put is about to use. */
+/**
+ * The most attempts to rename an upload into place. A concurrent delete may remove an empty directory that a put
+ * is about to use.
+ */
 const renameAttemptsMax = 6;
 const setgidBit = 0o2000;
 
@@ -151,7 +166,10 @@ export class DirectoryStore implements ObjectStore {
       throw new Error(`it has no ${markerName} file; is it mounted?`);
   }
 
-  /** Writes the marker, unless this node has used the root before. */
+  /**
+   * Writes the marker file that identifies the directory as a store, unless this node has used the directory
+   * before.
+   */
   async #adoptRoot(): Promise<void> {
     const { root, usedFile } = this.#options;
     if (usedFile !== undefined && (await unlessMissing(readFile(usedFile, "utf8"))) === root) return;
@@ -165,7 +183,10 @@ export class DirectoryStore implements ObjectStore {
     if (usedFile !== undefined) await writeDurably(usedFile, root, 0o600);
   }
 
-  /** Objects hold records and credentials, so they are private unless the root's setgid bit shares them with its group. */
+  /**
+   * Returns the permission bits for new files and directories. Objects hold records and credentials, so they are
+   * private unless the root's setgid bit shares them with its group.
+   */
   async #modes(): Promise<{ readonly file: number; readonly directory: number }> {
     const isShared = ((await stat(this.#options.root)).mode & setgidBit) !== 0;
     return isShared ? { file: 0o660, directory: 0o770 } : { file: 0o600, directory: 0o700 };
@@ -231,7 +252,7 @@ export class DirectoryStore implements ObjectStore {
     if (identity !== undefined) this.#synced = { key, identity };
   }
 
-  /** Creates one level at a time, so that a vanished root is not created again. */
+  /** Creates directories one level at a time, so that a store root that has vanished is not created again. */
   async #makeDirectories(paths: readonly string[]): Promise<void> {
     const { directory } = await this.#modes();
     for (const path of paths) await makeDirectory(path, directory);
@@ -254,12 +275,15 @@ export class DirectoryStore implements ObjectStore {
   }
 }
 
-/** "a/b/c" has "a" and "a/b". */
+/** Returns the parent directories of a key: "a" and "a/b" for "a/b/c". */
 function parentsOf(key: string): string[] {
   return [...key.matchAll(/\//g)].map(({ index }) => key.slice(0, index));
 }
 
-/** Tells a file from a later one at the same path. Undefined if the file cannot be examined. */
+/**
+ * Returns a text that distinguishes a file from a later one at the same path. Undefined if the file cannot be
+ * examined.
+ */
 function identityOf(path: string): Promise<string | undefined> {
   return stat(path).then(
     ({ dev, ino, ctimeMs }) => `${dev} ${ino} ${ctimeMs}`,

@@ -11,10 +11,16 @@ import { S3Ranges } from "./s3-ranges.ts";
 import { S3Store } from "./s3-store.ts";
 import type { UploadSettings } from "./s3-upload.ts";
 
-/** Below the 30 s after which the archive gives up a whole upload, so that a stalled part is retried. */
+/**
+ * How long an S3 connection may be idle during a request. It is below the 30 s after which tiered storage gives up
+ * a whole upload, so that a stalled part is retried.
+ */
 const idleMsMax = 25_000;
 
-/** @throws {ConfigError} if credentials are missing or unreadable. */
+/**
+ * Creates the S3 object store from the server's settings.
+ * @throws {ConfigError} if credentials are missing or unreadable.
+ */
 export async function openS3Store(
   { bucket, prefix }: { readonly bucket: string; readonly prefix: string },
   config: ServerConfig,
@@ -56,7 +62,7 @@ function uploadSettingsOf(config: ServerConfig): UploadSettings {
   };
 }
 
-/** Ends with a slash. */
+/** Builds the bucket's URL, which ends with a slash. */
 export function bucketUrlOf(config: ServerConfig, bucket: string, region: string): URL {
   const endpoint = config["remote.storage.endpoint"];
   const addressing = config["remote.storage.addressing"];

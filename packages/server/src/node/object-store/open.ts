@@ -8,7 +8,10 @@ import { parseStoreUrl } from "../../config/object-store.ts";
 import { DirectoryStore } from "./directory-store.ts";
 import type { Environment } from "./s3-credentials.ts";
 
-/** @throws {ConfigError} if S3 credentials are missing or unreadable. */
+/**
+ * Creates the object store that `remote.storage.url` names, without making a request.
+ * @throws {ConfigError} if S3 credentials are missing or unreadable.
+ */
 export async function openObjectStore(config: ServerConfig, environment: Environment): Promise<ObjectStore> {
   const location = parseStoreUrl(config["remote.storage.url"]);
   invariant(location !== undefined, "remote.storage.url was not checked");

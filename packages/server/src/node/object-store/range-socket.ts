@@ -25,10 +25,13 @@ interface Download extends PromiseWithResolvers<Uint8Array | undefined> {
   keepsAlive: boolean;
 }
 
-/** node:http has the same limit. */
+/** The largest HTTP response head that is accepted. node:http has the same limit. */
 const headBytesMax = 16_384;
 const headEnd = "\r\n\r\n";
-/** Below the 5 s after which many servers close an idle connection, so that requests rarely race with that. */
+/**
+ * How long an idle connection is kept. It is below the 5 s after which many servers close one, so that requests
+ * rarely race with that.
+ */
 export const keepAliveMs = 4_000;
 
 export class RangeSocket {
@@ -36,7 +39,10 @@ export class RangeSocket {
   readonly #stallMsMax: number;
   #download: Download | undefined;
 
-  /** @param stallMsMax how long a download may receive nothing before it fails. */
+  /**
+   * Opens an HTTP or HTTPS connection for downloads.
+   * @param stallMsMax how long a download may receive nothing before it fails.
+   */
   constructor({ protocol, hostname, port }: URL, stallMsMax: number) {
     const host = hostname.replace(/^\[|\]$/g, "");
     const isSecure = protocol === "https:";

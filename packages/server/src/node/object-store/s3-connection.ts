@@ -8,9 +8,9 @@ import type { CredentialCache, Credentials } from "./credential-cache.ts";
 import { s3Handler } from "./s3-handler.ts";
 
 export interface S3ConnectionOptions {
-  /** For errors. */
+  /** The store's URL, for error messages. */
   readonly url: string;
-  /** Ends with a slash. */
+  /** The bucket's URL, which ends with a slash. */
   readonly bucketUrl: URL;
   readonly region: string;
   readonly credentials: CredentialCache;
@@ -20,9 +20,9 @@ export interface S3ConnectionOptions {
 export type S3Call<Output> = (client: S3Client, options: { abortSignal?: AbortSignal }) => Promise<Output>;
 
 export class S3Error extends ObjectStoreError {
-  /** Undefined if the store sent no error response. */
+  /** The HTTP status. Undefined if the store sent no error response. */
   readonly status: number | undefined;
-  /** Such as `NoSuchKey`. */
+  /** S3's error code, such as `NoSuchKey`. */
   readonly code: string | undefined;
 
   constructor(key: string, message: string, status?: number, code?: string) {
@@ -70,8 +70,8 @@ export class S3Connection {
   }
 
   /**
-   * Makes the call, and repeats it once if the store rejects its time or its keys.
-   * @param key for errors.
+   * Makes an S3 call, and repeats it once if the store rejects its time or its credentials.
+   * @param key the object's key, for error messages.
    * @throws {S3Error} or the signal's reason.
    */
   async send<Output>(key: string, call: S3Call<Output>, signal: AbortSignal | undefined): Promise<Output> {
@@ -97,7 +97,10 @@ export class S3Connection {
     return new S3Error(key, `${this.#options.url} is unavailable: ${reason}`, status, code);
   }
 
-  /** Quotes only S3's code and message, since the rest of a body may repeat the signed headers. */
+  /**
+   * Converts an error of AWS's client to an `S3Error`. It quotes only S3's code and message, since the rest of a
+   * body may repeat the signed headers.
+   */
   #translate(key: string, error: ClientError, keys: Credentials | undefined): S3Error {
     const status = error.$metadata?.httpStatusCode ?? error.$response?.statusCode;
     if (status === undefined) {

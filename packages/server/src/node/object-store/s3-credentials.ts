@@ -11,7 +11,7 @@ import type { CredentialSource, Credentials } from "./credential-cache.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** How requests reach STS. */
+/** The region and connection settings for requests to AWS's Security Token Service. */
 export interface StsOptions {
   readonly region: string;
   readonly requestHandler: NodeHttpHandlerOptions;
@@ -19,10 +19,13 @@ export interface StsOptions {
 
 const metadataTimeoutMs = 3_000;
 const fileKey = "remote.storage.credentials.file";
-/** A profile with one of these names a source of credentials. */
+/** The keys by which an AWS profile names a source of credentials. */
 const providerKeys = ["aws_access_key_id", "role_arn", "credential_process", "sso_account_id", "login_session"];
 
-/** @throws {ConfigError} unless there are keys, or a source that can be asked for them. */
+/**
+ * Chooses the source of S3 credentials.
+ * @throws {ConfigError} unless there are keys, or a source that can be asked for them.
+ */
 export async function findCredentials(
   config: ServerConfig,
   environment: Environment,
@@ -57,7 +60,7 @@ function stsEndpoint({ AWS_ENDPOINT_URL_STS: endpoint }: Environment): { readonl
   return endpoint ? { endpoint } : {};
 }
 
-/** A profile that assumes a role, runs a process or uses SSO. */
+/** Returns the credential source of an AWS profile that assumes a role, runs a process or uses SSO. */
 async function fromProfile(
   filepath: string,
   profile: string,
@@ -76,7 +79,7 @@ async function fromProfile(
   });
 }
 
-/** The role of a pod (IRSA, EKS Pod Identity), an ECS task or an instance. */
+/** Returns the credential source for the IAM role of a pod (IRSA, EKS Pod Identity), an ECS task or an instance. */
 function fromRole(environment: Environment, clientConfig: StsOptions): CredentialSource | undefined {
   const { AWS_WEB_IDENTITY_TOKEN_FILE: webIdentityTokenFile, AWS_ROLE_ARN: roleArn } = environment;
   if (webIdentityTokenFile && roleArn) {
@@ -103,7 +106,10 @@ function fromRole(environment: Environment, clientConfig: StsOptions): Credentia
   return url && isDisabled === "false" ? () => readInstanceRole(url) : undefined;
 }
 
-/** Reports only the kind of a provider's error, since a parser's message may quote the keys. */
+/**
+ * Wraps a credential source so that its errors say where they come from. Only the kind of an error is reported,
+ * since a parser's message may quote the keys.
+ */
 function named(where: string, source: CredentialSource): CredentialSource {
   return async () => {
     const { accessKeyId, secretAccessKey, sessionToken, expiration } = await source().catch((error: unknown) => {
@@ -124,7 +130,10 @@ async function readKeys(path: string, profile: string): Promise<Credentials> {
   return checked(`profile ${profile} of ${path}`, id, secret, token);
 }
 
-/** Unlike in AWS's parser, lines before the first section belong to the default profile. */
+/**
+ * Reads one profile of an AWS credentials file. Unlike in AWS's parser, lines before the first section belong to
+ * the default profile.
+ */
 async function readSection(path: string, wanted: string): Promise<ReadonlyMap<string, string>> {
   const values = new Map<string, string>();
   let section = "default";
@@ -136,7 +145,10 @@ async function readSection(path: string, wanted: string): Promise<ReadonlyMap<st
   return values;
 }
 
-/** IMDSv2: a session token, then the role's name, then its keys. AWS's provider takes no URL. */
+/**
+ * Fetches an EC2 instance role's keys by IMDSv2: a session token, then the role's name, then its keys. AWS's own
+ * provider takes no URL.
+ */
 async function readInstanceRole(base: string): Promise<Credentials> {
   const deadline = new AbortController();
   const { signal } = deadline;
@@ -170,7 +182,7 @@ async function readInstanceRole(base: string): Promise<Credentials> {
   return checked("the instance's role", keys.AccessKeyId, keys.SecretAccessKey, keys.Token);
 }
 
-/** An invalid header value would otherwise be quoted by the signer's error. */
+/** Checks that S3 keys are valid in HTTP headers. An invalid one would otherwise be quoted by the signer's error. */
 function checked(where: string, id: unknown, secret: unknown, token: unknown): Credentials {
   const isKey = (value: unknown): value is string => typeof value === "string" && /^[!-~]+$/.test(value);
   if (isKey(id) && isKey(secret) && (!token || isKey(token)))

@@ -4,11 +4,17 @@ import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { slabs } from "@varve/runtime";
 
-/** `md5` works on every server, but only an ETag confirms it, and under KMS an ETag is no checksum. */
+/**
+ * The checksum that an S3 upload carries. `md5` works on every server, but only an ETag confirms it, and under KMS
+ * an ETag is no checksum.
+ */
 export type ChecksumKind = "md5" | "crc32";
 
 export interface Part {
-  /** Leased copies. Keeping the originals until they are sent would make V8 mark the whole heap every 64 MB. */
+  /**
+   * The part's bytes, copied into pooled buffers. Keeping the originals until they are sent would make V8 mark the
+   * whole heap every 64 MB.
+   */
   readonly chunks: readonly Uint8Array[];
   readonly length: number;
   readonly checksum: Buffer;
@@ -20,8 +26,8 @@ interface Hash {
 }
 
 /**
- * Yields at least one part. It yields the last only once `chunks` has ended, so that a body that fails
- * completes no upload.
+ * Divides an object into the parts of an upload, at least one. It yields the last only once `chunks` has ended, so
+ * that a body that fails completes no upload.
  */
 export async function* partsOf(
   chunks: AsyncIterable<Uint8Array>,

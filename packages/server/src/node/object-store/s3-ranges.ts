@@ -16,8 +16,8 @@ export interface S3RangesOptions {
 }
 
 /**
- * The client repeats a request whose response was unexpected. It then sends all requests for this long,
- * so that a failing store does not get each of them twice.
+ * How long direct range downloads are suspended after an unexpected response, which AWS's client then requests
+ * again. The client sends all requests meanwhile, so that a failing store does not get each twice.
  */
 const suspensionMs = 10_000;
 
@@ -32,9 +32,9 @@ export class S3Ranges {
   }
 
   /**
-   * Reads as `ObjectStore.get` does.
+   * Downloads a range of an S3 object without AWS's client.
    * @param key the object's key in the bucket.
-   * @returns undefined if the client must send the request.
+   * @returns undefined if that client must send the request.
    * @throws the connection's error, or the signal's reason.
    */
   async get(

@@ -24,7 +24,7 @@ import { S3Upload, type UploadSettings } from "./s3-upload.ts";
 
 export interface S3StoreOptions extends Omit<S3ConnectionOptions, "url"> {
   readonly bucket: string;
-  /** Empty, or ends with a slash. */
+  /** The prefix of all keys in the bucket. It is empty, or ends with a slash. */
   readonly prefix: string;
   readonly upload: UploadSettings;
   /** Downloads large ranges. Undefined behind a proxy, where the client sends every request. */
@@ -105,7 +105,7 @@ export class S3Store implements ObjectStore {
     });
   }
 
-  /** The last page has no `NextContinuationToken`. */
+  /** Lists one page of the objects under a prefix. The last page has no `NextContinuationToken`. */
   async #listPage(
     prefix: string,
     delimiter: string | undefined,
@@ -132,7 +132,10 @@ export class S3Store implements ObjectStore {
   }
 }
 
-/** Any other 404, as for a missing bucket or from a proxy, says nothing about the object. */
+/**
+ * Whether an S3 error says that the object does not exist. Any other 404, as for a missing bucket or from a proxy,
+ * says nothing about the object.
+ */
 function isMissingKey(error: unknown): boolean {
   return error instanceof S3Error && error.status === 404 && error.code === "NoSuchKey";
 }

@@ -17,7 +17,7 @@ import { type S3Call, type S3Connection, S3Error } from "./s3-connection.ts";
 import { type ChecksumKind, compositeChecksum, type Part, partsOf } from "./s3-parts.ts";
 
 export interface UploadSettings {
-  /** A longer object is uploaded in parts of this size. */
+  /** The size of an upload's parts. An object that is no longer than this takes one request. */
   readonly partBytes: number;
   readonly checksum: ChecksumKind;
   readonly headers: Pick<PutObjectCommandInput, "ServerSideEncryption" | "SSEKMSKeyId" | "StorageClass">;
@@ -38,7 +38,7 @@ interface Confirmation {
 
 const attemptsMax = 5;
 const firstBackoffMs = 100;
-/** Progress is reported per slice, so that a slow link does not look stalled. */
+/** How many bytes of an upload are sent between reports of progress, so that a slow link does not look stalled. */
 const sliceBytes = 262_144;
 
 export class S3Upload {
@@ -51,7 +51,7 @@ export class S3Upload {
     this.#parts = partsOf(checkedChunks(key, body), partBytes, checksum);
   }
 
-  /** As `ObjectStore.put`. */
+  /** Uploads the object, with one request or in parts. The receipt says whether the store confirmed its checksum. */
   async run(): Promise<PutReceipt> {
     const { body, partBytes } = this.#options;
     return { isConfirmed: await (body.length > partBytes ? this.#putParts() : this.#putWhole()) };
@@ -94,7 +94,7 @@ export class S3Upload {
     }
   }
 
-  /** Reads the next part while one is being sent. */
+  /** Sends the parts of a multipart upload, reading the next while one is being sent. */
   async #sendParts(UploadId: string): Promise<{ readonly parts: CompletedPart[]; readonly checksums: Buffer[] }> {
     const parts: CompletedPart[] = [];
     const checksums: Buffer[] = [];
@@ -144,7 +144,10 @@ export class S3Upload {
     throw new Error("the response to an upload has no ETag; is a proxy responding in the store's place?");
   }
 
-  /** A mismatch need not be corruption: a server that encrypts may return any ETag. */
+  /**
+   * Whether an S3 response confirms the upload's checksum. A mismatch need not be corruption: a server that
+   * encrypts may return any ETag.
+   */
   #confirms({ ETag, ChecksumCRC32 }: Confirmation, checksum: Buffer, suffix: string): boolean {
     if (this.#options.checksum === "crc32") return ChecksumCRC32 === checksum.toString("base64") + suffix;
     return ETag?.replaceAll('"', "").toLowerCase() === checksum.toString("hex") + suffix;
