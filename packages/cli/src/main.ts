@@ -9,7 +9,10 @@ import process from "node:process";
 import type { shutdownMessage } from "@varve/local-cluster";
 import { packageVersion } from "./package-version.ts";
 
-/** fdatasync, cold reads, zlib and DNS share the pool; libuv's four would let one slow disk starve the rest. */
+/**
+ * Enlarges libuv's thread pool. fdatasync, cold reads, zlib and DNS share it, and with four threads one slow disk
+ * would starve the rest.
+ */
 process.env.UV_THREADPOOL_SIZE ??= "8";
 
 const argv = process.argv.slice(2);

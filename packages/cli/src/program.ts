@@ -28,6 +28,7 @@ export interface ProcessContext {
 }
 
 /**
+ * Parses the command line, and runs the command.
  * @param words the arguments after the script name.
  * @returns the exit code.
  */
@@ -47,7 +48,10 @@ export async function run(words: readonly string[], context: ProcessContext): Pr
 
 type Action = (command: Command, args: readonly string[], raw: Readonly<Record<string, unknown>>) => Promise<void>;
 
-/** Only the named command or, if none matches, all of them for help and error messages. */
+/**
+ * Returns the commands to register with the parser: only the one that `words` names or, if none matches, all of
+ * them for help and error messages.
+ */
 function commandsFor(words: readonly string[]): readonly Command[] {
   const named = tree.find(({ path, alias = "" }) =>
     path.every((word, at) => word === words[at] || (at > 0 && at === path.length - 1 && alias === words[at])),
@@ -80,14 +84,17 @@ function build(commands: readonly Command[], { sayRaw, output }: ProcessContext,
   return program;
 }
 
-/** A mistyped flag's value, or a surplus argument of `user add`, may be a password. */
+/**
+ * Removes from a parser's error message the values that may be passwords: that of a mistyped flag, or a surplus
+ * argument of `user add`.
+ */
 function withoutValues(message: string): string {
   return message
     .replace(/^(error: unknown option '--[\w-]*(?:pas|tok|secret)[\w-]*)=.*'/, "$1'")
     .replace(/^(error: too many arguments for '(?:add|passwd)'.*? got \d+): .*\./s, "$1.");
 }
 
-/** Adds the group, and those above it, if they are missing. */
+/** Returns the parser's node for a command group such as `topic`, adding it and its parents if they are missing. */
 function groupOf(program: Program, words: readonly string[], parents: Map<string, Program>): Program {
   const name = words.join(" ");
   const known = name === "" ? program : parents.get(name);
@@ -135,7 +142,10 @@ function secretNames({ flags }: Command): readonly string[] {
   return ["password", "token", "new-password"].filter((name) => `${name}-file` in flags);
 }
 
-/** @throws {UsageError} */
+/**
+ * Rejects a password or token that was given directly as a flag's value.
+ * @throws {UsageError}
+ */
 function rejectSecrets(command: Command, raw: Readonly<Record<string, unknown>>): void {
   const name = secretNames(command).find((secret) => raw[camelCase(secret)] !== undefined);
   if (name === undefined) return;
@@ -187,7 +197,10 @@ interface ParsedFlags extends Pick<Invocation<FlagTable>, "sources"> {
   readonly flags: Readonly<Record<string, unknown>>;
 }
 
-/** @throws {UsageError} with every problem. */
+/**
+ * Parses a command's flags, from the command line and from environment variables.
+ * @throws {UsageError} with every problem.
+ */
 function readFlags(command: Command, raw: Readonly<Record<string, unknown>>, context: PathContext): ParsedFlags {
   const values: Record<string, unknown> = {};
   const sources = new Map<string, "flag" | "environment">();
@@ -214,7 +227,10 @@ function readFlags(command: Command, raw: Readonly<Record<string, unknown>>, con
   return { flags: values, sources };
 }
 
-/** A flag with a single value takes the last one, so that a command line can override an alias. */
+/**
+ * Resolves a flag that was given more than once. A list is joined. A flag with a single value takes the last, so
+ * that a command line can override a shell alias.
+ */
 function mergeRepeats(
   name: string,
   flag: Flag,

@@ -13,7 +13,10 @@ export function isApproved(flags: PlanFlags): boolean {
   return flags.yes && !flags["dry-run"];
 }
 
-/** Call after printing the plan or the result. @param advice is shown if neither flag was given. */
+/**
+ * Returns the exit code of a command that acts only with --yes. Call it after printing the plan or the result.
+ * @param advice is shown if neither --yes nor --dry-run was given.
+ */
 export async function exitOfPlan(
   { flags, output, say }: Pick<Invocation<FlagTable>, "output" | "say"> & { readonly flags: PlanFlags },
   advice: string,

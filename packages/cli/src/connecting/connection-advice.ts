@@ -6,7 +6,10 @@ import { CommandError } from "../failures/failure.ts";
 import type { Credentials } from "./credentials.ts";
 import type { Target } from "./target.ts";
 
-/** Returns any other error unchanged. */
+/**
+ * Adds advice to a connection or login error, in terms of the flags and profile that were used. Returns any other
+ * error unchanged.
+ */
 export function withConnectionAdvice(error: unknown, target: Target, credentials: Credentials): unknown {
   if (!(error instanceof ClusterError)) return error;
   const { code, name, message } = error;

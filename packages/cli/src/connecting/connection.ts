@@ -15,14 +15,18 @@ interface ConnectionContext extends TargetContext {
   };
   /** Set by `produce` and `consume`, which report every outage as text unless --quiet is given. */
   readonly isStreaming?: boolean;
-  /** See `ConnectOptions.rack`. */
+  /** The client's rack, which lets it fetch from a replica in the same rack. */
   readonly rack?: string | undefined;
 }
 
-/** By a command's flags, so that one with several connections prompts once. */
+/**
+ * Caches each command's target cluster and credentials by its flags object, so that a command with several
+ * connections prompts once.
+ */
 const loaded = new WeakMap<object, { readonly target: Target; readonly credentials: Credentials }>();
 
 /**
+ * Connects to the cluster, runs `work`, and closes the connection.
  * @throws {ClusterError} NETWORK_EXCEPTION if no broker responds within --timeout.
  * @throws {CommandError} if the login or the TLS handshake fails.
  */

@@ -10,7 +10,7 @@ import type { Settings } from "./target.ts";
 
 export type Credentials = Pick<ConnectOptions, "tls" | "auth">;
 
-/** Prompts for a password that is not given. */
+/** Loads a connection's certificates and login. Prompts for the password if none is given. */
 export async function loadCredentials(settings: Settings, signal: AbortSignal): Promise<Credentials> {
   const tls = await loadTls(settings, signal);
   const auth = await loadAuth(settings, signal);
@@ -47,7 +47,10 @@ async function loadAuth(settings: Settings, signal: AbortSignal): Promise<Creden
   return { username: user, password: secret, ...(mechanism && { mechanism }) };
 }
 
-/** @throws {UsageError} without a terminal. */
+/**
+ * Prompts for a user's password.
+ * @throws {UsageError} if there is no terminal.
+ */
 export async function askPassword(
   user: string,
   signal: AbortSignal,

@@ -8,7 +8,7 @@ import { connectionFlags } from "../definition/flag-tables.ts";
 import { CommandError } from "../failures/failure.ts";
 import { parsePath } from "../parsing/paths.ts";
 
-/** Paths are absolute. */
+/** A saved set of connection settings. Its paths are absolute. */
 export interface Profile {
   readonly bootstrap: string;
   readonly tls?: boolean | undefined;
@@ -21,12 +21,12 @@ export interface Profile {
   readonly password?: string | undefined;
   readonly mechanism?: (typeof connectionFlags.mechanism.choices)[number] | undefined;
   readonly tokenFile?: string | undefined;
-  /** The local cluster for which `varve up` maintains this profile. */
+  /** The data directory of the local cluster for which `varve up` maintains this profile, if any. */
   readonly dataDir?: string | undefined;
 }
 
 export interface Profiles {
-  /** Undefined if the environment names no home directory. */
+  /** The path of the profiles file. Undefined if the environment names no home directory. */
   readonly path: string | undefined;
   readonly current: string | undefined;
   readonly byName: ReadonlyMap<string, Profile>;
@@ -37,7 +37,7 @@ type Environment = ReadonlyMap<string, string>;
 const version = 1;
 
 /**
- * A missing file has no profiles.
+ * Reads the saved connection profiles. A missing file has no profiles.
  * @throws {CommandError} if the file is invalid.
  */
 export function readProfiles(environment: Environment): Profiles {
@@ -62,7 +62,10 @@ export function readProfiles(environment: Environment): Profiles {
   return { path, current: typeof content.current === "string" ? content.current : undefined, byName };
 }
 
-/** @throws {CommandError} */
+/**
+ * Saves the connection profiles to their file.
+ * @throws {CommandError}
+ */
 export async function writeProfiles({ path, current, byName }: Profiles): Promise<void> {
   if (path === undefined) throw new UsageError(["there is no home directory for profiles; set VARVE_PROFILES_FILE"]);
   const { writeFiles } = await import("../files/write-files.ts");
@@ -83,7 +86,10 @@ export function withoutProfile({ path, current, byName }: Profiles, name: string
   };
 }
 
-/** @throws {CommandError} */
+/**
+ * Returns the profile with this name.
+ * @throws {CommandError} if there is none.
+ */
 export function findProfile({ byName }: Profiles, name: string): Profile {
   const profile = byName.get(name);
   if (profile !== undefined) return profile;
@@ -101,7 +107,10 @@ function pathOf(environment: Environment): string | undefined {
   return directory && join(directory, "varve", "profiles.json");
 }
 
-/** A service often inherits a HOME that it cannot enter, which must not fail its commands. */
+/**
+ * Reads the profiles file, or returns undefined if it cannot be found. A service often inherits a HOME that it
+ * cannot enter, which must not fail its commands.
+ */
 function readIfReachable(path: string): string | undefined {
   if (!existsSync(path)) return undefined;
   if (statSync(path).isDirectory()) throw new UsageError([`${path}: expected a file of profiles, found a directory`]);

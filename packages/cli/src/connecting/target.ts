@@ -6,7 +6,7 @@ import { findProfile, type Profile, readProfiles } from "./profile-file.ts";
 
 export type TargetContext = Omit<Invocation<typeof connectionFlags>, "args" | "output">;
 
-/** What one source sets. */
+/** The connection settings from one source: flags, environment variables or a profile. */
 export interface Settings extends Partial<Profile> {
   readonly token?: string | undefined;
 }
@@ -18,7 +18,10 @@ export interface Target extends Settings {
   readonly ignoredProfile: string | undefined;
 }
 
-/** @throws {UsageError} if the settings contradict each other. */
+/**
+ * Decides which cluster a command connects to, and how: by flags, then variables, then a profile.
+ * @throws {UsageError} if the settings contradict each other.
+ */
 export function resolveTarget(context: TargetContext): Target {
   const { flags, sources, environment, say } = context;
   const given = [
@@ -64,7 +67,8 @@ export function settingsFrom(
 }
 
 /**
- * @param given in order of precedence, above the profile.
+ * Merges connection settings from several sources.
+ * @param given in order of precedence, all above the profile.
  * @throws {UsageError}
  */
 export function merge(given: readonly Settings[], profile: Settings): Settings {
@@ -85,7 +89,10 @@ export function merge(given: readonly Settings[], profile: Settings): Settings {
   return { tls, tlsCa, tlsCert, tlsKey, tlsServerName, ...loginOf(hasCertificate ? given : [...given, profile]) };
 }
 
-/** The first source that names a login decides between a token and a password. */
+/**
+ * Picks the login from several sources of settings. The first source that names one decides between a token and a
+ * password.
+ */
 function loginOf(layers: readonly Settings[]): Settings {
   const hasPassword = (layer: Settings) => (layer.passwordFile ?? layer.password) !== undefined;
   const hasToken = (layer: Settings) => (layer.tokenFile ?? layer.token) !== undefined;

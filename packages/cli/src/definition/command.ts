@@ -7,22 +7,22 @@ import type { Output } from "../terminal/output.ts";
 import { type FlagTable, type FlagValues, variableOf } from "./flags.ts";
 
 export interface Argument {
-  /** `<topic>` is required, `[file]` optional, and `<topic...>` one or more. */
+  /** The argument as the help shows it: `<topic>` is required, `[file]` optional, and `<topic...>` one or more. */
   readonly usage: string;
   readonly about: string;
-  /** The value goes through `parsePath`. */
+  /** Whether the argument is a path, in which `~` and variables are expanded. */
   readonly isPath?: boolean;
 }
 
 /** Replaces the network, the clock and the stores of a command, for a simulation. */
 export interface CommandPorts {
   readonly client: ClientPorts & Pick<Ports, "metrics"> & { readonly tcp: TcpNetwork };
-  /** The store of the backup commands, whatever URL they are given. */
+  /** The object store that backup commands use, whatever URL they are given. */
   readonly objectStore: ObjectStore;
   readonly replay: ReplayPorts;
 }
 
-/** One call of a command. */
+/** One run of a CLI command: its parsed arguments and flags, and its input and output. */
 export interface Invocation<F extends FlagTable> {
   readonly args: readonly string[];
   readonly flags: FlagValues<F>;
@@ -32,18 +32,18 @@ export interface Invocation<F extends FlagTable> {
   readonly output: Output;
   /** Writes a line to standard error. */
   readonly say: (line: string) => void;
-  /** Excludes variables that belong only to other commands. */
+  /** The environment variables, without those that belong only to other commands. */
   readonly environment: ReadonlyMap<string, string>;
   /** Aborts on SIGINT, SIGTERM or the parent's exit. */
   readonly signal: AbortSignal;
   readonly ports?: CommandPorts | undefined;
 }
 
-/** @returns the exit code. */
+/** The implementation of a CLI command. It resolves with the exit code. */
 export type Run<F extends FlagTable> = (invocation: Invocation<F>) => Promise<number>;
 
 export interface Command {
-  /** `topic create` */
+  /** The words that name the command, such as `topic` and `create`. */
   readonly path: readonly [string, ...string[]];
   readonly alias?: string;
   readonly about: string;
@@ -51,13 +51,13 @@ export interface Command {
   readonly flags: FlagTable;
   /** Flags whose environment variable has no command prefix, such as `VARVE_TIMEOUT`. */
   readonly shared: readonly string[];
-  /** A command line, without the leading `varve `. */
+  /** An example command line for the help, without the leading `varve `. */
   readonly example: string;
   readonly load: () => Promise<Run<FlagTable>>;
 }
 
 interface Definition<F extends FlagTable> extends Omit<Command, "flags" | "load" | "arguments" | "path" | "shared"> {
-  /** Space-separated, as in `topic create`. */
+  /** The command's name, with spaces between its words, as in `topic create`. */
   readonly path: string;
   readonly arguments?: readonly Argument[];
   readonly flags: F;

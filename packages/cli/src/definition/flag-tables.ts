@@ -2,13 +2,13 @@
 
 import type { FlagTable } from "./flags.ts";
 
-/** Every command has these. */
+/** The --format flag, which every command has. */
 export const formatFlags = {
   format: { kind: "choice", choices: ["text", "json"], default: "text", about: "Output format" },
 } as const;
 formatFlags satisfies FlagTable;
 
-/** Every command that talks to a cluster has these, and a `timeout` of its own. */
+/** The flags of every command that talks to a cluster. Each such command also has a `timeout` flag of its own. */
 export const connectionFlags = {
   bootstrap: {
     kind: "text",
@@ -70,7 +70,7 @@ export const connectionFlags = {
 } as const;
 connectionFlags satisfies FlagTable;
 
-/** For admin commands. */
+/** The --timeout flag of the admin commands. */
 export const timeoutFlags = {
   timeout: {
     kind: "ms",

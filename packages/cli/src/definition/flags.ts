@@ -7,19 +7,22 @@ export type Flag = {
   readonly about: string;
   readonly short?: string;
   /**
-   * The server setting that it sets. The config loader handles its variable, default and
+   * The server setting that this flag sets, if any. The config loader then handles its variable, default and
    * validation.
    */
   readonly setting?: string;
-  /** The value goes through `parsePath`. */
+  /** Whether the value is a path, in which `~` and variables are expanded. */
   readonly isPath?: boolean;
   /** The value is a comma-separated list, and repeating the flag extends it. */
   readonly isList?: boolean;
-  /** Listed apart in the help. Its variable has no command prefix, and is ignored if empty. */
+  /**
+   * Whether this is a connection flag, which the help lists apart. Its environment variable has no command prefix,
+   * and is ignored if empty.
+   */
   readonly isConnection?: boolean;
 } & (
   | { readonly kind: "switch" }
-  /** `many` collects repeated flags into a list. `value` is the placeholder in the help. */
+  /** A flag with a text value. `many` collects repeated flags into a list. `value` is the placeholder in the help. */
   | { readonly kind: "text"; readonly value: string; readonly many?: boolean; readonly default?: string }
   | { readonly kind: "choice"; readonly choices: readonly string[]; readonly default?: string }
   | {
@@ -28,7 +31,7 @@ export type Flag = {
       readonly min: number;
       readonly max: number;
       readonly default?: number;
-      /** Accepts a trailing `/s`. */
+      /** Whether the value is a rate, and so may end in `/s`. */
       readonly isRate?: boolean;
     }
 );
@@ -47,16 +50,16 @@ type ValueOf<F extends Flag> = F extends { kind: "switch" }
 
 type AlwaysDefined = { kind: "switch" } | { many: true } | { default: string | number };
 
-/** A table's parsed values. An omitted flag without a default is undefined. */
+/** The parsed values of a command's flags. An omitted flag without a default is undefined. */
 export type FlagValues<T extends FlagTable> = {
   readonly [K in keyof T]: T[K] extends AlwaysDefined ? ValueOf<T[K]> : ValueOf<T[K]> | undefined;
 };
 
-/** An unparsed value: `true` for a switch, otherwise one or more strings. */
+/** A flag's unparsed value: `true` for a switch, otherwise one or more strings. */
 export type RawValue = string | true | readonly string[];
 
 /**
- * Returns the parsed value or an error message.
+ * Parses a flag's value, or returns an error message.
  * @param source names the flag in messages: `--timeout` or `VARVE_TIMEOUT`.
  */
 export function parseFlag(source: string, flag: Flag, raw: RawValue): { value: unknown } | { problem: string } {

@@ -25,7 +25,7 @@ export class CommandError extends Error {
 
 export interface Failure {
   readonly exitCode: number;
-  /** A name from the error table. */
+  /** The error code, as named in the error table, if the failure has one. */
   readonly code: string | undefined;
   readonly message: string;
   readonly help: string | undefined;
@@ -41,7 +41,7 @@ const systemMessages: Readonly<Record<string, readonly [exit: Exit, problem: str
 };
 
 /**
- * Checks up front, because the EISDIR of a later read would not name the path.
+ * Fails if an input path is a directory. The EISDIR of a later read would not name the path.
  * @throws {CommandError}
  */
 export async function rejectDirectory(path: string): Promise<void> {
@@ -49,12 +49,18 @@ export async function rejectDirectory(path: string): Promise<void> {
   if ((await stat(path)).isDirectory()) throw new CommandError(exit, `${path}: ${problem}`);
 }
 
-/** Checks the name, since importing the class would make every command load the supervisor and the server. */
+/**
+ * Recognizes a `LocalClusterError` by its name, since importing the class would make every command load the
+ * supervisor and the server.
+ */
 function isLocalClusterError(error: unknown): error is LocalClusterError {
   return error instanceof Error && error.name === "LocalClusterError";
 }
 
-/** @returns undefined for an unexpected error, which should be shown with its stack. */
+/**
+ * Converts an error to a command's exit code, message and advice.
+ * @returns undefined for an unexpected error, which should be shown with its stack.
+ */
 export function failureOf(error: unknown, command: string): Failure | undefined {
   if (error instanceof ClusterError) {
     const { code, message } = error;
@@ -94,7 +100,7 @@ export function failureOf(error: unknown, command: string): Failure | undefined 
   };
 }
 
-/** Says what to do about the denials among the errors of single items. */
+/** Prints advice for each authorization error among the errors of a command's items. */
 export function adviseOnDenials(codes: readonly ErrorCode[], say: (line: string) => void): void {
   for (const code of new Set(codes)) if (exitOf(code) === "denied") say(`varve: ${errorTable[code].about}`);
 }
@@ -116,7 +122,10 @@ export function failureText({ code, message, help }: Failure): string {
   return lines.join("\n");
 }
 
-/** Always has a code and help: where the failure has none, those of its exit code, such as NOT_FOUND. */
+/**
+ * Formats a command's failure as JSON. The result always has a code and help; if the failure has none, those of
+ * its exit code are used, such as NOT_FOUND.
+ */
 export function failureJson({ exitCode, code, message, help }: Failure): string {
   const [exit, { about }] = Object.entries(exitCodes).find(([, row]) => row.code === exitCode)!;
   return JSON.stringify({

@@ -31,7 +31,10 @@ const adviceByCommand: Readonly<Record<string, readonly [check: string, repeat?:
   "mirror remove": ["mirror status"],
 };
 
-/** @returns undefined if the outcome is known, or the command has no advice of its own. */
+/**
+ * Returns advice for a change that may or may not have taken effect.
+ * @returns undefined if the outcome is known, or the command has no advice of its own.
+ */
 export function unknownOutcomeAdvice(error: ClusterError, command: string): string | undefined {
   // Checks the name, since importing the class would make every command load the SDK.
   const isUnknown = error.name === "ChangeError" && (error as ChangeError).outcome === "unknown";

@@ -10,7 +10,11 @@ export function inputName(path: string): string {
   return path === "-" ? "standard input" : path;
 }
 
-/** @param path `-` reads standard input. @returns undefined if it has more than `bytesMax`. */
+/**
+ * Reads a whole input file.
+ * @param path `-` reads standard input.
+ * @returns undefined if it has more than `bytesMax`.
+ */
 export async function readInput(path: string, bytesMax: number, signal: AbortSignal): Promise<Uint8Array | undefined> {
   if (path !== "-") await rejectDirectory(path);
   const chunks: Buffer[] = [];

@@ -10,7 +10,7 @@ import { encodingOf } from "../parsing/encodings.ts";
 const secretFileBytesMax = 1_048_576;
 
 /**
- * The text without its byte order mark and one trailing line ending.
+ * Reads a password or token, without its byte order mark and one trailing line ending.
  * @param source names the input in messages.
  * @throws {UsageError} if it is empty, too large or not text.
  */
@@ -33,7 +33,10 @@ export async function readSecretFile(path: string, signal: AbortSignal): Promise
   return readSecret(path, createReadStream(path), signal);
 }
 
-/** @throws {UsageError} if the file holds no PEM block of that kind, or an encrypted key. */
+/**
+ * Reads a certificate or private key in PEM form.
+ * @throws {UsageError} if the file holds no PEM block of that kind, or an encrypted key.
+ */
 export async function readPemFile(
   path: string,
   kind: "certificate" | "private key",

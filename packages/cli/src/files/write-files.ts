@@ -20,7 +20,7 @@ import { CommandError } from "../failures/failure.ts";
 export interface NewFile {
   readonly path: string;
   readonly text: string;
-  /** Mode 0644 instead of 0600. */
+  /** Whether everyone may read the file: mode 0644 instead of 0600. */
   readonly isPublic?: boolean;
   /** Keeps the owner and group read permission of a replaced file, so that a server can still read it. */
   readonly keepsReaders?: boolean;

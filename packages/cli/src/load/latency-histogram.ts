@@ -2,7 +2,7 @@
 
 import { build, type Histogram } from "hdr-histogram-js";
 
-/** Microseconds. */
+/** A sample count and latency percentiles, in microseconds. */
 export interface LatencySummary {
   readonly count: number;
   readonly p50: number;
@@ -12,7 +12,7 @@ export interface LatencySummary {
   readonly max: number;
 }
 
-/** Longer latencies are clamped to this. */
+/** The longest latency that the histogram records. Longer ones are clamped to it. */
 const microsMax = 600_000_000;
 
 export class LatencyHistogram {
@@ -35,7 +35,7 @@ export class LatencyHistogram {
     this.#histogram.reset();
   }
 
-  /** Requires at least one sample. */
+  /** Returns the latency percentiles. The histogram must have at least one sample. */
   summary(): LatencySummary {
     const at = (percentile: number) => this.#histogram.getValueAtPercentile(percentile);
     return { count: this.count, p50: at(50), p90: at(90), p99: at(99), p999: at(99.9), max: this.#histogram.maxValue };

@@ -6,7 +6,11 @@ export class OpenLoop {
   readonly #intervalMs: number;
   #taken = 0;
 
-  /** @param startMs when the first operation is due. @param perSecond above zero. */
+  /**
+   * Creates a schedule of operations at a fixed rate.
+   * @param startMs when the first operation is due.
+   * @param perSecond above zero.
+   */
   constructor(startMs: number, perSecond: number) {
     this.#startMs = startMs;
     this.#intervalMs = 1_000 / perSecond;

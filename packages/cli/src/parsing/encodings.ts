@@ -2,7 +2,7 @@
 
 import type { Buffer } from "node:buffer";
 
-/** Matched against the first bytes in hex. */
+/** File formats that cannot be read as input: a pattern for their first bytes in hex, and a description with advice. */
 const foreignFormats: readonly (readonly [RegExp, string])[] = [
   [/^(fffe0000|0000feff)/, "UTF-32; convert it to UTF-8"],
   [/^(504b0304|d0cf11e0)/, "a ZIP archive or a workbook; extract it, or export it as CSV"],
@@ -22,7 +22,7 @@ export function foreignFormatOf(head: Buffer): string | undefined {
   return foreignFormats.find(([magic]) => magic.test(hex))?.[1];
 }
 
-/** By byte order mark. Windows PowerShell redirects output as UTF-16. */
+/** Detects a file's encoding from its byte order mark. Windows PowerShell redirects output as UTF-16. */
 export function encodingOf([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
   if (first === 0xff && second === 0xfe) return "utf-16le";
   return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";

@@ -12,14 +12,14 @@ export interface ReadRecord {
   headers(): readonly RecordHeader[];
 }
 
-/** As one JSON object; `produce -i json` reads it back. */
+/** Converts a record to the JSON object that the CLI prints, and that `produce -i json` reads back. */
 export function toJson(topic: string, partition: number, record: ReadRecord): Record<string, unknown> {
   const { offset, timestamp, key, value } = record;
   const headers = record.headers().map((header) => [header.key, jsonField(header.value)]);
   return { topic, partition, offset, timestamp, key: jsonField(key), value: jsonField(value), headers };
 }
 
-/** Text where the bytes are UTF-8, else `{ "b64": … }`. */
+/** Converts a key, value or header for JSON output: to text if the bytes are UTF-8, and otherwise to `{ "b64": … }`. */
 export function jsonField(bytes: Uint8Array | null): string | { readonly b64: string } | null {
   if (bytes === null) return null;
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);

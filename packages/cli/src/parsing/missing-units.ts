@@ -2,13 +2,16 @@
 
 import { parseValue, type Table } from "@varve/model";
 
-/** A lower number of milliseconds or bytes probably lacks its unit. */
+/** A setting with fewer milliseconds or bytes than this probably lacks its unit. */
 const plausibleMin = 1_000;
-/** Settings for which small values are common. */
+/** Matches the settings for which small values are common, and so get no warning about a missing unit. */
 const smallKeys = /(^|\.)(flush|jitter|index\.interval)\./;
 const dayMs = 86_400_000;
 
-/** One line per suspicious value. Unknown keys and invalid values are left to the broker. */
+/**
+ * Returns a warning for each duration or size that is so small that it probably lacks its unit. Unknown keys and
+ * invalid values are left to the broker.
+ */
 export function missingUnitWarnings(table: Table, set: Readonly<Record<string, string>>): readonly string[] {
   return Object.entries(set).flatMap(([key, text]) => {
     const property = Object.hasOwn(table, key) ? table[key] : undefined;

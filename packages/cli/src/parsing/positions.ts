@@ -4,7 +4,10 @@ import type { Place } from "@varve/client";
 import { parseLogPlace } from "@varve/model";
 import { UsageError } from "../definition/command.ts";
 
-/** Takes the forms of `parseLogPlace`. @throws {UsageError} */
+/**
+ * Parses a flag's position in a log, such as `start`, `@42`, `-1h` or a date.
+ * @throws {UsageError}
+ */
 export function parsePosition(flag: string, text: string, nowMs: number): Place {
   const parsed = parseLogPlace(flag, text, nowMs);
   if ("problem" in parsed) throw new UsageError([parsed.problem]);

@@ -11,11 +11,12 @@ import { rejectDirectory } from "../failures/failure.ts";
 import { encodingOf, foreignFormatOf } from "./encodings.ts";
 
 const fileBytesMax = 1_048_576;
-/** Several times the number of settings. */
+/** The most keys in a settings file, which is several times the number of settings. */
 const keysMax = 1_000;
 
 /**
- * Leaves unknown keys and invalid values to the config loader, which reports them together. A nested value is `{}`.
+ * Reads server settings from a YAML or JSON file. Leaves unknown keys and invalid values to the config loader,
+ * which reports them together. A nested value is `{}`.
  * @throws {UsageError} if the file is not a map.
  */
 export async function readSettingsFile(path: string): Promise<ReadonlyMap<string, unknown>> {
@@ -66,7 +67,10 @@ async function readText(path: string): Promise<string> {
   return lines.join("\n");
 }
 
-/** Parsing a megabyte of YAML takes seconds, so a file that is plainly something else is rejected first. */
+/**
+ * Rejects a file with far too many keys to be a settings file, before parsing it. Parsing a megabyte of YAML takes
+ * seconds.
+ */
 function rejectLongMap(path: string, text: string): void {
   const keys = text.match(/^[\w.-]+(?=:\s)/gm) ?? [];
   if (keys.length <= keysMax) return;

@@ -2,7 +2,10 @@
 
 import { UsageError } from "../definition/command.ts";
 
-/** @throws {UsageError} listing every malformed pair. */
+/**
+ * Parses `key=value` settings of a topic or queue.
+ * @throws {UsageError} listing every malformed pair.
+ */
 export function parseTopicSettings(
   flag: string,
   pairs: readonly string[],

@@ -4,6 +4,7 @@ import { userNameProblem, userOf } from "@varve/model";
 import { UsageError } from "../definition/command.ts";
 
 /**
+ * Parses a user name, with or without Kafka's `User:` prefix.
  * @param reserved the reserved names that the command accepts, such as `*`.
  * @throws {UsageError}
  */

@@ -9,6 +9,7 @@ interface Streams {
 }
 
 /**
+ * Asks the user on the terminal to confirm an action.
  * @returns false if there is no terminal.
  * @throws {CommandError} on Ctrl-C, Ctrl-D or abort.
  */

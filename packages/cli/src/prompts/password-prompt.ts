@@ -6,6 +6,7 @@ import { terminalDevicePath } from "@varve/runtime/node";
 import { CommandError } from "../failures/failure.ts";
 
 /**
+ * Prompts for passwords on the terminal, without echo.
  * @returns one answer per question, or undefined if there is no terminal.
  * @throws {CommandError} on Ctrl-C, Ctrl-D or abort.
  */

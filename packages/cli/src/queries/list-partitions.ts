@@ -11,6 +11,7 @@ export interface TopicPartitionDescription extends PartitionDescription {
 const topicsPerCall = 100;
 
 /**
+ * Describes the partitions of one topic, or of the whole cluster.
  * @param topic undefined selects all topics, skipping any that are deleted concurrently.
  * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION if the named topic does not exist.
  */

@@ -6,7 +6,10 @@ import type { CommandPorts } from "../definition/command.ts";
 
 const pollIntervalMs = 250;
 
-/** Returns the last result, even on timeout. Rejects if `poll` does or the signal aborts. */
+/**
+ * Calls `poll` until `isDone` accepts its result. Returns the last result, even on timeout. Rejects if `poll` does
+ * or the signal aborts.
+ */
 export async function pollUntil<T>(
   { ports }: { readonly ports?: CommandPorts | undefined },
   poll: () => Promise<T>,

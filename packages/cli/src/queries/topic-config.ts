@@ -2,7 +2,10 @@
 
 import { type Admin, ClusterError, type ConfigEntry } from "@varve/client";
 
-/** Undefined if the user lacks describe-configs, which read and write do not imply. */
+/**
+ * Reads a topic's settings. Undefined if the user lacks the describe-configs permission, which read and write do
+ * not imply.
+ */
 export async function visibleConfig(
   admin: Admin,
   topic: string,

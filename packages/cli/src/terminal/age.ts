@@ -7,7 +7,7 @@ const units = [
   ["s", 1_000],
 ] as const;
 
-/** `250ms`, `12s`, `3m 5s`, `2d 4h`. A negative span, from clock skew, is `0ms`. */
+/** Formats a span of time, as in `250ms`, `12s`, `3m 5s` or `2d 4h`. A negative span, from clock skew, is `0ms`. */
 export function age(ms: number): string {
   const at = units.findIndex(([, unitMs]) => ms >= unitMs);
   if (at < 0) return `${Math.max(0, Math.round(ms))}ms`;

@@ -17,6 +17,7 @@ export class Output {
   #waiter: (() => void) | undefined;
 
   /**
+   * Creates a buffered writer for standard output.
    * @param onPipeClosed called on EPIPE; later writes are dropped.
    * @param onError called on any other write error, such as a full disk.
    */
@@ -42,7 +43,10 @@ export class Output {
     return this.#stream.isTTY === true;
   }
 
-  /** Copies the bytes; check `isFull` regularly. Control characters are escaped on a terminal. */
+  /**
+   * Copies bytes into the output buffer; the caller must check `isFull` regularly. Control characters are escaped
+   * on a terminal.
+   */
   write(data: Uint8Array): void {
     const bytes = this.isTerminal ? escapeForTerminal(data) : data;
     if (this.#used + bytes.length > bufferBytes) this.#flush();
@@ -54,12 +58,12 @@ export class Output {
     this.#used += bytes.length;
   }
 
-  /** A line of text. */
+  /** Writes a line of text. */
   print(line: string): void {
     this.write(Buffer.from(`${line}\n`));
   }
 
-  /** A value as one line of JSON. */
+  /** Writes a value as one line of JSON. */
   json(value: unknown): void {
     this.print(JSON.stringify(value));
   }
@@ -97,7 +101,7 @@ export class Output {
     else if (this.#stream.writable && !this.#stream.write(bytes)) this.#mustWait = true;
   }
 
-  /** Bypasses Node's stream, which ignores the short writes of a nearly full disk. */
+  /** Writes to a regular file directly, since Node's stream ignores the short writes of a nearly full disk. */
   #writeToFile(file: number, bytes: Buffer): void {
     try {
       for (let done = 0; done < bytes.length; ) done += writeSync(file, bytes, done);
@@ -107,7 +111,10 @@ export class Output {
   }
 }
 
-/** Keeps tabs and line ends. Invalid UTF-8, which includes 8-bit control codes, becomes U+FFFD. */
+/**
+ * Escapes control characters other than tabs and line ends. Invalid UTF-8, which includes 8-bit control codes,
+ * becomes U+FFFD.
+ */
 function escapeForTerminal(bytes: Uint8Array): Buffer {
   const text = Buffer.from(bytes).toString();
   return Buffer.from(text.replaceAll(/[^\t\r\n]+|\r(?!\n)/g, printable));

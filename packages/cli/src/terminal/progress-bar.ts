@@ -5,8 +5,8 @@ import { sized } from "./table.ts";
 const barColumns = 20;
 
 /**
- * `restoring [#####---------------] 25%  250 MB of 1.00 GB`, or only the label and the bytes if the total
- * is unknown. Repeated work may take `bytes` past the total.
+ * Formats a progress bar, such as `restoring [#####---------------] 25% 250 MB of 1.00 GB`, or only the label and
+ * the bytes if the total is unknown. Repeated work may take `bytes` past the total.
  */
 export function progressBar(label: string, bytes: number, totalBytes: number | undefined): string {
   if (!totalBytes) return `${label}: ${sized(bytes)}`;

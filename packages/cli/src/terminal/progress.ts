@@ -14,7 +14,10 @@ export class Progress {
   readonly #startedMs: number = performance.now();
   readonly #timer: NodeJS.Timeout | undefined;
 
-  /** @param totals called on each redraw. */
+  /**
+   * Starts redrawing a progress line on standard error, if that is a terminal.
+   * @param totals called on each redraw.
+   */
   constructor(isShown: boolean, totals: () => Totals) {
     if (!isShown || process.stderr.isTTY !== true) return;
     this.#timer = setInterval(() => process.stderr.write(`\r\u001b[K${this.describe(totals())}`), redrawMs);
@@ -24,7 +27,7 @@ export class Progress {
     return (performance.now() - this.#startedMs) / 1000;
   }
 
-  /** `1,000 records, 3.00 MB in 1.2 s (833 records/s, 2.50 MB/s)` */
+  /** Summarizes throughput, as in `1,000 records, 3.00 MB in 1.2 s (833 records/s, 2.50 MB/s)`. */
   describe({ records, bytes }: Totals): string {
     const { seconds } = this;
     const rate = seconds > 0 ? ` (${grouped(records / seconds)} records/s, ${sized(bytes / seconds)}/s)` : "";

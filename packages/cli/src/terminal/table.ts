@@ -21,17 +21,17 @@ export function printable(text: string): string {
   );
 }
 
-/** `1 member`, `2 members` */
+/** Formats a count with its noun, as in `1 member` or `2 members`. */
 export function counted(count: number, noun: string): string {
   return `${grouped(count)} ${noun}${count === 1 ? "" : "s"}`;
 }
 
-/** `1,234,567` */
+/** Formats a number with thousands separators, as in `1,234,567`. */
 export function grouped(count: number): string {
   return String(Math.round(count)).replaceAll(/\B(?=(\d{3})+$)/g, ",");
 }
 
-/** `12.3 MB`; powers of ten, three digits. */
+/** Formats a size with three digits and a decimal unit, as in `12.3 MB`. */
 export function sized(bytes: number): string {
   const units = ["B", "kB", "MB", "GB", "TB"];
   let value = bytes;
@@ -46,7 +46,7 @@ export function sized(bytes: number): string {
 
 const cellLengthMax = 60;
 
-/** A text that may be long or missing. */
+/** Prepares text for a table cell: shortens it if it is long, and shows `-` if it is missing. */
 export function cell(text: string | undefined): string {
   if (!text) return "-";
   return text.length > cellLengthMax ? `${text.slice(0, cellLengthMax - 1)}…` : text;

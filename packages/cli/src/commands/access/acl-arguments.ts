@@ -19,19 +19,23 @@ import type { FilterFlags, prefixFlags, resourceFlags } from "./flags.ts";
 
 export type Pattern = Pick<Acl, "resourceType" | "resourceName" | "patternType">;
 
-/** Undefined if the operation applies to the type. */
+/** Returns an error message if an ACL operation has no meaning for this type of resource. */
 export function mismatchOf(operation: AclOperation, type: AclResourceType): string | undefined {
   if (operation === "all" || aclOperationsByType[type].includes(operation)) return undefined;
   return `${operation} has no meaning for ${type === "cluster" ? "the" : "a"} ${type}, which has ${aclOperationsByType[type].join(", ")}`;
 }
 
-/** @throws {UsageError} */
+/**
+ * Parses a user argument, with or without `User:`, into an ACL principal.
+ * @throws {UsageError}
+ */
 export function parsePrincipal(text: string): string {
   return principalOf(parseUser(text, ["*", anonymousUser]));
 }
 
 /**
- * Also accepts Kafka's spellings, such as `DescribeConfigs` and `DESCRIBE_CONFIGS`.
+ * Parses a list of ACL operations. Also accepts Kafka's spellings, such as `DescribeConfigs` and
+ * `DESCRIBE_CONFIGS`.
  * @throws {UsageError}
  */
 export function parseOperations(text: string): readonly AclOperation[] {
@@ -46,7 +50,10 @@ export function parseOperations(text: string): readonly AclOperation[] {
   return [...new Set(operations)];
 }
 
-/** @throws {UsageError} */
+/**
+ * Validates the --host of an ACL: one IP address, or `*`.
+ * @throws {UsageError}
+ */
 export function parseHost(text: string): string {
   if (text === "*" || canonicalIp(text) !== undefined) return text;
   throw new UsageError([
@@ -73,7 +80,7 @@ export function patternsOf(
 }
 
 /**
- * An ACL is selected if it matches any of the filters.
+ * Builds ACL filters from a command's arguments and flags. An ACL is selected if it matches any of the filters.
  * @param literal how --topic and --group select: by name, or every ACL that applies to the name.
  * @throws {UsageError}
  */

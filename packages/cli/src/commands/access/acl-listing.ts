@@ -13,12 +13,12 @@ export async function findAcls(
   return distinctAcls((await Promise.all(filters.map((filter) => security.listAcls(filter, { signal })))).flat());
 }
 
-/** The same filters, also for ACLs with any key prefix unless they name one. */
+/** Widens ACL filters so that they also match ACLs with any key prefix, unless they name one. */
 export function withKeyPrefixes(filters: readonly AclFilter[]): readonly AclFilter[] {
   return filters.map((filter) => ({ ...filter, includeKeyPrefixes: true }));
 }
 
-/** Sorted by resource. */
+/** Removes duplicate ACLs, and sorts the rest by resource. */
 export function distinctAcls(acls: readonly Acl[]): readonly Acl[] {
   const byKey = new Map(acls.map((acl) => [aclKey(acl), acl]));
   return [...byKey.keys()].sort().map((key) => byKey.get(key)!);

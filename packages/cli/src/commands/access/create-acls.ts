@@ -40,7 +40,7 @@ export async function runCreateAcls(permission: Acl["permission"], invocation: I
 }
 
 /**
- * At least one ACL.
+ * Builds the ACLs that `varve acl allow` or `deny` is to create, at least one.
  * @throws {UsageError}
  */
 function aclsOf(

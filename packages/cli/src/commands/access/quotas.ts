@@ -14,7 +14,10 @@ export const quotaKeyByFlag = {
 
 export const quotaFlagNames = Object.keys(quotaKeyByFlag) as readonly (keyof typeof quotaKeyByFlag)[];
 
-/** @throws {UsageError} */
+/**
+ * Parses the user and client id to which a `varve quota` command applies.
+ * @throws {UsageError}
+ */
 export function parseQuotaEntity(
   text: string | undefined,
   isDefault: boolean,
@@ -26,7 +29,7 @@ export function parseQuotaEntity(
   return clientId === undefined ? { user: named } : { user: isForAllUsers ? allQuotaUsers : named, clientId };
 }
 
-/** The first argument of `setQuota`. */
+/** Converts a quota's user and client id to the form that the SDK's `setQuota` takes. */
 export function ownerOf({ user, clientId }: QuotaEntity): string | QuotaClient {
   return clientId === undefined ? user : { user, clientId };
 }

@@ -49,7 +49,7 @@ export async function runSetPassword(action: "created" | "changed", invocation: 
   return 0;
 }
 
-/** Undefined if the password is to be typed. */
+/** Returns the new password from --generate or --new-password-file. Undefined if the user must type it. */
 async function givenPassword({ flags, say, signal }: PasswordInvocation): Promise<string | undefined> {
   const file = flags["new-password-file"];
   if (flags.generate && file !== undefined) throw new UsageError(["give either --generate or --new-password-file"]);

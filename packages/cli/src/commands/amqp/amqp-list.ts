@@ -38,7 +38,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   return 0;
 }
 
-/** Joins pages until `limit`. The counts are those of the last one. */
+/** Reads and joins pages of AMQP declarations, up to `limit` items. The counts come from the last page. */
 async function readPages(admin: Admin, options: AmqpListOptions, limit: number): Promise<AmqpPage> {
   const all = { exchanges: [] as AmqpExchange[], queues: [] as AmqpQueue[], bindings: [] as AmqpBinding[] };
   for (let { after } = options, left = limit; ; ) {

@@ -10,7 +10,10 @@ export type JsonObject = Readonly<Record<string, unknown>>;
 const fileBytesMax = 67_108_864;
 const help = "Nothing was changed. `rabbitmqctl export_definitions definitions.json` writes such a file.";
 
-/** An object in the file. Each method throws a `CommandError` that names the place of a bad field. */
+/**
+ * Reads the fields of one JSON object in a RabbitMQ export. Each method throws a `CommandError` that names the
+ * place of a bad field.
+ */
 export class Fields {
   readonly values: JsonObject;
   readonly #where: string;
@@ -21,7 +24,7 @@ export class Fields {
     this.values = value as JsonObject;
   }
 
-  /** Without a fallback, the field is required. */
+  /** Reads a string field. Without a fallback, the field is required. */
   text(name: string, fallback?: string): string {
     return this.#field(name, "a string", fallback);
   }
@@ -30,13 +33,13 @@ export class Fields {
     return this.#field(name, "a number", fallback);
   }
 
-  /** RabbitMQ also takes "true" and "false". */
+  /** Reads a boolean field. Like RabbitMQ, it also accepts the strings "true" and "false". */
   flag(name: string, fallback: boolean): boolean {
     const value = this.values[name];
     return value === "true" || value === "false" ? value === "true" : this.#field(name, "true or false", fallback);
   }
 
-  /** Erlang writes some empty objects as `[]`. */
+  /** Reads a nested object. An empty array counts as one, since Erlang writes some empty objects as `[]`. */
   object(name: string): Fields {
     const value = this.values[name] ?? {};
     return new Fields(Array.isArray(value) && value.length === 0 ? {} : value, `${this.#where}, ${name}`);
@@ -58,7 +61,10 @@ export class Fields {
   }
 }
 
-/** Errors show no value, since the file has password hashes and URLs with passwords. */
+/**
+ * Names a JSON value's type for an error. Errors show no value, since the file has password hashes and URLs with
+ * passwords.
+ */
 function kindOf(value: unknown): string {
   if (value === undefined || value === null) return "nothing";
   if (typeof value === "boolean") return "true or false";
@@ -66,7 +72,11 @@ function kindOf(value: unknown): string {
   return `a ${typeof value}`;
 }
 
-/** @param path `-` reads standard input. @throws {CommandError} */
+/**
+ * Reads and parses a RabbitMQ definitions export.
+ * @param path `-` reads standard input.
+ * @throws {CommandError}
+ */
 export async function readDefinitionsFile(path: string, signal: AbortSignal): Promise<Fields> {
   const bytes = await readInput(path, fileBytesMax, signal);
   if (bytes === undefined)

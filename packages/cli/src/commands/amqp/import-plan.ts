@@ -18,7 +18,7 @@ import { bindingName } from "./text.ts";
 
 export interface Omission {
   readonly kind: string;
-  /** Null for what belongs to the cluster. */
+  /** The virtual host of the item that is not imported. Null if the item belongs to the whole cluster. */
   readonly virtualHost: string | null;
   readonly name: string;
   readonly reason: string;
@@ -31,10 +31,14 @@ export interface ImportPlan {
 
 const predeclaredExchanges = ["", "amq.direct", "amq.fanout", "amq.headers", "amq.match", "amq.topic"];
 const routingTypes = ["direct", "fanout", "topic", "headers"];
-/** Not valid as the `x-delayed-type` of an exchange. */
+/** The exchange types that are not valid as the `x-delayed-type` of a delayed-message exchange. */
 const undelayedTypes = ["x-delayed-message", "x-consistent-hash", "x-local-random"];
 
-/** @param onlyHost also takes the entries that name no virtual host. @throws {CommandError} for a malformed entry. */
+/**
+ * Splits a RabbitMQ export into the declarations to import and the items that cannot be.
+ * @param onlyHost imports only this virtual host, and the entries that name none.
+ * @throws {CommandError} for a malformed entry.
+ */
 export function planImport(file: Fields, onlyHost: string | undefined): ImportPlan {
   return new Planner(file, onlyHost).plan();
 }
@@ -43,12 +47,12 @@ class Planner {
   readonly #file: Fields;
   readonly #onlyHost: string | undefined;
   readonly #omissions: Omission[] = [];
-  /** The keys of the exchanges, queues and bindings so far, each with whether it is carried over. */
+  /** The exchanges, queues and bindings seen so far, each mapped to whether it will be imported. */
   readonly #seen = new Map<string, boolean>();
   readonly #defaultTypes = new Map<string, string>();
   readonly #policies = new Map<string, AmqpPolicy[]>();
   readonly #appliedPolicies = new Set<AmqpPolicy>();
-  /** For each policy that RabbitMQ passes over for some queue: why, and what the import does. */
+  /** For each policy that RabbitMQ ignores for some type of queue, a note that says why and what the import does. */
   readonly #foreignNotes = new Map<AmqpPolicy, Map<AmqpPolicyTarget, string>>();
   readonly #quorumQueues = new Set<string>();
   readonly #hosts = new Set<string>();
@@ -131,14 +135,17 @@ class Planner {
     }
   }
 
-  /** An export has them both in the virtual host and as a parameter. */
+  /**
+   * Reports that a virtual host's limits are not imported. It does so once, since an export has them both in the
+   * host and as a parameter.
+   */
   #omitLimits(host: string): void {
     if (!this.#limitedHosts.has(host))
       this.#omit("vhost limits", host, host, "limits are per user; see varve quota set");
     this.#limitedHosts.add(host);
   }
 
-  /** Names each exchange that is needed but missing, since dead letters for it would be dropped. */
+  /** Warns of each exchange that the export refers to but lacks, since dead letters for it would be dropped. */
   #reviewTargets({ exchanges, queues, bindings }: AmqpDeclarations): void {
     const review = (host: string, name: unknown) => {
       if (typeof name !== "string" || predeclaredExchanges.includes(name)) return;
@@ -163,7 +170,10 @@ class Planner {
     }
   }
 
-  /** An export lists none of these, but a policy may match them. */
+  /**
+   * Checks whether a policy matches a virtual host's predeclared exchanges, such as `amq.direct`, which an export
+   * does not list.
+   */
   #reviewPredeclared(host: string): void {
     const names = predeclaredExchanges.filter((name) => {
       const matches = matchingPolicies(this.#policies.get(host)!, "exchange", name);
@@ -201,7 +211,10 @@ class Planner {
     return policyArguments(matches, target, declared);
   }
 
-  /** @param problem why it cannot be carried over. */
+  /**
+   * Decides whether an exchange, queue or binding is imported, and reports it if not.
+   * @param problem why it cannot be imported.
+   */
   #admit(kind: string, host: string, name: string, problem: string | undefined, identity = name): boolean {
     const key = keyOf(kind, host, identity);
     const reason = this.#seen.has(key) ? "it is in the file twice; the first entry applies" : problem;

@@ -3,7 +3,10 @@
 import type { AmqpPolicy } from "@varve/model";
 import type { Fields } from "./definitions-file.ts";
 
-/** @param body the policy itself, or the value of an operator policy's parameter. */
+/**
+ * Reads a policy of a RabbitMQ export.
+ * @param body the policy itself, or the value of an operator policy's parameter.
+ */
 export function policyOf(virtualHost: string, name: string, body: Fields, isOperator: boolean): AmqpPolicy {
   return {
     virtualHost,
@@ -16,7 +19,10 @@ export function policyOf(virtualHost: string, name: string, body: Fields, isOper
   };
 }
 
-/** Translates PCRE's anchors and a leading `(?i)`. JavaScript would misread its other extensions as letters. */
+/**
+ * Compiles a policy's PCRE pattern, translating its anchors and a leading `(?i)`. Undefined for other PCRE
+ * extensions, which JavaScript would misread as letters.
+ */
 function regExpOf(pattern: string): RegExp | undefined {
   const anchors: Readonly<Record<string, string>> = { A: "^", z: "$", Z: "$" };
   let isKnown = !/\[:\^?\w+:\]/.test(pattern);

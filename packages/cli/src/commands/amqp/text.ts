@@ -2,7 +2,7 @@
 
 import type { AmqpArguments, AmqpBinding } from "@varve/client";
 
-/** `x-max-length=5, x-message-ttl=60000 (policy)` */
+/** Formats a queue's or exchange's arguments, as in `x-max-length=5, x-message-ttl=60000 (policy)`. */
 export function argumentsText(
   { arguments: table, policy = {} }: { readonly arguments: AmqpArguments; readonly policy?: AmqpArguments },
   ignored: readonly string[] = [],
@@ -15,7 +15,7 @@ export function argumentsText(
   ].join(", ");
 }
 
-/** `orders -> queue mail, key "order.*"` */
+/** Describes a binding, as in `orders -> queue mail, key "order.*"`. */
 export function bindingName({ source, destination, isToExchange, routingKey }: AmqpBinding): string {
   const key = routingKey === "" ? "" : `, key ${JSON.stringify(routingKey)}`;
   return `${source} -> ${isToExchange ? "exchange" : "queue"} ${destination}${key}`;

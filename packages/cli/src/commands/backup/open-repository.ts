@@ -14,14 +14,21 @@ interface StoreContext {
   readonly ports?: CommandPorts | undefined;
 }
 
-/** What the concurrent copies have in use. With less, half of a backup's CPU time goes to garbage collection. */
+/**
+ * How many bytes of free buffers a backup command keeps for reuse: as much as its concurrent copies use. With
+ * less, half of its CPU time goes to garbage collection.
+ */
 const unusedSlabBytesMax = 100_663_296;
 const prefix = "remote.storage.";
 const keys = Object.keys(serverConfigTable)
   .filter((key) => key.startsWith(prefix) && key !== "remote.storage.url")
   .map((key) => key.slice(prefix.length));
 
-/** @param flag that has the URL. @throws {UsageError} */
+/**
+ * Opens the backup store at `url`.
+ * @param flag the flag that gave the URL, for error messages.
+ * @throws {UsageError}
+ */
 export async function openRepository(
   flag: string,
   url: string | undefined,

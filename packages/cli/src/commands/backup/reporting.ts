@@ -29,7 +29,7 @@ export class TransferReport {
   readonly #say: ReportContext["say"];
   readonly #terminal: Terminal;
   #reportedMs = performance.now();
-  /** When the bar was last drawn. Undefined while it is not on the screen. */
+  /** When the progress bar was last drawn. Undefined while it is not on the screen. */
   #drawnMs: number | undefined;
 
   constructor({ flags, say, signal }: ReportContext, terminal: Terminal = process.stderr) {
@@ -42,7 +42,7 @@ export class TransferReport {
     this.options = { signal, bytesPerSecond: flags.throttle, ...(flags.format !== "json" && reports) };
   }
 
-  /** Erases the bar. Call this before printing anything. */
+  /** Erases the progress bar. Call this before printing anything. */
   readonly clear = (): void => {
     if (this.#drawnMs !== undefined) this.#terminal.write(eraseLine);
     this.#drawnMs = undefined;
@@ -66,14 +66,20 @@ export class TransferReport {
   }
 }
 
-/** The error table's advice for these codes is about brokers and their logs. */
+/**
+ * Rethrows an error with advice about the backup store. The error table's advice for the same codes is about
+ * brokers and their logs.
+ */
 export function withStoreAdvice(error: unknown): never {
   if (!(error instanceof ClusterError)) throw error;
   const help = advice[error.code];
   throw help === undefined ? error : new CommandError(exitOf(error.code), error.message, { cause: error, help });
 }
 
-/** As `withStoreAdvice`, for taking a backup, which also reads the cluster's logs. */
+/**
+ * Rethrows an error of `varve backup create` with advice. Corruption then concerns the cluster's logs; other
+ * errors concern the backup store.
+ */
 export function withCreateAdvice(error: unknown): never {
   if (!(error instanceof ClusterError && error.code === "CORRUPT_MESSAGE")) return withStoreAdvice(error);
   const help =

@@ -5,7 +5,7 @@ import { age } from "../../terminal/age.ts";
 import { counted, grouped, printable, sized, table } from "../../terminal/table.ts";
 
 const listedChangesMax = 10;
-/** A shorter pause is usual, and not worth a mention. */
+/** How long a rebalancing plan must make no progress before its status says so. Shorter stalls are usual. */
 const stalledMsMin = 10_000;
 
 export function previewText({ moves, bytes, leaderChanges, brokers, changes }: BalancePreview): string {
@@ -27,7 +27,10 @@ export function previewText({ moves, bytes, leaderChanges, brokers, changes }: B
   ].join("\n\n");
 }
 
-/** `balance running: 12 of 60 replicas, 1.20 GB of 6.00 GB, at most 50.0 MB/s; waiting: broker 3 is down` */
+/**
+ * Describes a rebalancing plan's progress in one line, such as `balance running: 12 of 60 replicas, 1.20 GB of
+ * 6.00 GB, at most 50.0 MB/s; waiting: broker 3 is down`
+ */
 export function statusText(status: BalanceStatus): string {
   const { goal, state, isAutomatic, leaving, throttleBytesPerSecond: rate, obstacles, stalledMs } = status;
   const what = goal === "decommission" ? `decommission of node ${leaving.join(", ")}` : "balance";

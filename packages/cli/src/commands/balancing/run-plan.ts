@@ -12,16 +12,16 @@ import { previewText, statusText } from "./plan-text.ts";
 
 const pollIntervalMs = 250;
 const reportIntervalMs = 5_000;
-/** Of one call. Each lasts up to --timeout. */
+/** The most attempts for one call about a rebalancing plan. Each lasts up to --timeout. */
 const attemptsMax = 6;
 
 export interface PlanResult {
   readonly plan: BalancePreview;
-  /** Undefined if no plan was started, or the command did not wait. */
+  /** The plan's final status. Undefined if no plan was started, or the command did not wait. */
   readonly status: BalanceStatus | undefined;
 }
 
-/** Prints the plan and its progress, unless the format is JSON. */
+/** Starts a rebalancing plan. Prints the plan and its progress, unless the format is JSON. */
 export async function runPlan(
   invocation: Invocation<PlanFlags>,
   varve: Varve,
@@ -40,6 +40,7 @@ export async function runPlan(
 }
 
 /**
+ * Waits for a rebalancing plan to end.
  * @returns the final status, which it also prints unless the format is JSON.
  * @throws {CommandError} if another plan has replaced this one.
  */
@@ -77,7 +78,7 @@ export function exitOfStatus(status: BalanceStatus | undefined): number {
   return status?.state === "cancelled" ? exitCodes.conditionNotMet.code : exitCodes.ok.code;
 }
 
-/** Each call is safe to repeat. */
+/** Repeats a call after retriable errors. The call must be idempotent. */
 async function withRetries<T>(varve: Varve, call: () => Promise<T>, signal: AbortSignal): Promise<T> {
   for (let attempt = 1; ; attempt += 1) {
     try {

@@ -3,7 +3,7 @@
 import type { BenchmarkResult, Workload } from "../../load/index.ts";
 import { counted, grouped, sized } from "../../terminal/table.ts";
 
-/** The JSON form. Bytes are those of values, before compression. */
+/** A benchmark's results as `--format json` prints them. Byte counts cover record values, before compression. */
 export interface Figures {
   readonly seconds: number;
   readonly records: number;
@@ -12,7 +12,7 @@ export interface Figures {
   readonly latencyMs?: Readonly<Record<"p50" | "p90" | "p99" | "p999" | "max", number>>;
 }
 
-/** Below this share of --rate, the result says that the rate was missed. */
+/** The fraction of --rate below which a benchmark reports that it missed the rate. */
 const sustainedShare = 0.95;
 
 export function figuresOf({ valueBytes }: Workload, { seconds, records, latencyMicros }: BenchmarkResult): Figures {

@@ -11,7 +11,7 @@ import { counted, sized } from "../../terminal/table.ts";
 import type { WriteFlags } from "./flags.ts";
 import { figuresOf, progressLine, resultText } from "./print.ts";
 
-/** The disk limit depends on these. */
+/** The topic settings that a benchmark sets itself, because its disk limit depends on them. */
 const managedSettings = ["segment.bytes", "cleanup.policy", "retention.bytes", "retention.ms"];
 
 export async function runBench(mode: Workload["mode"], invocation: Invocation<WriteFlags>): Promise<number> {

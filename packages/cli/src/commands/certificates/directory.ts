@@ -17,12 +17,12 @@ export interface PairFiles {
 
 export interface WrittenPair extends PairFiles {
   readonly expires: Date;
-  /** Whether the lifetime was shortened to that of the CA. */
+  /** Whether the certificate's lifetime was shortened to end with that of the CA. */
   readonly isCapped: boolean;
 }
 
 export const dayMs = 86_400_000;
-/** A new certificate is already valid on a machine whose clock is this far behind. */
+/** How far a new certificate's validity is backdated, so that it is valid on a machine whose clock is behind. */
 const clockSkewMs = 300_000;
 const fileNameCharactersMax = 100;
 
@@ -34,7 +34,10 @@ export function nodeFiles(directory: string, nodeId: number): PairFiles {
   return pairFiles(directory, `node-${nodeId}`);
 }
 
-/** Percent-encodes the name, so that it cannot leave the directory or collide with another. */
+/**
+ * Returns the paths of a user's certificate and key. The name is percent-encoded, so that it cannot leave the
+ * directory or collide with another.
+ */
 export function clientFiles(directory: string, user: string): PairFiles {
   const name = user.replaceAll(/[^\w.@-]/gu, (character) =>
     Buffer.from(character).toString("hex").replaceAll(/../g, "%$&"),
@@ -48,13 +51,16 @@ function pairFiles(directory: string, name: string): PairFiles {
   return { certFile: join(directory, `${name}.crt`), keyFile: join(directory, `${name}.key`) };
 }
 
-/** @throws {CommandError} if either file exists. */
+/**
+ * Guards against overwriting a certificate or its key.
+ * @throws {CommandError} if either file exists.
+ */
 export function rejectExisting({ certFile, keyFile }: PairFiles, help: string): void {
   const existing = [certFile, keyFile].find((path) => existsSync(path));
   if (existing !== undefined) throw new CommandError("failed", `${existing} already exists`, { help });
 }
 
-/** Replaces any existing CA. */
+/** Creates a certificate authority in the directory, replacing any existing one. */
 export async function writeAuthority(directory: string, days: number): Promise<WrittenPair> {
   const { createAuthority } = await import("@varve/security/node");
   const validity = validityOf(days);
@@ -104,7 +110,7 @@ export async function writeCertificate(
   return { ...(await writePair(files, pair)), expires, isCapped: expires < wanted.notAfter };
 }
 
-/** As in `2027-05-01`, in UTC. */
+/** Formats a date in UTC, as in `2027-05-01`. */
 export function dateOf(date: Date): string {
   return date.toISOString().slice(0, 10);
 }
@@ -115,7 +121,10 @@ function validityOf(days: number): Validity {
   return { notBefore: new Date(nowMs - clockSkewMs), notAfter: new Date(nowMs + days * dayMs) };
 }
 
-/** A server that reloads between the two renames sees a mismatched pair, and keeps its current one. */
+/**
+ * Writes a key and its certificate. A server that reloads between the two renames sees a mismatched pair, and
+ * keeps its current one.
+ */
 async function writePair(files: PairFiles, { cert, key }: CertificatePair): Promise<PairFiles> {
   await writeFiles([
     { path: files.keyFile, text: key, keepsReaders: true },

@@ -4,7 +4,7 @@ import { isIP } from "node:net";
 import { domainToASCII } from "node:url";
 import { UsageError } from "../../definition/command.ts";
 
-/** Underscores are not valid in host names, but container names have them. */
+/** Matches one label of a host name. It allows underscores, which are not valid in DNS but occur in container names. */
 const label = /^(?!-)[a-z0-9_-]{1,63}(?<!-)$/;
 
 /**

@@ -7,7 +7,7 @@ import { readPemFile } from "../../files/read-secret.ts";
 
 export interface CertificateDescription {
   readonly kind: "ca" | "node" | "server" | "client";
-  /** The common name, or the whole subject without one. */
+  /** The certificate's common name, or its whole subject if it has none. */
   readonly subject: string;
   readonly hosts: readonly string[];
   readonly nodeId: number | null;
@@ -17,7 +17,7 @@ export interface CertificateDescription {
 }
 
 /**
- * Every certificate of a chain or bundle; at least one.
+ * Reads every certificate of a PEM chain or bundle.
  * @throws {UsageError} if the file holds none, or a corrupt one.
  */
 export async function readCertificates(path: string, signal: AbortSignal): Promise<readonly X509Certificate[]> {

@@ -5,6 +5,7 @@ import type { formatFlags } from "../../definition/flag-tables.ts";
 import { dateOf, type WrittenPair } from "./directory.ts";
 
 /**
+ * Prints the paths and expiry of a newly written certificate.
  * @param details further fields of the JSON result.
  * @param next the lines of text that say how to use the files.
  */

@@ -16,7 +16,7 @@ interface Target {
   readonly brokerId: NodeId;
   readonly address: string;
   readonly protocol: "gRPC" | "Kafka";
-  /** Addresses with the same number belong to the same listener of different brokers. */
+  /** Identifies the listener. Addresses with the same number belong to the same listener of different brokers. */
   readonly listener: number;
 }
 

@@ -14,7 +14,7 @@ import { type RiskyChange, riskyChanges } from "./risky-settings.ts";
 
 type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof clusterConfigFlags;
 
-/** Topics that a plan names per setting. JSON has all. */
+/** The most affected topics that the text preview lists per changed setting. JSON output lists all. */
 const namedTopicsMax = 20;
 
 export function run(invocation: Invocation<Flags>): Promise<number> {

@@ -9,7 +9,10 @@ import { parseNodeId } from "../../parsing/ids.ts";
 import { listPartitions, type TopicPartitionDescription } from "../../queries/list-partitions.ts";
 import { pollUntil } from "../../queries/polling.ts";
 
-/** Within this time, a broker that lags has the demotion, or reports a stale view so that the SDK asks another. */
+/**
+ * How long to wait for a demotion to show. By then a lagging broker has learned of it, or reports a stale view so
+ * that the SDK asks another.
+ */
 const catchUpMsMax = 5_000;
 
 export async function run(

@@ -50,7 +50,10 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   return exitCodes.conditionNotMet.code;
 }
 
-/** The drain has succeeded, so a check that cannot be made must not fail the command. */
+/**
+ * Returns a message that says whether a drained node is safe to stop. The drain has succeeded, so a check that
+ * cannot be made must not fail the command.
+ */
 async function stopVerdict(
   varve: Varve,
   nodeId: number,

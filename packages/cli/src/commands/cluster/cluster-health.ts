@@ -44,7 +44,10 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   return problems.length === 0 ? exitCodes.ok.code : exitCodes.conditionNotMet.code;
 }
 
-/** Adds what this command finds by dialling, in place of the brokers' findings about the same broker. */
+/**
+ * Dials the brokers' advertised addresses, and adds the problems to the health report. They replace the brokers'
+ * own findings about the same broker's addresses.
+ */
 async function withAddresses(health: ClusterHealth, invocation: Invocation<Flags>): Promise<ClusterHealth> {
   const bootstrap = resolveTarget(invocation).bootstrap.split(",");
   const { clock, tcp } = invocation.ports?.client ?? { clock: nodeClock, tcp: nodeTcp };

@@ -34,7 +34,10 @@ export async function run(
   return exitCodes.conditionNotMet.code;
 }
 
-/** `4@host:port`, as in controller.quorum.voters. @throws {UsageError} */
+/**
+ * Parses a controller's id and address, written `4@host:port` as in controller.quorum.voters.
+ * @throws {UsageError}
+ */
 function parseVoter(text: string): { readonly nodeId: number; readonly address: string } {
   const match = /^(\d{1,10})@([^@\s]+:\d{1,5})$/.exec(text);
   if (match !== null) return { nodeId: Number(match[1]), address: match[2]! };

@@ -3,8 +3,8 @@
 import type { ClusterHealth } from "@varve/client";
 
 /**
- * A new voter is not promoted while a controller is down.
- * @returns undefined if all are up.
+ * Returns advice about the controllers that are down, since a new voter is not promoted meanwhile. Undefined if
+ * all are up.
  */
 export function missingControllers({ controllers }: Pick<ClusterHealth, "controllers">): string | undefined {
   const down = controllers.filter(({ isUp }) => !isUp).map(({ id }) => id);

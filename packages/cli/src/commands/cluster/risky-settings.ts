@@ -17,7 +17,7 @@ const concurrentCalls = 32;
 
 export interface RiskyChange {
   readonly key: string;
-  /** Both values are in stored form. */
+  /** The setting's current value. Like `to`, it is in stored form. */
   readonly from: string;
   readonly to: string;
   readonly effect: string;
@@ -32,7 +32,10 @@ interface Change {
   readonly unset: readonly string[];
 }
 
-/** Omits a change that no topic inherits. @param change for the cluster, already validated. */
+/**
+ * Finds the changes of topic defaults that put existing topics at risk. Omits a change that no topic inherits.
+ * @param change the change of cluster settings, already validated.
+ */
 export async function riskyChanges(admin: Admin, change: Change, signal: AbortSignal): Promise<readonly RiskyChange[]> {
   if (![...Object.keys(change.set), ...change.unset].some(isTopicDefaultKey)) return [];
   const risks = (await admin.settings.describe({ signal })).flatMap(({ key, value: from, layers }) => {
@@ -85,7 +88,7 @@ async function inheritedKeys(
   }
 }
 
-/** A topic listing omits the topics that the user may not describe. */
+/** Whether ACLs apply to the user, so that a topic listing may omit topics which the user may not describe. */
 async function isRestricted(admin: Admin, signal: AbortSignal): Promise<boolean> {
   const { isSuperUser, accessControl } = await admin.security.whoAmI({ signal });
   return accessControl === "enforce" && !isSuperUser;

@@ -9,8 +9,8 @@ import type { TopicPartitionDescription } from "../../queries/list-partitions.ts
 const concurrentLookups = 50;
 
 /**
- * @param partitions all of the cluster's.
- * @returns one phrase for each obstacle; none if the node is safe to stop.
+ * Lists the reasons why a node is not safe to stop; empty if it is.
+ * @param partitions all partitions of the cluster.
  * @throws {ClusterError} if the health or a topic's config cannot be read.
  */
 export async function stopObstacles(

@@ -35,7 +35,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   return 0;
 }
 
-/** Joins pages until `limit`. The counts are those of the last one. */
+/** Reads and joins pages of client connections, up to `limit`. The counts come from the last page. */
 async function readPages(admin: Admin, options: ConnectionListOptions, limit: number): Promise<ConnectionPage> {
   const connections: ListedConnection[] = [];
   const unreachable = new Map<number, UnreachableNode>();
@@ -65,7 +65,7 @@ function rowOf(connection: ListedConnection): readonly (string | number)[] {
   return [nodeId, name, ...who, age(Date.now() - connectedAtMs), subscriptions ?? "-", connection.lag ?? "-", ...sizes];
 }
 
-/** `1,204 connections: 1,200 mqtt, 4 grpc` */
+/** Summarizes connections by protocol, as in `1,204 connections: 1,200 mqtt, 4 grpc`. */
 function countsText(counts: ConnectionPage["counts"]): string {
   const entries = Object.entries(counts).sort(([, one], [, other]) => other - one);
   const total = entries.reduce((sum, [, count]) => sum + count, 0);

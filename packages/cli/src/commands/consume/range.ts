@@ -13,19 +13,25 @@ export type ConsumeFlags = typeof connectionFlags & typeof consumeFlags & typeof
 export interface Range {
   readonly from: Place;
   readonly until: Until;
-  /** Undefined selects all. */
+  /** The partitions to read. Undefined selects all. */
   readonly partitions: readonly number[] | undefined;
 }
 
-/** The work of one consumer. */
+/** One stage of `varve consume`: a range of the topic that a single consumer reads. */
 export interface Pass extends Range {
-  /** Each partition also ends before this offset. */
+  /** If set, reading also stops before this offset in each partition. */
   readonly belowOffset?: number;
-  /** The pass ends at this wall-clock time, and each partition at its first record that is as new. */
+  /**
+   * If set, reading ends at this wall-clock time, and each partition stops at its first record with this timestamp
+   * or a later one.
+   */
   readonly stopAtMs?: number;
 }
 
-/** @throws {UsageError} */
+/**
+ * Parses --from, --until and --partition into the range that `varve consume` reads.
+ * @throws {UsageError}
+ */
 export function parseRange(flags: FlagValues<ConsumeFlags>, nowMs: number): Range {
   const from = parsePosition("--from", flags.from, nowMs);
   const partitions = parsePartitions(flags.partition);
@@ -39,7 +45,10 @@ export function parseRange(flags: FlagValues<ConsumeFlags>, nowMs: number): Rang
   return { partitions, from, until: until === "latest" ? "end" : until };
 }
 
-/** @throws {ClusterError} OFFSET_OUT_OF_RANGE if --from is past the end of every partition. */
+/**
+ * Checks the requested range against the log, and splits it into the stages in which it is read.
+ * @throws {ClusterError} OFFSET_OUT_OF_RANGE if --from is past the end of every partition.
+ */
 export async function planPasses(
   varve: Varve,
   topic: string,
@@ -76,7 +85,7 @@ export async function planPasses(
   ];
 }
 
-/** `orders starts at offset 3 and ends at 5`, over the selected partitions. */
+/** Describes the offsets of the selected partitions, as in `orders starts at offset 3 and ends at 5`. */
 export async function describeLog(
   { admin }: Varve,
   topic: string,

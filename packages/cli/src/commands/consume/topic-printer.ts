@@ -23,16 +23,19 @@ import { recordWriter, type WriteRecord } from "./record-writer.ts";
 
 const stopCheckMs = 100;
 const commitIntervalMs = 100;
-/** Bounds the last commit after Ctrl-C, in case the cluster is unreachable. */
+/** The time limit for the last offset commit after Ctrl-C, in case the cluster is unreachable. */
 const closeTimeoutMs = 5_000;
-/** A pager may block standard output for hours. */
+/** The group consumer's processing timeout. It is a day, since a pager may block standard output for hours. */
 const processingTimeoutMs = 86_400_000;
-/** Twice the default time after which the coordinator removes a disconnected member. */
+/**
+ * How long to wait for the group to reassign a vanished member's partitions: twice the default time after which
+ * the coordinator removes a disconnected member.
+ */
 const takeoverWaitMs = 2_000;
 const lostPartitionCodes: readonly string[] = ["STALE_MEMBER_EPOCH", "UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH"];
 
 export class TopicPrinter {
-  /** `scanned` includes records that the filter rejected. */
+  /** The numbers of records and bytes printed so far. `scanned` also counts the records that the filter rejected. */
   readonly totals = { scanned: 0, records: 0, bytes: 0 };
   /** The partitions that the group has assigned to this process at some time. */
   readonly everAssigned: Set<number> = new Set();
@@ -40,11 +43,17 @@ export class TopicPrinter {
   readonly #topic: string;
   readonly #filter: RecordFilter | undefined;
   readonly #write: WriteRecord;
-  /** Undefined if neither the filter nor the output has a use for schemas. */
+  /**
+   * Which of key and value must be decoded with their schemas. Undefined if neither the filter nor the output
+   * needs that.
+   */
   readonly #needs: DecodeNeeds | undefined;
   readonly #showsDecoded: boolean;
   #undecoded: { count: number; readonly first: string } | undefined;
-  /** The next offset per partition, kept by a pass with `stopAtMs` for the pass after it. */
+  /**
+   * The next offset of each partition after a read that stopped at a time (`stopAtMs`). The following read starts
+   * there.
+   */
   #resumeAt: Map<number, number> | undefined;
 
   constructor(invocation: Invocation<ConsumeFlags>, topic: string, filter: RecordFilter | undefined) {
@@ -61,13 +70,13 @@ export class TopicPrinter {
     this.#showsDecoded = shown !== undefined;
   }
 
-  /** One line on the records that were printed as stored although they start with a registered id. */
+  /** Returns a warning if records with a registered schema id could not be decoded, and so were printed as stored. */
   decodeWarning(): string | undefined {
     const { count = 0, first } = this.#undecoded ?? {};
     return first && `${counted(count, "record")} could not be decoded (first at ${printable(first)})`;
   }
 
-  /** Resolves at the end of the pass or at --count, after leaving the group. */
+  /** Prints the records of one range. Resolves at its end or at --count, after leaving the group. */
   async print(varve: Varve, pass: Pass): Promise<void> {
     if (this.#hasEnough) return;
     const { flags, output } = this.#invocation;
@@ -88,8 +97,8 @@ export class TopicPrinter {
   }
 
   /**
-   * Repeats the pass if the owner of the remaining backlog disappears. A run that starts right after
-   * a killed one would otherwise end with only its share of the partitions.
+   * Reads the range again if the group member that owned the remaining backlog disappears. A run that starts right
+   * after a killed one would otherwise end with only its share of the partitions.
    */
   async printAbandoned(varve: Varve, group: string, pass: Pass): Promise<void> {
     if (this.#hasEnough) return;
@@ -158,7 +167,10 @@ export class TopicPrinter {
     return consumer;
   }
 
-  /** @throws {ClusterError} REQUEST_TIMED_OUT after --timeout without a batch, except with --follow. */
+  /**
+   * Yields the consumer's batches.
+   * @throws {ClusterError} REQUEST_TIMED_OUT after --timeout without a batch, except with --follow.
+   */
   async *#batches(consumer: Consumer | GroupConsumer, { stopAtMs }: Pass): AsyncIterable<ConsumedBatch> {
     const { follow, timeout } = this.#invocation.flags;
     let isLate = false;
@@ -188,7 +200,10 @@ export class TopicPrinter {
       );
   }
 
-  /** @returns the first offset that was neither written nor rejected by the filter. */
+  /**
+   * Prints a batch's records that are in range and pass the filter.
+   * @returns the first offset that was neither written nor rejected by the filter.
+   */
   async #printBatch(
     varve: Varve,
     batch: ConsumedBatch,

@@ -8,7 +8,10 @@ import { counted } from "../../terminal/table.ts";
 
 export interface GroupLetters {
   readonly topic: string;
-  /** The letters that are neither redriven nor discarded. Null if they could not be counted. */
+  /**
+   * The number of the group's dead letters that are neither redriven nor discarded. Null if they could not be
+   * counted.
+   */
   readonly count: number | null;
   /** False if `count` is an upper bound. */
   readonly isExact: boolean;
@@ -16,13 +19,16 @@ export interface GroupLetters {
 
 type Group = Pick<GroupSummary, "groupId" | "deadLetterTopic">;
 
-/** A command's own result must not wait long for the counts, least of all in an outage. */
+/**
+ * The time limit for counting dead letters. A command's own result must not wait long for the counts, least of all
+ * in an outage.
+ */
 const countingMsMax = 3_000;
 const concurrentCounts = 8;
-/** As many as a broker's source of findings reports. */
+/** The most dead-letter warnings in a health report. A broker has the same limit for each kind of finding. */
 const findingsMax = 20;
 
-/** Undefined if the group has named no dead-letter topic. */
+/** Counts a consumer group's dead letters. Undefined if the group has named no dead-letter topic. */
 export async function lettersOf(varve: Varve, group: Group, signal: AbortSignal): Promise<GroupLetters | undefined> {
   const { groupId, deadLetterTopic: topic } = group;
   if (topic === undefined) return undefined;
@@ -74,7 +80,10 @@ export function lettersAdvice(groupId: string, { topic }: GroupLetters): string 
   return `${errors} shows why; \`varve queue redrive\` sends them back, and \`varve queue discard\` settles them`;
 }
 
-/** Undefined if the topic is gone, or the caller may not read the group's progress in it. */
+/**
+ * Counts a group's outstanding dead letters in a topic. Undefined if the topic is gone, or the caller may not read
+ * the group's progress in it.
+ */
 async function count(
   { admin }: Varve,
   groupId: string,
@@ -89,7 +98,7 @@ async function count(
   }
 }
 
-/** Undefined if `work` fails with a cluster's error or takes over `countingMsMax`. */
+/** Runs `work` within `countingMsMax`. Undefined if it takes longer, or fails with a `ClusterError`. */
 async function inTime<T>(
   varve: Varve,
   signal: AbortSignal,

@@ -12,7 +12,10 @@ const fileBytesMax = 16_777_216;
 const columnNames = ["topic", "partition", "offset"];
 const help = "Nothing was changed. Each line is TOPIC PARTITION OFFSET, as `varve group export` writes it.";
 
-/** Starts the line on which `group export` saves a subscription. Older versions take it for a comment. */
+/**
+ * The prefix of the line on which `group export` saves a group's subscription. Older versions take the line for a
+ * comment.
+ */
 export const subscriptionComment = "# subscription ";
 
 export interface OffsetsFile {
@@ -20,10 +23,14 @@ export interface OffsetsFile {
   readonly subscription: GroupSubscription | undefined;
 }
 
-/** An entry before validation, and its place in the file. */
+/** An entry of an offsets file before validation, with its place in the file. */
 type Entry = readonly [where: string, fields: Readonly<Record<string, unknown>>];
 
-/** @param path `-` reads standard input. @throws {CommandError} naming the first invalid entry. */
+/**
+ * Reads a file of group offsets, in text, JSON or CSV.
+ * @param path `-` reads standard input.
+ * @throws {CommandError} naming the first invalid entry.
+ */
 export async function readOffsetsFile(path: string, signal: AbortSignal): Promise<OffsetsFile> {
   const bytes = await readInput(path, fileBytesMax, signal);
   if (bytes === undefined) throw invalid(inputName(path), `an offsets file has at most ${fileBytesMax} bytes`);
@@ -93,7 +100,10 @@ function* lineEntries(name: string, text: string): Iterable<Entry> {
   }
 }
 
-/** Topic names and numbers contain no separators or quotes, so no escaping is needed. */
+/**
+ * Splits a line of an offsets file into cells. Topic names and numbers contain no separators or quotes, so no
+ * escaping is needed.
+ */
 function splitCells(line: string): readonly string[] {
   const separator = /[,;|]/.exec(line)?.[0] ?? /\s+/;
   const cells = line

@@ -5,7 +5,7 @@ import { sized, table } from "../../terminal/table.ts";
 
 export const figureHeads: readonly string[] = ["STREAM TIME", "LATE", "ENTRIES", "STATE SIZE", "RESTORING"];
 
-/** One cell for each of `figureHeads`. */
+/** Formats a stream pipeline's statistics as table cells, one for each column of `figureHeads`. */
 export function figureCells(figures: Partial<PipelineSummary> = {}): (string | number)[] {
   const { streamTimeMs, lateRecords, entries, stateBytes, restore } = figures;
   return [

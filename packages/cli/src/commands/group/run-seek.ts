@@ -40,7 +40,10 @@ export async function runSeek(
   return exitCodes.conditionNotMet.code;
 }
 
-/** A file of version 0.4, or of another tool, does not say whether its group has a pattern. */
+/**
+ * Words the warning that an imported group gets no topic pattern. A file of version 0.4, or of another tool, does
+ * not say whether its group had one.
+ */
 function patternWarning(groupId: string): string {
   return (
     `group ${groupId} gets no topic pattern; if its members subscribe by one, they start in the other matching topics ` +

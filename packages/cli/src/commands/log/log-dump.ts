@@ -116,7 +116,10 @@ function headerFields(header: BatchHeader): Fields {
   };
 }
 
-/** @throws {ClusterError} at the first unreadable record. */
+/**
+ * Checks that every record of a batch parses.
+ * @throws {ClusterError} at the first unreadable record.
+ */
 function checkRecords(bytes: Uint8Array, { attributes }: BatchHeader): void {
   if (isControl(attributes)) readControlBatch(bytes, 0, nodeCompression);
   const reader = new RecordReader(nodeCompression);
@@ -124,7 +127,7 @@ function checkRecords(bytes: Uint8Array, { attributes }: BatchHeader): void {
   while (reader.next());
 }
 
-/** Ends at the first unreadable record. */
+/** Yields the fields of a batch's records, up to the first unreadable record. */
 function* readableRecords(bytes: Uint8Array, { attributes }: BatchHeader): Generator<Fields> {
   try {
     if (isControl(attributes)) {
@@ -141,7 +144,7 @@ function* readableRecords(bytes: Uint8Array, { attributes }: BatchHeader): Gener
   }
 }
 
-/** One line of JSON, in a part for each record. */
+/** Formats a batch as one line of JSON, and yields it in pieces, one per record. */
 function* jsonTexts(batch: Fields, records: Iterable<Fields> | undefined): Generator<string> {
   if (records === undefined) return yield `${JSON.stringify(batch)}\n`;
   yield `${JSON.stringify(batch).slice(0, -1)},"records":[`;

@@ -16,9 +16,9 @@ export interface Problem {
 export interface SegmentSummary {
   readonly file: string;
   readonly batches: number;
-  /** Excludes control records. */
+  /** The number of records in the segment, excluding control records. */
   readonly records: number;
-  /** Undefined for an empty segment. */
+  /** The segment's first offset. Undefined for an empty segment. */
   readonly firstOffset: number | undefined;
   readonly lastOffset: number | undefined;
   readonly bytes: number;
@@ -34,6 +34,7 @@ export interface CheckResult {
 }
 
 /**
+ * Verifies a partition's segment files and their indexes.
  * @param segments in offset order.
  * @param signal checked between batches.
  */
@@ -113,7 +114,7 @@ class SegmentChecker {
     };
   }
 
-  /** @returns how many records could be read. */
+  /** Reads a batch's records, reports a malformed one, and returns how many could be read. */
   #countRecords(batch: Uint8Array, position: number, report: (position: number, message: string) => void): number {
     let count = 0;
     try {
@@ -173,7 +174,10 @@ class IndexCheck {
     return this.#suffix === "index" ? 8 : 12;
   }
 
-  /** Each entry must point to the start of a batch that does not begin after the entry's offset. */
+  /**
+   * Checks the offset index against the next batch. Each entry must point to the start of a batch that does not
+   * begin after the entry's offset.
+   */
   checkOffsets({ position, baseOffset }: BatchLocation): void {
     for (; this.#entry < this.count; this.#entry += 1) {
       const at = this.#entry * 8;
@@ -186,7 +190,7 @@ class IndexCheck {
     }
   }
 
-  /** Each entry must hold the largest timestamp up to its offset. */
+  /** Checks the time index against the next batch. Each entry must hold the largest timestamp up to its offset. */
   checkTimestamps({ lastOffset }: BatchLocation, newestBeforeMs: number, newestMs: number): void {
     for (; this.#entry < this.count; this.#entry += 1) {
       const at = this.#entry * 12;
@@ -200,7 +204,7 @@ class IndexCheck {
   }
 
   /**
-   * Reports the remaining entries.
+   * Reports the index entries that point past the segment's end.
    * @param bytes where the last complete batch ends.
    */
   end(bytes: number): void {

@@ -9,18 +9,22 @@ export interface SegmentFile {
   readonly path: string;
   readonly name: string;
   readonly baseOffset: number;
-  /** Compaction was merging it into an earlier segment; it is obsolete if that one reaches into it. */
+  /**
+   * Whether compaction was merging this segment into an earlier one. It is obsolete if that one reaches into its
+   * offsets.
+   */
   readonly isBeingMerged: boolean;
 }
 
-/** The read size, unless a batch is larger. */
+/** How many bytes of a segment file are read at a time, unless a batch is larger. */
 const windowBytes = 1_048_576;
-/** A larger batch length is treated as corruption. */
+/** The largest plausible batch in a segment file. A larger length is treated as corruption. */
 const batchBytesMax = 67_108_864;
 
 const segmentName = /^(\d{20})\.log$/;
 
 /**
+ * Finds the segment files at a path.
  * @param path a partition directory or one segment file.
  * @returns the segments in offset order.
  * @throws {CommandError} if there are none.
@@ -59,7 +63,7 @@ async function pendingMerge(directory: string): Promise<{ base: number; end: num
 
 export interface FoundBatch {
   readonly position: number;
-  /** Only the length and magic have been validated. */
+  /** The batch's bytes. Only its length and magic have been validated. */
   readonly bytes: Uint8Array;
 }
 

@@ -104,7 +104,10 @@ async function oauthOf({ flags, signal }: Invocation<Flags>): Promise<MirrorSpec
   };
 }
 
-/** A distinguished name has `=` in it, so a pair is split at its last `=User:`. */
+/**
+ * Parses the `PRINCIPAL=User:NAME` pairs that map a source's principals to local users. A distinguished name
+ * contains `=`, so a pair is split at its last `=User:`.
+ */
 function principalsOf(pairs: readonly string[]): Record<string, string[]> {
   const users = new Map<string, string[]>();
   for (const pair of pairs) {
@@ -116,7 +119,10 @@ function principalsOf(pairs: readonly string[]): Record<string, string[]> {
   return Object.fromEntries(users);
 }
 
-/** These messages say what to do, and the error table's advice for their codes is about something else. */
+/**
+ * Rethrows an error without the error table's advice, if its own message says what to do. The table's advice for
+ * those codes is about something else.
+ */
 function withoutGeneralAdvice(error: unknown): never {
   const isOwn =
     error instanceof ClusterError &&

@@ -86,7 +86,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   return exitOfPlan(invocation, "nothing was changed; add --yes to promote");
 }
 
-/** The status of only the topics that match `pattern`. Their lag counts those that the status lists. */
+/** Narrows a mirror's status to the topics that match `pattern`. The lag counts only topics that the status lists. */
 async function narrow(
   admin: Admin,
   mirror: MirrorStatus,

@@ -5,12 +5,18 @@ import { isSplitFrom } from "@varve/client/tooling";
 import { CommandError } from "../../failures/failure.ts";
 import { counted, grouped, printable } from "../../terminal/table.ts";
 
-/** The reminder at a mirror's end. No call reveals whether the mirror had credentials. */
+/**
+ * The reminder to change a mirror's source credentials, printed whenever a mirror ends. No call reveals whether it
+ * had any.
+ */
 export const credentialsNote: string =
   "varve: if the mirror had a login, change its password, secret or key at the source; " +
   "this cluster's metadata files may still hold it";
 
-/** The status includes the topics that an unfinished promotion has split off. @throws {CommandError} */
+/**
+ * Finds a mirror's status by name, including the topics that an unfinished promotion has split off.
+ * @throws {CommandError} if there is no such mirror.
+ */
 export function findMirror(mirrors: readonly MirrorStatus[], name: string): MirrorStatus {
   const found = mirrors.find((mirror) => mirror.name === name);
   if (found !== undefined) return mirrors.filter((other) => isSplitFrom(name, other)).reduce(withSplit, found);
@@ -35,7 +41,7 @@ export function behindText({ behindMs }: MirrorStatus): string {
   return behindMs === undefined ? "unknown" : `${grouped(Math.ceil(behindMs / 1_000))} s`;
 }
 
-/** One line for each, at most ten about topics. */
+/** Formats a mirror's problems, one per line. At most ten are about topics. */
 export function problemLines({ name, problems, topics }: MirrorStatus): string[] {
   const stopped = topics.filter(({ state }) => state !== "copying");
   const lines = [

@@ -19,7 +19,7 @@ export function runningEvacuation(
 }
 
 /**
- * Ignores sizes and disk space.
+ * Plans moves that take every replica off broker `from`. Ignores sizes and disk space.
  * @param partitions all partitions of the cluster. Those already moving off `from` are skipped.
  * @param isEligible whether a broker may receive replicas.
  * @throws {ClusterError} INVALID_REPLICA_ASSIGNMENT if a replica has no destination.

@@ -8,7 +8,7 @@ export interface MoveWarningOptions {
   readonly signal: AbortSignal;
 }
 
-/** Repeats what health says about disks that moves are filling, or have filled. */
+/** Prints the cluster's health findings about disks that reassignments are filling, or have filled. */
 export async function warnOfFullDisks(
   { admin }: Varve,
   targets: readonly number[],
@@ -20,7 +20,7 @@ export async function warnOfFullDisks(
       say(`varve: warning: ${what}; ${next}`);
 }
 
-/** Call when a move lowers the number of replicas to `replicaCount`. */
+/** Warns if a reassignment leaves a partition with fewer replicas than `min.insync.replicas`. */
 export async function warnBelowMinInSync(
   { admin }: Varve,
   topic: string,
@@ -36,7 +36,10 @@ export async function warnBelowMinInSync(
   );
 }
 
-/** The move has started, so a warning that cannot be looked up must not fail the command. */
+/**
+ * Swallows a `ClusterError` from looking up a warning. The reassignment has started, so that must not fail the
+ * command.
+ */
 function ignore(error: unknown, signal: AbortSignal): undefined {
   signal.throwIfAborted();
   failureOf(error);

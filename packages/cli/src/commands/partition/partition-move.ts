@@ -105,6 +105,7 @@ async function evacuate(invocation: Invocation<Flags>, nodeId: number): Promise<
 }
 
 /**
+ * Plans the moves of all replicas off a broker, and lists those already running.
  * @throws {ClusterError} BROKER_ID_NOT_REGISTERED.
  * @throws {CommandError} if any replica has no destination.
  */

@@ -23,8 +23,8 @@ export interface Comparison {
 }
 
 /**
- * The reference is the first readable replica, preferably the leader. A replica is skipped after
- * its first mismatch.
+ * Compares a partition's replicas by checksums. The reference is the first readable replica, preferably the
+ * leader. A replica is skipped after its first mismatch.
  * @param localStart where the replicas of a tiered partition start.
  * @throws {ClusterError} if the partition has no leader.
  */

@@ -18,20 +18,23 @@ const expectations: Record<Exclude<CellKind, "text">, string> = {
   json: "a JSON array or object",
   symbol: "a symbol",
 };
-/** In the order in which the kinds of a union are tried. */
+/** The order in which a CSV cell is tried against the types of a union field. */
 const preference = Object.keys(expectations) as (keyof typeof expectations)[];
-/** How databases and data frames export a missing value. */
+/** Matches the texts with which databases and data frames export a missing value. */
 const missing = /^(|null|\\N|N\/?A)$/i;
 const dateTime =
   /^(\d{4})[-/.](\d\d?)[-/.](\d\d?)(?:[T ](\d\d?)(:\d\d(?::\d\d(?:\.\d+)?)?) ?(?:(Z|UTC|GMT)|([+-]\d\d):?(\d\d)?)?)?$/i;
-/** A count of a coarser unit lands before 1973, and one of a finer unit after 2286. */
+/**
+ * The range of Unix seconds that is plausible for a timestamp cell. A count in too coarse a unit lands before
+ * 1973, and one in too fine a unit after 2286.
+ */
 const [plausibleSecondsMin, plausibleSecondsMax] = [1e8, 1e10];
 
 export class CellConverter {
   readonly #type: CellType;
   readonly #warnings: Warnings;
   readonly #hasDecimalComma: boolean;
-  /** A number has shown that points are decimal points in this input. */
+  /** Whether an earlier number has shown that this input uses the point as its decimal separator. */
   #hasDecimalPoint = false;
   #header: readonly string[] | undefined;
   #fieldNames: readonly string[] = [];
@@ -42,7 +45,10 @@ export class CellConverter {
     this.#warnings = warnings;
   }
 
-  /** @returns the row as a JSON object. @throws {InputError} */
+  /**
+   * Converts a CSV row to the text of a JSON object, by the types of the schema's fields.
+   * @throws {InputError}
+   */
   row(header: readonly string[], cells: readonly string[], line: number): string {
     const members = this.fieldNamesOf(header).flatMap((name, at) => {
       const [type, cell] = [this.#type.fields?.get(name), cells[at]!];
@@ -52,7 +58,10 @@ export class CellConverter {
     return `{${members.join(",")}}`;
   }
 
-  /** @returns a cell that is a whole key or value, as the encoder takes it. @throws {InputError} */
+  /**
+   * Converts a CSV cell that is a whole key or value to the text that the schema's encoder takes.
+   * @throws {InputError}
+   */
   whole(cell: string, what: string, line: number): string {
     const { kinds } = this.#type;
     const isJsonOnly = /^["{]|^-?[\d.]+e[+-]?\d+$/i.test(cell);
@@ -60,7 +69,10 @@ export class CellConverter {
     return this.#convert(this.#type, cell, what, line) ?? cell;
   }
 
-  /** A column may differ from its field in case, spaces, `_` and `-`, if that leaves no doubt. */
+  /**
+   * Maps CSV column names to the schema's field names. They may differ in case, spaces, `_` and `-`, if the match
+   * is unambiguous.
+   */
   fieldNamesOf(header: readonly string[]): readonly string[] {
     if (header === this.#header) return this.#fieldNames;
     const fields = [...(this.#type.fields ?? [])];
@@ -75,7 +87,10 @@ export class CellConverter {
     return this.#fieldNames;
   }
 
-  /** @returns undefined to leave the field out. */
+  /**
+   * Converts one CSV cell to JSON text of its field's type.
+   * @returns undefined to leave the field out.
+   */
   #convert(type: CellType, cell: string, what: string, line: number): string | undefined {
     const { kinds, empty } = type;
     const text = cell.trim();
@@ -122,7 +137,10 @@ export class CellConverter {
     }
   }
 
-  /** With ASCII signs and digits, and a decimal point. Empty if the text has a point that --decimal-comma rules out. */
+  /**
+   * Normalizes a number's text to ASCII signs and digits, and a decimal point. Empty if the text has a point that
+   * --decimal-comma rules out.
+   */
   #plainNumber(text: string): string {
     const ascii = text.replace(/[\uff0b-\uff19]/g, (wide) => wide.normalize("NFKC")).replace("\u2212", "-");
     if (!this.#hasDecimalComma) return ascii;
@@ -153,14 +171,17 @@ export class CellConverter {
   }
 }
 
-/** As JSON spells it, with every digit. */
+/** Rewrites a decimal number in JSON's syntax, keeping every digit. Undefined if the text is not a number. */
 function numberOf(text: string): string | undefined {
   const [, sign, whole = "", fraction = "", exponent = ""] = /^([+-]?)(\d*)(?:\.(\d*))?(e[+-]?\d+)?$/i.exec(text) ?? [];
   if (whole + fraction === "") return undefined;
   return `${sign === "-" ? "-" : ""}${whole.replace(/^0+/, "") || "0"}${fraction && `.${fraction}`}${exponent}`;
 }
 
-/** Takes the year first only, since 03/04/2026 has two readings. */
+/**
+ * Converts a date or time cell to a JSON string in ISO 8601. A date must start with the year, since 03/04/2026 is
+ * ambiguous.
+ */
 function isoTime(kind: TimeKind, text: string): string | undefined {
   if (kind === "time") return /^\d\d?:\d\d/.test(text) ? JSON.stringify(text.replace(/^\d:/, "0$&")) : undefined;
   const [, year, month = "", day = "", hour, rest = "", utc, offset, offsetMinutes = "00"] = dateTime.exec(text) ?? [];

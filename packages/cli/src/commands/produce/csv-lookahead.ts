@@ -6,7 +6,7 @@ import type { Row } from "./csv-rows.ts";
 type Batches = AsyncIterable<readonly Row[]>;
 
 export const lookaheadRows = 32;
-/** How long a live pipe may hold up its first rows. */
+/** How long the first CSV rows of a slow pipe are held back, while more rows are awaited to recognize a title. */
 const lookaheadMs = 500;
 
 /** Joins the first batches into one of at least `lookaheadRows` rows, unless the input ends, fails or is slow. */

@@ -9,27 +9,30 @@ export interface Row {
   readonly line: number;
   readonly inputBytes: number;
   readonly cells: readonly string[];
-  /** The row has several cells, but no delimiter was named and the first row had none. */
+  /** Whether the row was split at a guessed delimiter: none was named, and the first row had none. */
   readonly isSplitByGuess: boolean;
-  /** The row spans lines, and each of them would be a whole row if quotes were text. */
+  /** Whether the row spans lines that would each be a whole row if quotes were plain text. */
   readonly mayBeSeveral: boolean;
 }
 
 export interface Dialect {
-  /** Undefined to detect it. */
+  /** The CSV delimiter. If undefined, it is detected. */
   readonly delimiter: string | undefined;
   readonly hasQuoting: boolean;
 }
 
 const delimiters = [",", ";", "\t", "|"];
-/** Excel's `sep=;` line, and blank rows. */
+/** Matches what may precede a CSV file's first row: Excel's `sep=;` line, and blank rows. */
 const preamble = /^(?:"?sep=(.)"?\r?\n)?(?:[ \t\r,;|]*\n)*/;
-/** The parser holds back a few bytes at the end of a chunk. */
+/** How many bytes the CSV parser may hold back at the end of a chunk. */
 const lookaheadBytes = 16;
 const quoteHint = ", or is a quote not closed?";
 const textAfterQuote = 'invalid CSV: text follows a closing quote; quote the whole field and write inner quotes as ""';
 
-/** Yields the rows of each chunk, up to the first invalid one. @throws {InputError} */
+/**
+ * Parses CSV, and yields the rows of each input chunk, up to the first invalid row.
+ * @throws {InputError}
+ */
 export async function* readRows(source: Source, { delimiter, hasQuoting }: Dialect): AsyncIterable<readonly Row[]> {
   const { recordBytesMax } = source;
   const [head, chunks] = await peek(source.chunks, (bytes) => firstRowOf(bytes, hasQuoting).endsWith("\n"));
@@ -96,8 +99,8 @@ export async function* readRows(source: Source, { delimiter, hasQuoting }: Diale
 }
 
 /**
- * With `relax_quotes` the parser also accepts `"a"b`, and keeps its quotes. That form is usually a
- * quoted field whose inner quotes were not doubled, so its end is unknown.
+ * Whether a CSV row has text after a closing quote, as in `"a"b`, which the parser accepts under `relax_quotes`.
+ * That is usually a quoted field whose inner quotes were not doubled, so its end is unknown.
  */
 function hasTextAfterQuote(cells: readonly string[], raw: string): boolean {
   if (!cells.some((cell) => cell[0] === '"')) return false;
@@ -110,7 +113,7 @@ function hasTextAfterQuote(cells: readonly string[], raw: string): boolean {
   return false;
 }
 
-/** The first row after the preamble, without its quoted fields. */
+/** Returns a CSV file's first row without its quoted fields, skipping blank rows and Excel's `sep=` line. */
 function firstRowOf(head: Buffer, hasQuoting: boolean): string {
   const text = head.toString().replace(preamble, "");
   return /^[^\n]*\n?/.exec(hasQuoting ? text.replaceAll(/(?<=^|[,;\t|])(?:"[^"]*"?)+/g, "") : text)![0];

@@ -12,11 +12,14 @@ export interface CsvOptions extends Dialect {
   /** The column names of a file without a header. */
   readonly columns: readonly string[] | undefined;
   readonly keyColumn: string | undefined;
-  /** Without it, the value is the row as a JSON object. */
+  /** The CSV column that holds the record's value. If undefined, the value is the whole row as a JSON object. */
   readonly valueColumn: string | undefined;
 }
 
-/** These flags renumber the records, so they are suggested only before the first one. */
+/**
+ * Advice for a bad CSV header. These flags renumber the records, so they are suggested only before the first one
+ * is sent.
+ */
 const headerHint = "--skip-lines skips a title, --columns replaces a missing header, --delimiter sets the delimiter";
 
 export async function* readCsv(source: Source, options: CsvOptions, warnings: Warnings): InputRecords {
@@ -46,7 +49,7 @@ export async function* readCsv(source: Source, options: CsvOptions, warnings: Wa
 }
 
 /**
- * A table of another width that starts within the first rows makes the rows before it a title.
+ * Rejects CSV that seems to start with a title, because a table of another width begins within the first rows.
  * @throws {InputError}
  */
 function rejectTitle(rows: readonly Row[]): void {
@@ -91,7 +94,10 @@ class Header {
     this.#quotedNames = names.map((name) => JSON.stringify(name));
   }
 
-  /** As in concatenated files. With a single column, that row is as likely to be data. */
+  /**
+   * Whether a row repeats the CSV header, as in concatenated files. Always false with a single column, where that
+   * row is as likely to be data.
+   */
   isRepeatedBy(cells: readonly string[]): boolean {
     return this.#names.length > 1 && this.#names.every((name, at) => name === cells[at]?.trim());
   }
@@ -110,7 +116,7 @@ class Header {
     return new InputError(line, `${problem}; ${isAfterRecords ? rowHint : headerHint}`);
   }
 
-  /** Only the blank line after it tells a title from the header of a single column. */
+  /** Warns if a blank line follows a single-column header. Only that line shows that the header may be a title. */
   warnOfGap(first: Row, warnings: Warnings): void {
     if (this.#names.length === 1 && this.#line !== undefined && first.line > this.#line + 1)
       warnings.add("titleHeader", this.#line);
@@ -132,13 +138,16 @@ class Header {
     };
   }
 
-  /** Built as text, because an object would move numeric names to the front. */
+  /**
+   * Converts a CSV row to a JSON object. It is built as text, because an object would move numeric names to the
+   * front.
+   */
   #toJson(cells: readonly string[]): string {
     return `{${this.#quotedNames.map((name, at) => `${name}:${JSON.stringify(cells[at])}`).join(",")}}`;
   }
 }
 
-/** Spreadsheets pad rows with empty cells. */
+/** Counts a row's cells, without the trailing blank ones with which spreadsheets pad rows. */
 function widthOf(cells: readonly string[]): number {
   return cells.findLastIndex((cell) => !isBlank(cell)) + 1;
 }

@@ -13,7 +13,11 @@ const lineFeed = 10;
 const carriageReturn = 13;
 const headBytesMax = 65_536;
 
-/** @param encoding of input without a byte order mark. @throws {InputError} */
+/**
+ * Converts input to UTF-8, decompressing gzip first.
+ * @param encoding applies to input without a byte order mark.
+ * @throws {InputError}
+ */
 export async function* decode(input: Chunks, encoding: string | undefined): Chunks {
   let [head, chunks] = await peek(input);
   if (head[0] === 0x1f && head[1] === 0x8b) [head, chunks] = await peek(gunzip(chunks));

@@ -11,7 +11,7 @@ export interface InputRecord {
   /** The line on which the record starts, from 1. */
   readonly line: number;
   readonly inputBytes: number;
-  /** Undefined leaves it to --key. */
+  /** The record's key. If undefined, --key applies. */
   readonly key: Field | undefined;
   readonly value: Field;
   /** The CSV row whose JSON object is the value. All rows share one `header`. */
@@ -19,13 +19,16 @@ export interface InputRecord {
   readonly headers?: Headers | undefined;
   readonly timestamp?: number | undefined;
   readonly partition?: number | undefined;
-  /** Undefined leaves it to --delay. */
+  /** The job's delay. If undefined, --delay applies. */
   readonly delayMs?: number | undefined;
-  /** A field that is undefined leaves it to its flag. */
+  /** The record's own job options. For each that is undefined, the command's flag applies. */
   readonly job?: EnvelopeJob | undefined;
 }
 
-/** One lazy iterable per chunk, which avoids a promise per record. Exhaust each before the next. */
+/**
+ * The parsed input of `varve produce`: one lazy iterable of records per chunk, which avoids a promise per record.
+ * Exhaust each before the next.
+ */
 export type InputRecords = AsyncIterable<Iterable<InputRecord>>;
 
 export interface Source {
@@ -36,7 +39,7 @@ export interface Source {
 }
 
 export class InputError extends CommandError {
-  /** Undefined if the input as a whole is unreadable. */
+  /** The number of the invalid input line. Undefined if the input as a whole is unreadable. */
   readonly line: number | undefined;
 
   constructor(line: number | undefined, message: string) {
@@ -45,7 +48,10 @@ export class InputError extends CommandError {
   }
 }
 
-/** @param hint another likely cause. */
+/**
+ * Builds the error for an input line that exceeds --line-bytes-max.
+ * @param hint another likely cause.
+ */
 export function tooLong(line: number, bytesMax: number, hint = ""): InputError {
   return new InputError(line, `line ${line} is longer than ${bytesMax} bytes; --line-bytes-max allows more${hint}`);
 }

@@ -7,7 +7,10 @@ import { UsageError } from "../../definition/command.ts";
 import { InputError, type InputRecord, type InputRecords } from "./input-record.ts";
 import type { ProduceFlags } from "./reader.ts";
 
-/** Undefined without such flags. @throws {UsageError} */
+/**
+ * Builds job options from flags such as --delay and --job-id. Undefined if none is given.
+ * @throws {UsageError}
+ */
 export function jobOptionsOf(flags: ProduceFlags): JobOptions | undefined {
   const { delay: delayMs, "job-id": jobId, priority, "expires-in": expiresInMs, "expires-at": expiry } = flags;
   const hasZone = /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(expiry ?? "");
@@ -25,7 +28,10 @@ export function jobOptionsOf(flags: ProduceFlags): JobOptions | undefined {
   return Object.values(options).some((value) => value !== undefined) ? options : undefined;
 }
 
-/** Holds the record back until the input has ended, so that nothing is sent if there is a second. */
+/**
+ * Ensures that --job-id applies to a single record. That record is held back until the input has ended, so that
+ * nothing is sent if there is a second.
+ */
 export async function* soleRecord(input: InputRecords): InputRecords {
   let sole: InputRecord | undefined;
   for await (const records of input) {

@@ -14,7 +14,10 @@ const [lineFeed, quote, comma, backslash, openBracket, closeBracket, openBrace, 
   10, 34, 44, 92, 91, 93, 123, 125,
 ];
 const linesOfArrays = "more input follows the JSON array; if each line is a value, use -i text";
-/** The array's elements are stored by then, and another format would number the records differently. */
+/**
+ * The error message for input after a top-level JSON array. It suggests no other format, since the array's
+ * elements are stored by then, and that would number them differently.
+ */
 const afterArray = "more input follows the JSON array; move it into the array";
 
 export class JsonSplitter {
@@ -22,9 +25,9 @@ export class JsonSplitter {
   readonly #fragments = new Fragments();
   #layout: "unknown" | "lines" | "array" | "ended" = "unknown";
   #line: number;
-  /** Where the current record began; undefined between records. */
+  /** The input line on which the current record began; undefined between records. */
   #startLine: number | undefined;
-  /** Since the last record or line end. */
+  /** The number of bytes skipped since the last record or line end. */
   #skippedBytes = 0;
   #depth = 0;
   #isInString = false;
@@ -37,7 +40,10 @@ export class JsonSplitter {
     this.#bytesMax = recordBytesMax;
   }
 
-  /** @throws {InputError} */
+  /**
+   * Yields the JSON records that end in this chunk of input.
+   * @throws {InputError}
+   */
   *split(chunk: Buffer): Iterable<JsonText> {
     // Reject lines of arrays before the elements of the first one are stored.
     if (this.#layout === "unknown" && /^\s*\[.*\]\r?\n\s*\[/.test(chunk.toString("latin1")))
@@ -62,7 +68,10 @@ export class JsonSplitter {
     }
   }
 
-  /** @throws {InputError} */
+  /**
+   * Handles the end of the input, and yields the last record if one is pending.
+   * @throws {InputError}
+   */
   *end(): Iterable<JsonText> {
     if (this.#layout === "array")
       throw new InputError(this.#startLine ?? this.#line, "the JSON array is not closed; is the file truncated?");

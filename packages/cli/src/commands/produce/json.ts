@@ -19,9 +19,12 @@ import { indexOfName } from "./names.ts";
 import type { Warnings } from "./warnings.ts";
 
 export interface JsonOptions {
-  /** What every text is. Undefined lets the first one decide. */
+  /**
+   * Whether each JSON text is a plain value, or an envelope with a record's fields. If undefined, the first text
+   * decides.
+   */
   readonly declared: "value" | "envelope" | undefined;
-  /** The member of a plain value that is the record's key. */
+  /** For plain JSON values, the name of the member that gives the record's key. */
   readonly keyColumn: string | undefined;
   readonly ignoresPartition: boolean;
 }
@@ -100,7 +103,10 @@ function keyMember(json: string, keyColumn: string, line: number): Field {
   return atLine(line, () => toKey(member[1]));
 }
 
-/** The first release parsed and printed keys that are not strings, apart from long integers. */
+/**
+ * Whether the first release would have stored this JSON key differently. It parsed and printed keys that are
+ * not strings, apart from long integers.
+ */
 function wasNormalized(source: string | undefined, key: Field | undefined): boolean {
   return (
     typeof key === "string" && source?.[0] !== '"' && !/\d{16}/.test(key) && key !== JSON.stringify(JSON.parse(key))

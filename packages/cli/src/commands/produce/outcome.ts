@@ -23,7 +23,7 @@ export class Outcome {
   records = 0;
   bytes = 0;
   failed = 0;
-  /** Failed records that were sent without a response, and so may be in the log. */
+  /** The number of failed records that were sent without a response, and so may be in the log. */
   unknown = 0;
   problem: Problem | undefined;
   readonly #partitions = new Map<number, StoredRange>();
@@ -56,7 +56,7 @@ export class Outcome {
     };
   }
 
-  /** ` to partition 0, offsets 0 to 999` */
+  /** Says where the records were stored, as in ` to partition 0, offsets 0 to 999`. */
   where(): string {
     const ranges = this.partitions;
     if (ranges.length === 0) return "";

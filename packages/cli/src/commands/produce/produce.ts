@@ -25,7 +25,10 @@ import { Warnings } from "./warnings.ts";
 
 type Flags = typeof formatFlags & typeof connectionFlags & typeof produceFlags;
 
-/** Larger chunks hold more memory until they are collected, and are no faster. */
+/**
+ * How many bytes of input are read at a time. Larger chunks hold more memory until they are collected, and are no
+ * faster.
+ */
 const chunkBytes = 262_144;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
@@ -91,7 +94,10 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   });
 }
 
-/** @returns the exit code. */
+/**
+ * Reports why `varve produce` stopped early, and how to resume.
+ * @returns the exit code.
+ */
 function reportStop(
   { records, failed, unknown, problem }: Outcome,
   resume: string,
@@ -115,7 +121,10 @@ function reportStop(
   return records > 0 ? exitCodes.partial.code : cause.exitCode;
 }
 
-/** @throws {UsageError} */
+/**
+ * Parses the `name=value` texts of --header.
+ * @throws {UsageError}
+ */
 function parseHeaders(texts: readonly string[]): Headers {
   const invalid = texts.filter((text) => !/^[^=]+=/.test(text));
   if (invalid.length > 0)

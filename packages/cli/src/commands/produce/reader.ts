@@ -24,6 +24,7 @@ const formatsOfFlag: readonly (readonly [keyof ProduceFlags, readonly ProduceFla
 ];
 
 /**
+ * Returns the parser for the input format that the flags select.
  * @param undeclared the input's path, or `-`, if the user named no format.
  * @throws {UsageError}
  */

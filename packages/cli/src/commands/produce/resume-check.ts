@@ -5,9 +5,12 @@ import { createHash } from "node:crypto";
 import { UsageError } from "../../definition/command.ts";
 import type { ProduceFlags } from "./reader.ts";
 
-/** With the format, these decide which record has which number. */
+/** The flags that, with the input format, decide which record gets which number in a resume token. */
 const numberingFlags = ["skip-lines", "columns", "literal-quotes"] as const;
-/** These decide a record's partition, which matters to a token that names partitions or keyless records. */
+/**
+ * The flags that decide a record's partition, which matters to a resume token that names partitions or keyless
+ * records.
+ */
 const placementFlags = [
   "input",
   "encoding",
@@ -26,7 +29,8 @@ export function withCheck(token: string, flags: ProduceFlags): string {
 }
 
 /**
- * Returns the token without its check. A record number, or a token of an earlier version, has none.
+ * Verifies and removes the hash of flags at the end of a resume token. A plain record number, or a token of an
+ * earlier version, has none.
  * @throws {UsageError} if the token was printed under other flags.
  */
 export function withoutCheck(checked: string, flags: ProduceFlags): string {
@@ -39,7 +43,10 @@ export function withoutCheck(checked: string, flags: ProduceFlags): string {
   ]);
 }
 
-/** Whether a token is a single record number. Any other also depends on the later records and their keys. */
+/**
+ * Whether a resume token is a single record number. Any other token also depends on the later records and their
+ * keys.
+ */
 export function isRecordNumber(token: string): boolean {
   return !token.includes(",");
 }

@@ -6,10 +6,10 @@
 
 import { UsageError } from "../../definition/command.ts";
 
-/** Identifies a record in every run over the same input. */
+/** Identifies an input record by number, in the same way in every run over the same input. */
 export interface Ticket {
   readonly number: number;
-  /** Undefined if the producer is free to choose. */
+  /** The record's partition. Undefined if the producer is free to choose. */
   readonly partition: number | undefined;
   readonly keylessNumber: number;
 }
@@ -23,7 +23,10 @@ export interface Remainder {
   readonly keyless: readonly Range[];
 }
 
-/** @throws {UsageError} */
+/**
+ * Parses a --resume token into the set of input records that are not stored yet.
+ * @throws {UsageError}
+ */
 export function parseResume(token: string): Remainder {
   if (!/^[1-9]\d{0,14}((,p\d+:\d+)+,of\d+)?(,k\d+-\d+)*$/.test(token))
     throw new UsageError([
@@ -49,7 +52,10 @@ export class ResumeTracker {
   #lastStored = 0;
   #lowestFailed = Infinity;
 
-  /** @throws {UsageError} if keys no longer map to the partitions that the token names. */
+  /**
+   * Starts tracking which of the wanted input records get stored.
+   * @throws {UsageError} if keys no longer map to the partitions that the token names.
+   */
   constructor(wanted: Remainder, partitionCount: number) {
     if ((wanted.partitionCount ?? partitionCount) !== partitionCount) {
       const from = wanted.keyless.length > 0 ? 1 : Math.min(...wanted.fromByPartition.values());
@@ -62,7 +68,7 @@ export class ResumeTracker {
     this.#partitionCount = partitionCount;
   }
 
-  /** Whether the input so far is too short to be the one that the token was made for. */
+  /** Whether the input read so far is too short to be the one that the resume token was made for. */
   get isBeforeStart(): boolean {
     return this.#count + 1 < this.#wanted.from;
   }
@@ -86,7 +92,7 @@ export class ResumeTracker {
     this.#lastStored = Math.max(this.#lastStored, number);
   }
 
-  /** Every later record of the same partition must fail too. */
+  /** Records that an input record was not stored. Every later record of the same partition must fail too. */
   failed({ number, partition, keylessNumber }: Ticket): void {
     this.#lowestFailed = Math.min(this.#lowestFailed, number);
     const range = this.#failedKeyless.at(-1);
@@ -96,7 +102,10 @@ export class ResumeTracker {
     else this.#failedKeyless.push([keylessNumber, keylessNumber]);
   }
 
-  /** Valid once every ticket is stored or failed. Includes what the old token wanted and this run did not reach. */
+  /**
+   * Builds the --resume token for the records that are not stored, including those that the old token wanted and
+   * this run did not reach. Valid once every sent record is stored or has failed.
+   */
   token(): string {
     const unread = this.#count + 1;
     if (!this.isBeforeStart && this.#lastStored < this.#lowestFailed) return String(this.#lastStored + 1);

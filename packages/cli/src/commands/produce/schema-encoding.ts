@@ -14,11 +14,14 @@ type FieldName = "key" | "value";
 
 interface Encoding {
   readonly encoder: SchemaEncoder;
-  /** For CSV input. */
+  /** Converts cells to the schema's types. Set only for CSV input. */
   readonly converter: CellConverter | undefined;
 }
 
-/** @returns a step between the reader and the upload. A null key or value stays null. */
+/**
+ * Loads the schemas of --key-schema and --value-schema, and returns a step that encodes input records with them. A
+ * null key or value stays null.
+ */
 export async function loadSchemaEncoding(
   varve: Varve,
   flags: ProduceFlags,

@@ -9,15 +9,18 @@ import type { Warnings } from "./warnings.ts";
 const lineFeed = 10;
 const carriageReturn = 13;
 const quote = 34;
-/** The first line of a JSON array of objects, a pretty-printed object, or envelopes. */
+/**
+ * Matches a first line that suggests JSON input: the start of an array of objects, of a pretty-printed object, or
+ * of exported records.
+ */
 const jsonStart = /^\s*(?:[[{]\s*$|\[\s*\{\s*(?:"|$)|\{"topic":"[^"]*","partition":\d+,"offset":)/;
 
 export interface TextOptions {
-  /** Keeps line ends and byte order marks. */
+  /** Whether line ends and byte order marks are kept in the records (`-i exact`). */
   readonly isExact: boolean;
-  /** No format was named, so the input may be JSON. */
+  /** True if the user named no input format, so that the input may really be JSON. */
   readonly isDefault: boolean;
-  /** Between key and value. */
+  /** The bytes between key and value on each line, if lines have keys. */
   readonly separator: Buffer | undefined;
 }
 

@@ -18,7 +18,10 @@ export class TopicRules {
   readonly #usesCreateTime: boolean;
   readonly #retentionMs: number;
 
-  /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION. */
+  /**
+   * Reads a topic's partition count and settings.
+   * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION.
+   */
   static async load({ admin }: Varve, topic: string, signal: AbortSignal): Promise<TopicRules> {
     const { partitions, pipeline } = await admin.describeTopic(topic, { signal });
     // Defaults stand in for settings that the user may not see. Their retention would cause false warnings.
@@ -40,7 +43,10 @@ export class TopicRules {
       config["cleanup.policy"].includes("delete") && config["retention.ms"] >= 0 ? config["retention.ms"] : Infinity;
   }
 
-  /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION. */
+  /**
+   * Checks that the topic has this partition.
+   * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION.
+   */
   checkPartition(partition: number): void {
     if (this.hasPartition(partition)) return;
     const problem = `there is no partition ${partition}: the topic has ${counted(this.partitionCount, "partition")}`;

@@ -14,9 +14,9 @@ export interface UploadOptions {
   readonly varve: Varve;
   readonly topic: string;
   readonly flags: ProduceFlags;
-  /** Added to every record. */
+  /** The headers that are added to every record. */
   readonly headers: Headers;
-  /** For the records that have no such options of their own. */
+  /** The job options for records that have none of their own. */
   readonly job: JobOptions | undefined;
   readonly rules: TopicRules;
   readonly tracker: ResumeTracker;
@@ -54,7 +54,7 @@ export class Upload {
   }
 
   /**
-   * Resolves when every record that was sent is stored or has failed.
+   * Sends the input's records. Resolves when every record that was sent is stored or has failed.
    * @param read must stop waiting for input when its signal aborts.
    */
   async run(read: (signal: AbortSignal) => InputRecords): Promise<void> {
@@ -75,7 +75,10 @@ export class Upload {
     }
   }
 
-  /** Every record has a callback, so `flush` and `close` reject only with their signal's reason. */
+  /**
+   * Waits for outstanding acks, and closes the producer. Every record has a callback, so `flush` and `close`
+   * reject only with their signal's reason.
+   */
   async #drain(): Promise<void> {
     await this.#producer.flush({ signal: this.#options.signal }).catch(() => {});
     const deadline = new AbortController();
@@ -104,7 +107,10 @@ export class Upload {
     }
   }
 
-  /** @throws {ClusterError} for a bad job option, or one that the cluster or the topic cannot honour. */
+  /**
+   * Turns an input record into a job, by encoding its job options as headers.
+   * @throws {ClusterError} for a bad job option, or one that the cluster or the topic cannot honour.
+   */
   async #toJob(record: InputRecord): Promise<InputRecord> {
     const { varve, topic, job } = this.#options;
     const { headers, timestamp, delayMs } = record;
@@ -113,7 +119,10 @@ export class Upload {
     return { ...record, headers: prepared.headers as Headers };
   }
 
-  /** @returns what to wait for before the next record, if anything. */
+  /**
+   * Hands one record to the producer.
+   * @returns a promise to wait for before the next record, if necessary.
+   */
   #post(record: InputRecord, partition: number | undefined): Promise<void> | undefined {
     const { topic, flags, headers: fixed, tracker, warnings, rules } = this.#options;
     const { line, key = flags.key ?? null, value, timestamp } = record;

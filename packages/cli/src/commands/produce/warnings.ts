@@ -45,7 +45,7 @@ const messages = {
 
 type Kind = keyof typeof messages;
 
-/** Common in correct input. */
+/** The warnings that --quiet hides, since they are common in correct input. */
 const hiddenByQuiet: readonly Kind[] = ["emptyLine", "expired"];
 
 export class Warnings {
@@ -57,7 +57,7 @@ export class Warnings {
     else seen.count += 1;
   }
 
-  /** Later input has removed the doubt. */
+  /** Drops a warning, because later input has shown it to be unfounded. */
   withdraw(kind: Kind): void {
     this.#seen.delete(kind);
   }

@@ -4,7 +4,10 @@ import { type Command, command } from "../../definition/command.ts";
 import { connectionFlags, formatFlags } from "../../definition/flag-tables.ts";
 import { type AddFlags, addFlags, useFlags } from "./flags.ts";
 
-/** These get variables of their own, so that an exported VARVE_USER is not saved by accident. */
+/**
+ * The connection flags as `varve profile add` takes them. They get environment variables of their own, so that an
+ * exported VARVE_USER is not saved by accident.
+ */
 const savedFlags = Object.fromEntries(
   Object.entries(connectionFlags).flatMap(([name, flag]) =>
     name === "profile" ? [] : [[name, { ...flag, isConnection: false }]],

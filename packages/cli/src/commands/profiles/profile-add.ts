@@ -55,7 +55,10 @@ async function profileOf(invocation: Invocation<AddFlags>): Promise<Profile> {
   return { bootstrap: flags.bootstrap, ...settings, ...files, password };
 }
 
-/** Symbolic links stay, since a mounted secret is rotated by changing its link. */
+/**
+ * Returns the absolute path under which a profile stores a file. Symbolic links are not resolved, since a mounted
+ * secret is rotated by changing its link.
+ */
 function lastingPath(path: string): string {
   if (!statSync(path).isFile())
     throw new UsageError([`${path} is not a regular file, so a profile cannot read it later`]);

@@ -12,7 +12,10 @@ export type ChangeJobFlags = JobFlags & typeof changeFlags;
 type Action = "cancel" | "retry" | "discard";
 type Outcome = JobChange["outcome"];
 
-/** By the job's state, what each action does. It does not apply in the others. */
+/**
+ * For each action of `varve job`, its outcome by the job's state. The action does not apply in a state that is not
+ * listed.
+ */
 const plans: Readonly<Record<Action, Partial<Record<Outcome, Outcome>>>> = {
   cancel: { ready: "cancelled", delayed: "cancelled", blocked: "cancelled" },
   retry: { delayed: "promoted", "dead-lettered": "redriven" },

@@ -12,6 +12,7 @@ export interface DroppedJobs {
 }
 
 /**
+ * Counts the jobs that a purge has dropped.
  * @param before the queue before the purge.
  * @param describe describes the same partitions again. It is called only if a transaction was open.
  */
@@ -29,7 +30,10 @@ export async function countDropped(before: Description, describe: () => Promise<
   return { dropped, hasUncommitted };
 }
 
-/** For a plan, since a purge also covers the restored or recreated topics in which the queue has no state to count. */
+/**
+ * Returns a warning for a purge's preview, if the purge also covers restored or recreated topics in which the
+ * queue has no state to count.
+ */
 export function uncountedWarning({ groupId, partitions, deletedTopics = [] }: Description): string | undefined {
   const names = deletedTopics.filter((name) => name !== "").join(", ");
   if (names !== "")

@@ -46,7 +46,7 @@ export const stateFlags = {
   },
 } as const;
 
-/** The SDK rejects other names. */
+/** Parses the job states of --state. The SDK rejects unknown names. */
 export function statesOf({ state }: FlagValues<typeof stateFlags>): readonly JobState[] | undefined {
   return state.length === 0 ? undefined : (state.flatMap((each) => each.split(",")) as JobState[]);
 }
@@ -68,7 +68,10 @@ export const letterFlags = {
   },
 } as const;
 
-/** @throws {UsageError} */
+/**
+ * Parses the `PARTITION:OFFSET` positions of --letter, which select dead letters.
+ * @throws {UsageError}
+ */
 export function lettersOf({ letter }: FlagValues<typeof letterFlags>): readonly LetterPosition[] | undefined {
   const letters = letter.map((text) => {
     const [, partition, offset] = /^(\d{1,10}):(\d{1,15})$/.exec(text) ?? [];

@@ -9,7 +9,10 @@ import { withQueue } from "./with-queue.ts";
 
 export type JobFlags = QueueFlags & typeof positionFlags & typeof deadLetterFlags;
 
-/** @throws {UsageError} */
+/**
+ * Returns the job that a command names, by id or by --at.
+ * @throws {UsageError}
+ */
 export function jobRefOf({ args: [, id], flags: { at } }: Invocation<QueueFlags & typeof positionFlags>): JobRef {
   if ((id === undefined) === (at === undefined)) throw new UsageError(["give either the job's id or --at"]);
   if (id !== undefined) return id;
@@ -18,12 +21,15 @@ export function jobRefOf({ args: [, id], flags: { at } }: Invocation<QueueFlags 
   return { topic, partition: Number(partition), offset: Number(offset) };
 }
 
-/** As in `job welcome-ada of mailer`. */
+/** Names a command's job for a message, as in `job welcome-ada of mailer`. */
 export function jobNameOf({ args: [groupId, id], flags }: Invocation<QueueFlags & typeof positionFlags>): string {
   return printable(`job ${id ?? flags.at} of ${groupId}`);
 }
 
-/** @throws {CommandError} if there is no such job. */
+/**
+ * Looks up the job that a command names.
+ * @throws {CommandError} if there is no such job.
+ */
 export async function findJob(invocation: Invocation<JobFlags>): Promise<JobDetails> {
   const { flags, signal } = invocation;
   const ref = jobRefOf(invocation);

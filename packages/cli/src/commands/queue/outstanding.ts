@@ -4,7 +4,11 @@ import type { LetterPosition } from "@varve/client";
 import { CommandError } from "../../failures/failure.ts";
 import type { Output } from "../../terminal/output.ts";
 
-/** Call after printing the result. @throws {CommandError} */
+/**
+ * Fails the command if some of the named dead letters were not found among the outstanding ones. Call it after
+ * printing the result.
+ * @throws {CommandError}
+ */
 export async function requireOutstanding(
   letters: readonly LetterPosition[],
   found: number,

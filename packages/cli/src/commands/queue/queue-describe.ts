@@ -88,7 +88,7 @@ function print(queue: QueueDetails, notes: readonly string[], output: Output): v
   section(["SETTING", "VALUE"], Object.entries(config).sort());
 }
 
-/** One line per kind of problem, and the last error. */
+/** Summarizes what holds up a queue: one line per kind of problem, and the last error. */
 function notesOn({ partitions }: QueueDetails, hasNamedTransactions: boolean): string[] {
   const problems = partitions.flatMap(({ status }) => status?.problems ?? []);
   const byKind = Map.groupBy(problems, ({ kind }) => kind);

@@ -40,7 +40,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   return 0;
 }
 
-/** Names, ids and priorities get a column only if some job has one. */
+/** Formats jobs or dead letters as a table. Names, ids and priorities get a column only if some job has one. */
 function tableOf(jobs: readonly PeekedJob[], isDead: boolean): string {
   const heads = ["TOPIC", "PARTITION", "OFFSET", "DELIVERIES", isDead ? "ERROR" : "STATE", "KEY", "VALUE"];
   const extras = Object.entries({
@@ -71,7 +71,7 @@ function jobRow({ record, state, deliveryCount, dueTimeMs }: PeekedJob): readonl
   ];
 }
 
-/** Shows where the job came from, not where its dead letter is. */
+/** Builds a dead letter's table row. It shows the position of the original job, and not that of the dead letter. */
 function deadLetterRow({ record, deliveryCount, error }: PeekedJob): readonly (string | number)[] {
   const origin = ["topic", "partition", "offset"].map((field) => cell(record.header(deadLetterHeaderPrefix + field)));
   return [...origin, deliveryCount, cell(error), cell(record.keyText()), cell(record.text())];

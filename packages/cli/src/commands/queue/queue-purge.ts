@@ -42,7 +42,10 @@ async function purgeAll(invocation: Invocation<Flags>): Promise<void> {
   else output.print(printable(`${args[0]}: ${purged ? "dropped" : "would drop"} ${jobs}`));
 }
 
-/** The plan has no exact count, because the state of a job is known only once its record has been read. */
+/**
+ * Purges a queue's jobs in the given states, or previews that. The preview has no exact count, because a job's
+ * state is known only once its record has been read.
+ */
 async function purgeStates(invocation: Invocation<Flags>, states: readonly JobState[]): Promise<void> {
   const { args, flags, output, signal } = invocation;
   const scope = { ...scopeOf(flags), signal };

@@ -42,7 +42,10 @@ export async function run(
   return redriven + orphans === 0 ? 0 : exitOfPlan(invocation, "nothing was redriven; add --yes to redrive");
 }
 
-/** The error table would advise creating the dead letter's topic, which usually exists. */
+/**
+ * Rethrows an error, with specific advice if a dead letter came from a topic that the queue does not read. The
+ * error table would advise creating that topic, which usually exists.
+ */
 function adviseOnOrphan(error: unknown): never {
   if (!(error instanceof ClusterError && error.details?.reason === "orphaned-letter")) throw error;
   const help =

@@ -9,7 +9,10 @@ import type { QueueFlags } from "./flags.ts";
 
 const shownQueuesMax = 10;
 
-/** The group id is the first argument. */
+/**
+ * Connects, and runs `work` on the queue that the command's first argument names. Adds advice if no such queue
+ * exists.
+ */
 export function withQueue<T>(
   invocation: Invocation<QueueFlags>,
   work: (queues: QueueAdmin, groupId: string, admin: Admin) => Promise<T>,

@@ -40,7 +40,7 @@ export function rethrow(error: unknown): never {
   throw new CommandError(exit, error.message, help === undefined ? {} : { help });
 }
 
-/** @throws an error that has interrupted a replay, unless the same command can resume after it. */
+/** Rethrows the error that has interrupted a replay, unless running the same command again can resume after it. */
 export function throwUnlessResumable(error: unknown): void {
   if (error instanceof ReplayError && (error.kind === "stale" || error.kind === "expired")) throw error;
   if (

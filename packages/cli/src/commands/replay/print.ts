@@ -36,7 +36,7 @@ export function printPlan({ flags, output }: Invocation<typeof formatFlags>, pla
   else output.print(`${planSummary(plan)}\n\n${table(["PARTITION", "FROM", "UNTIL", "LEFT"], rows)}`);
 }
 
-/** `42%, 1,000 records, 3.00 MB, 0:01:05 left` */
+/** Formats a replay's progress, as in `42%, 1,000 records, 3.00 MB, 0:01:05 left`. */
 export function progressLine({ total, remaining, written, bytes, timeLeftMs = 0 }: ReplayProgress): string {
   const seconds = Math.ceil(timeLeftMs / 1000);
   const twoDigits = (value: number) => String(Math.floor(value) % 60).padStart(2, "0");
@@ -44,7 +44,10 @@ export function progressLine({ total, remaining, written, bytes, timeLeftMs = 0 
   return `${Math.floor((100 * (total - remaining)) / total)}%, ${counted(written, "record")}, ${sized(bytes)}, ${left} left`;
 }
 
-/** @returns the exit code. */
+/**
+ * Prints the result of comparing two topics.
+ * @returns the exit code.
+ */
 export function printReport({ flags, output }: Invocation<typeof formatFlags>, report: DiffReport): number {
   if (flags.format === "json") output.json(report);
   else for (const line of [...reportLines(report), ...report.notes]) output.print(line);

@@ -26,7 +26,10 @@ export async function run(
   );
 }
 
-/** A time means the same in both topics; an offset or a group's position does not. */
+/**
+ * Returns the start or end of the compared range in the target topic. It defaults to the source's if that is a
+ * time; an offset or a group's position would not mean the same.
+ */
 function targetBound(flag: string, text: string | undefined, source: Bound | undefined): Bound | undefined {
   if (text !== undefined) return parseBound(flag, text);
   return typeof source === "object" && ("timestamp" in source || "agoMs" in source) ? source : undefined;

@@ -10,7 +10,10 @@ import { parsePartitions } from "../../parsing/ids.ts";
 import { parsePosition } from "../../parsing/positions.ts";
 import type { checkpointFlags, PlanFlags, SelectionFlags } from "./flags.ts";
 
-/** A relative time stays relative, so that the same command names the same replay later. */
+/**
+ * Parses a replay's --from or --until. A relative time stays relative, so that the same command names the same
+ * replay later.
+ */
 export function parseBound(flag: string, text: string): Bound {
   if (text.startsWith("group:")) return { group: text.slice("group:".length) };
   const nowMs = Date.now();

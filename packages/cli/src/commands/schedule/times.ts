@@ -7,7 +7,10 @@ import type { FlagValues } from "../../definition/flags.ts";
 import { age } from "../../terminal/age.ts";
 import type { timeFlags } from "./flags.ts";
 
-/** @throws {UsageError} */
+/**
+ * Parses the flags that say when a schedule fires, such as --cron and --every.
+ * @throws {UsageError}
+ */
 export function timesOf(flags: FlagValues<typeof timeFlags>): ScheduleTimes {
   const { cron, "time-zone": timeZone, every: everyMs, start, end } = flags;
   if ((cron === undefined) === (everyMs === undefined)) throw new UsageError(["give either --cron or --every"]);
@@ -22,19 +25,19 @@ function parseTime(flag: string, text: string | undefined): number | undefined {
   throw new UsageError([`${flag} is a time as in 2027-05-01T12:00:00Z, or now, not ${JSON.stringify(text)}`]);
 }
 
-/** `0 3 * * * Europe/Berlin`, `every 5m` */
+/** Describes when a schedule fires, as in `0 3 * * * Europe/Berlin` or `every 5m`. */
 export function timesText({ cron, timeZone, everyMs = 0 }: ScheduleTimes): string {
   return cron === undefined ? `every ${withUnit("ms", everyMs)}` : `${cron} ${timeZone}`;
 }
 
-/** `in 3h 5m`, `12s ago`; `-` without a time. */
+/** Formats a time relative to now, as in `in 3h 5m` or `12s ago`; `-` if there is none. */
 export function relativeText(timeMs: number | undefined): string {
   if (timeMs === undefined) return "-";
   const leftMs = timeMs - Date.now();
   return leftMs >= 0 ? `in ${age(leftMs)}` : `${age(-leftMs)} ago`;
 }
 
-/** `Sat 2027-05-01 14:00:00 GMT+2 (in 3h 5m)` */
+/** Formats a time in a zone, as in `Sat 2027-05-01 14:00:00 GMT+2 (in 3h 5m)`. */
 export function timeText(timeMs: number, timeZone = "UTC"): string {
   const format = (locale: string, options: Intl.DateTimeFormatOptions) =>
     new Date(timeMs).toLocaleString(locale, { ...options, timeZone });

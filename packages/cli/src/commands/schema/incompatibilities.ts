@@ -6,7 +6,10 @@ import type { formatFlags } from "../../definition/flag-tables.ts";
 import { exitCodes } from "../../failures/exit-codes.ts";
 import { printable } from "../../terminal/table.ts";
 
-/** @returns the exit code. */
+/**
+ * Prints whether a schema meets its subject's compatibility level, and why not.
+ * @returns the exit code.
+ */
 export function printVerdict(
   { flags, output }: Invocation<typeof formatFlags>,
   subject: string,

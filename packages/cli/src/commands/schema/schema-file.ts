@@ -11,12 +11,18 @@ import { encodingOf, foreignFormatOf } from "../../parsing/encodings.ts";
 import { printable } from "../../terminal/table.ts";
 import type { fileFlags } from "./flags.ts";
 
-/** UTF-16 takes two bytes for what the registry stores in one. */
+/**
+ * The largest schema file that is read. It is twice the registry's limit, since UTF-16 takes two bytes for what
+ * the registry stores in one.
+ */
 const fileBytesMax = 2 * schemaLimits.textBytesMax;
-/** Below what one request may carry, with its subject and references. */
+/** The largest schema text that the command sends. It leaves space in the request for the subject and references. */
 const textBytesMax = schemaLimits.textBytesMax - 1_024;
 
-/** @throws {CommandError | UsageError} */
+/**
+ * Reads a schema from a file, and works out its format and references.
+ * @throws {CommandError | UsageError}
+ */
 export async function readSchemaFile(
   path: string,
   { flags, signal }: Pick<Invocation<typeof fileFlags>, "flags" | "signal">,
@@ -40,7 +46,10 @@ export async function readSchemaFile(
   throw new UsageError([`the format of ${inputName(path)} is unclear; add --type avro, protobuf or json`]);
 }
 
-/** `{"type":"string"}` is both Avro and JSON Schema, and any object is a JSON Schema, so only clear signs count. */
+/**
+ * Guesses a schema's format from its path and text. Only clear signs count: `{"type":"string"}` is both Avro and
+ * JSON Schema, and any object is a JSON Schema.
+ */
 function formatOf(path: string, text: string): SchemaFormat | undefined {
   if (/\.avsc$/i.test(path)) return "AVRO";
   if (/\.proto$/i.test(path)) return "PROTOBUF";

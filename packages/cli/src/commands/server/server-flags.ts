@@ -35,7 +35,7 @@ const placeholders = {
   ratio: "n",
 } as const;
 
-/** Keyed by flag name, such as `node-id`. */
+/** A flag of `varve server` for each server setting, keyed by flag name, such as `node-id`. */
 export const serverSettingFlags: Readonly<Record<string, Flag & { readonly setting: string }>> = Object.fromEntries(
   Object.entries(serverConfigTable).map(([key, property]) => [
     key.replaceAll(".", "-"),

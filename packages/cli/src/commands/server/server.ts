@@ -35,11 +35,11 @@ import { printable } from "../../terminal/table.ts";
 import type { serverFlags } from "./server-flags.ts";
 import { serverSettingFlags } from "./server-flags.ts";
 
-/** The command also has a flag for each server setting. */
+/** The flags of `varve server`, apart from those that stand for server settings. */
 type Flags = typeof formatFlags & typeof serverFlags;
 
 const flagVariables = ["pretty", "ready-url-file"].map((name) => variableOf("server", name));
-/** Set for the processes that a supervisor starts. */
+/** The environment variable that is set for the broker processes which a node's supervisor starts. */
 const supervisedVariable = "SUPERVISED_BY_VARVE";
 const printedProblemsMax = 20;
 
@@ -164,7 +164,10 @@ function isPretty({ flags }: Invocation<Flags>): boolean {
   return flags.pretty || process.stderr.isTTY === true;
 }
 
-/** Whether brokers of an earlier start have directories left. They must run, to hand over their partitions. */
+/**
+ * Whether the data directory still has subdirectories of extra brokers from an earlier start. Those brokers must
+ * run, to hand over their partitions.
+ */
 function holdsExtraBrokers(dataDir: string): boolean {
   const directory = join(dataDir, extraBrokersDirectory);
   return existsSync(directory) && readdirSync(directory).some((name) => /^\d/.test(name));
@@ -183,7 +186,10 @@ function settingsOf(flags: Readonly<Record<string, unknown>>): ReadonlyMap<strin
   return texts;
 }
 
-/** The config loader rejects variables that are not settings. */
+/**
+ * Removes the command's own flag variables from the environment, since the config loader rejects variables that
+ * are not settings.
+ */
 function withoutFlagVariables(environment: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
   return new Map([...environment].filter(([name]) => !flagVariables.includes(name)));
 }
@@ -195,7 +201,10 @@ function reportInvalidConfig(problems: readonly string[], say: (line: string) =>
   return exitCodes.config.code;
 }
 
-/** @throws {UsageError} */
+/**
+ * Loads the server's settings from flags, the environment and the config file.
+ * @throws {UsageError}
+ */
 async function loadConfig(
   invocation: Invocation<Flags>,
 ): Promise<{ config: ServerConfig; isSet: (key: ServerConfigKey) => boolean }> {
@@ -242,7 +251,10 @@ function reasonOf(error: unknown): ExitReason | undefined {
   return undefined;
 }
 
-/** Tells an unusable data directory, which needs an operator, from a possibly transient I/O error. */
+/**
+ * Whether a disk error means an unusable data directory, which needs an operator, rather than a possibly transient
+ * I/O error.
+ */
 function isDirectoryProblem({ kind, isOfDirectory, cause }: DiskError): boolean {
   if (isOfDirectory || (kind !== "io" && kind !== "unreadable")) return true;
   const code = cause instanceof Error && "code" in cause ? String(cause.code) : "";

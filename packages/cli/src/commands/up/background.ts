@@ -10,15 +10,19 @@ import { CommandError } from "../../failures/failure.ts";
 import type { ClusterReport } from "./report.ts";
 
 export const logFile = "up.log";
-/** The log is emptied at this size. */
+/** The size at which a detached cluster's log file is emptied. */
 const logBytesMax = 67_108_864;
 const pollIntervalMs = 50;
-/** A slow start may be a long recovery or a wait for disk space, so it is reported and not ended. */
+/**
+ * How often a slow start is reported. It is never aborted, since it may be a long recovery or a wait for disk
+ * space.
+ */
 const progressIntervalMs = 20_000;
 const tailLines = 20;
 
 /**
- * Resolves when the cluster is up. On abort, rejects once the supervisor has exited.
+ * Starts a local cluster in a detached process. Resolves when the cluster is up. On abort, rejects once the
+ * supervisor has exited.
  * @throws {CommandError} with the end of the log if startup fails.
  */
 export async function startInBackground(
@@ -74,7 +78,10 @@ function tail(log: string): string[] {
   return [...new Set(log.split("\n").filter((line) => !/^(?:n\d+ +│)?(?:\s+at .*|\s*)$/.test(line)))].slice(-tailLines);
 }
 
-/** The supervisor's own error, which `--format json` makes its last line, and the output before it. */
+/**
+ * Builds the error for a failed detached start, from the supervisor's log: its own error, which `--format json`
+ * makes the last line, and the output before it.
+ */
 function startFailure(log: string, path: string): CommandError {
   const lines = tail(log);
   let advice = "";

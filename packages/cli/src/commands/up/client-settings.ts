@@ -5,6 +5,7 @@ import type { ProtocolName } from "@varve/model";
 import { shellWord } from "../../terminal/shell-word.ts";
 
 /**
+ * Describes what a third-party SDK needs, besides an address, to reach a local cluster.
  * @param reachingFlags what a `varve` command needs to reach this cluster, each with a leading space.
  * @returns lines to print; none if the address is enough.
  */

@@ -2,7 +2,7 @@
 
 import type { FlagTable } from "../../definition/flags.ts";
 
-/** For the local cluster commands. */
+/** The --data-dir flag of the commands that manage a local cluster. */
 export const dataDirFlags = {
   "data-dir": {
     kind: "text",

@@ -13,7 +13,8 @@ import {
 type Environment = ReadonlyMap<string, string>;
 
 /**
- * The profile logs in with the admin's certificate, so it survives a password change.
+ * Saves a connection profile for a secure local cluster. It logs in with the admin's certificate, so it survives a
+ * password change.
  * @returns its name: `local`, or `local-2` and so on if that is taken.
  */
 export async function saveLocalProfile(
@@ -50,7 +51,10 @@ function nameOf({ byName }: Profiles, dataDir: string): string | undefined {
   return [...byName].find(([, profile]) => profile.dataDir === dataDir)?.[0];
 }
 
-/** The name of a deleted cluster's profile is free again, unless that profile is current. */
+/**
+ * Picks a name for a local cluster's profile: `local`, `local-2` and so on. That of a deleted cluster's profile is
+ * free again, unless the profile is current.
+ */
 function freeName({ byName, current }: Profiles): string {
   for (let number = 1; ; number++) {
     const name = number === 1 ? "local" : `local-${number}`;

@@ -12,7 +12,10 @@ import { type Credentials, loadCredentials } from "../../connecting/credentials.
 import { failureOf } from "../../failures/failure.ts";
 import { saveLocalProfile } from "./local-profile.ts";
 
-/** Creates whatever is missing or expiring. */
+/**
+ * Prepares a secure local cluster's certificates, password and profile, creating those that are missing or
+ * expiring.
+ */
 export async function openSecurity(
   directory: string,
   layout: LocalLayout,
@@ -29,7 +32,7 @@ export async function openSecurity(
   }
 }
 
-/** Logs in with the admin's certificate. */
+/** Loads the credentials that log in with the local admin's certificate. */
 export function adminCredentials(
   { caFile, certFile, keyFile }: SecurityFiles,
   signal: AbortSignal,

@@ -5,7 +5,10 @@ import { addressOf, type LocalLayout } from "@varve/local-cluster";
 import type { NodeId } from "@varve/model";
 import { printable } from "../../terminal/table.ts";
 
-/** Cyan, magenta, green, yellow, blue, red: legible on dark and light backgrounds. */
+/**
+ * The ANSI colours of the nodes' labels: cyan, magenta, green, yellow, blue and red, which are legible on dark and
+ * light backgrounds.
+ */
 const colours = [36, 35, 32, 33, 34, 31];
 /** The only escape sequences that a node's pretty log uses: reset, dim, and the level colours. */
 const logStyles = [0, 2, 31, 33, 36].map((code) => `\u001b[${code}m`);
@@ -17,7 +20,10 @@ export class NodeLines {
   readonly #say: (line: string) => void;
   readonly #width: number;
 
-  /** @param isTerminal escapes control characters, which clients can get into log fields. */
+  /**
+   * Creates the printer of the nodes' labelled output.
+   * @param isTerminal escapes control characters, which clients can get into log fields.
+   */
   constructor(layout: LocalLayout, isColoured: boolean, say: (line: string) => void, isTerminal: boolean = isColoured) {
     this.#layout = layout;
     this.#isColoured = isColoured;

@@ -3,7 +3,10 @@
 import type { OptionalListener, PortChoice } from "@varve/local-cluster";
 import { UsageError } from "../../definition/command.ts";
 
-/** @throws {UsageError} */
+/**
+ * Parses the value of --kafka-port or --gateway-port: a port, `auto` or `off`.
+ * @throws {UsageError}
+ */
 export function parsePortChoice(listener: OptionalListener, text: string): PortChoice {
   if (text === "auto" || text === "off") return text;
   if (/^\d+$/.test(text) && Number(text) <= 65_535) return Number(text);

@@ -5,6 +5,7 @@ import { type ProtocolName, protocolNames, protocols } from "@varve/model";
 import { UsageError } from "../../definition/command.ts";
 
 /**
+ * Parses the protocols and ports of --enable.
  * @param text such as `mqtt,nats=14222`, `all,redis=off` or `none`.
  * @throws {UsageError}
  */

@@ -23,13 +23,13 @@ import { hasDefaultProfile } from "./local-profile.ts";
 export interface NodeReport {
   readonly nodeId: NodeId;
   readonly roles: readonly string[];
-  /** Null when the node is not serving. */
+  /** The node's process id. Null when the node is not serving. */
   readonly pid: number | null;
-  /** Null for a controller-only node. */
+  /** The node's address for Varve clients. Null for a controller-only node. */
   readonly address: string | null;
-  /** Null for a node without a Kafka listener. */
+  /** The node's address for Kafka clients. Null if it has no Kafka listener. */
   readonly kafkaAddress: string | null;
-  /** Null for a node without the HTTP API. */
+  /** The URL of the node's HTTP API. Null if it serves none. */
   readonly gatewayUrl: string | null;
   readonly httpAddress: string;
 }
@@ -38,18 +38,18 @@ export interface ClusterReport {
   readonly clusterId: string;
   readonly folder: string;
   readonly bootstrap: string;
-  /** Null with `--kafka-port off`. */
+  /** The `bootstrap.servers` for Kafka clients. Null with `--kafka-port off`. */
   readonly kafkaBootstrap: string | null;
   /** The HTTP API and console of a node that is up. Null with `--gateway-port off`. */
   readonly gatewayUrl: string | null;
   /** For each protocol of `--enable`, the address of each broker. */
   readonly protocolAddresses: { readonly [Name in ProtocolName]?: readonly string[] };
-  /** Those of `--route`. */
+  /** The routes from message subjects to topics, as given by `--route`. */
   readonly routes: readonly string[];
-  /** Only with `--tiered`: the directory that stands in for a bucket. */
+  /** With `--tiered`, the directory that stands in for an object store's bucket. */
   readonly remoteDirectory?: string;
   readonly nodes: readonly NodeReport[];
-  /** Only for a secure cluster. Holds paths, but no secrets. */
+  /** How clients log in, if the cluster is secure. It holds paths, but no secrets. */
   readonly security?: LocalSecurity;
 }
 

@@ -4,7 +4,7 @@ import { loadServerConfig } from "@varve/server";
 import { UsageError } from "../../definition/command.ts";
 
 /**
- * Checks the routes as a node would, so that a bad one is not saved for later starts.
+ * Parses --route, and checks the routes as a node would, so that a bad one is not saved for later starts.
  * @throws {UsageError}
  */
 export function parseRoutes(text: string): readonly string[] {

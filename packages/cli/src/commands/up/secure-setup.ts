@@ -20,11 +20,14 @@ import { isSignedBy, readCertificates } from "../certificates/inspect.ts";
 
 const authorityDays = 3_650;
 const certificateDays = 365;
-/** A certificate with less time left is renewed. */
+/** A local cluster's certificate is renewed if it expires within this many days. */
 const renewalDays = 30;
 const hosts = ["localhost", "127.0.0.1"];
 
-/** @returns warnings for the user. */
+/**
+ * Creates or renews a secure local cluster's certificates, admin password and client settings.
+ * @returns warnings for the user.
+ */
 export async function prepareSecurity(files: SecurityFiles, layout: LocalLayout): Promise<readonly string[]> {
   const { directory, caFile, user, passwordFile } = files;
   // The files are few and small, and an interrupted setup is completed by the next start.
@@ -50,7 +53,10 @@ export async function prepareSecurity(files: SecurityFiles, layout: LocalLayout)
   return warnings;
 }
 
-/** Undefined if the pair is missing, corrupt, mismatched or due for renewal. */
+/**
+ * Returns an existing certificate if it can be kept. Undefined if it or its key is missing, corrupt, mismatched or
+ * due for renewal.
+ */
 async function usableCertificate(
   { certFile, keyFile }: PairFiles,
   signal: AbortSignal,
@@ -68,7 +74,10 @@ async function usableCertificate(
   }
 }
 
-/** Rewritten at each start, since the ports can change. */
+/**
+ * Writes the config files with which kcat and Java clients log in. They are rewritten at each start, since the
+ * ports can change.
+ */
 async function writeKafkaSettings(
   files: SecurityFiles,
   bootstrap: string | undefined,
@@ -98,7 +107,7 @@ async function writeKafkaSettings(
   ]);
 }
 
-/** Java reads a properties file as Latin-1 with backslash escapes. */
+/** Escapes text for a Java properties file, which is read as Latin-1 with backslash escapes. */
 function escapeProperties(text: string): string {
   return text
     .replaceAll("\\", "\\\\")

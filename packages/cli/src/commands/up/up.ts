@@ -17,7 +17,7 @@ import { type ClusterReport, reachingFlags, reportOf, reportText } from "./repor
 
 type Flags = typeof formatFlags & typeof dataDirFlags & typeof upFlags;
 
-/** A node that takes longer to stop is killed. */
+/** How long a local node may take to stop before it is killed. */
 const stopMsMax = 60_000;
 /** How long nodes wait for in-flight requests after Ctrl-C, unless VARVE_SHUTDOWN_GRACE_MS is set. */
 const shutdownGrace = "5s";
@@ -105,7 +105,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   return 0;
 }
 
-/** Warns if the printed settings with the admin's password would not work. */
+/** Builds the report of `varve up`, and warns if the printed settings with the admin's password would not work. */
 async function checkedReport(
   cluster: LocalCluster,
   environment: ReadonlyMap<string, string>,

@@ -19,13 +19,16 @@ const pollMs = 20;
 const progressMs = 1_000;
 
 export interface BenchmarkOptions {
-  /** At least one. The caller closes them, and with them the benchmark's producers. */
+  /**
+   * The clients that generate the load, at least one. The caller closes them, and with them the benchmark's
+   * producers.
+   */
   readonly clients: readonly Varve[];
   /** An empty topic, whose records the benchmark may delete. */
   readonly topic: string;
   readonly workload: Workload;
   readonly signal: AbortSignal;
-  /** Called once a second. */
+  /** Receives the benchmark's progress once a second. */
   readonly onProgress: (progress: BenchmarkProgress) => void;
 }
 
@@ -43,7 +46,10 @@ export class Benchmark {
     this.#traffic = new Traffic(options.topic, options.workload, this.#signal, this.#fail);
   }
 
-  /** @throws {ClusterError} the first failure, or REQUEST_TIMED_OUT on a stall; the signal's reason. */
+  /**
+   * Runs the benchmark, and returns its measurements.
+   * @throws {ClusterError} the first failure, or REQUEST_TIMED_OUT on a stall; the signal's reason.
+   */
   async run(): Promise<BenchmarkResult> {
     const { clients, topic, workload } = this.#options;
     try {

@@ -4,11 +4,12 @@ import { randomBytes } from "node:crypto";
 import { type Admin, ChangeError, ClusterError, type TopicSummary } from "@varve/client";
 import { segmentBytes, type Workload } from "./workload.ts";
 
-/** If the process is killed, retention frees the disk this long after the planned end. */
+/** How long after a benchmark's planned end retention deletes its records, in case the process was killed. */
 const retentionMarginMs = 3_600_000;
 
 /**
- * Takes no signal, because an abandoned create or delete could leave the topic behind.
+ * Creates a topic for a benchmark, runs the work, and deletes the topic. It takes no signal, because an abandoned
+ * create or delete could leave the topic behind.
  * @param onLeftBehind called if the topic could not be deleted.
  */
 export async function withTemporaryTopic<T>(

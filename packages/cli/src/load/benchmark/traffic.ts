@@ -8,7 +8,10 @@ import type { OpenLoop } from "../open-loop.ts";
 import { sentMsOf, Values } from "./values.ts";
 import { retainedRecordsMax, type Workload } from "./workload.ts";
 
-/** Over all producers. The record limit bounds the memory of callbacks when values are small. */
+/**
+ * The limits on unacknowledged data over all of a benchmark's producers. The record limit bounds the memory of
+ * callbacks when values are small.
+ */
 const unackedBytesMax = 16_777_216;
 const unackedRecordsMax = 50_000;
 /** A record sent this soon after it was due is on time: Node's timers are no more precise. */
@@ -40,7 +43,7 @@ export class Traffic {
     this.#consumedOffsets = new Array<Offset>(workload.partitions).fill(offsetZero);
   }
 
-  /** Sends through the clients in turn, on the schedule or else as fast as acks allow. */
+  /** Produces records through the clients in turn: at the schedule's rate, or without one as fast as acks allow. */
   async produce(clients: readonly Varve[], schedule: OpenLoop | undefined): Promise<void> {
     const { acks, compression, lingerMs, batchBytes, valueBytes } = this.#workload;
     const signal = this.#signal;
@@ -100,7 +103,10 @@ export class Traffic {
     }
   }
 
-  /** Deletes finished records. Retention would not bound the disk: it runs only every few minutes. */
+  /**
+   * Keeps deleting the records that the benchmark is done with. Retention would not bound the disk: it runs only
+   * every few minutes.
+   */
   async trim(admin: Admin): Promise<void> {
     const signal = this.#signal;
     const isTailed = this.#workload.mode === "e2e";

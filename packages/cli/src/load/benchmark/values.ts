@@ -3,7 +3,10 @@
 import { Buffer } from "node:buffer";
 import { randomBytes, randomInt } from "node:crypto";
 
-/** As large as the largest batch, so that a codec never sees the same value twice. */
+/**
+ * The size of the random text from which record values are cut. It is as large as the largest batch, so that a
+ * codec never sees the same value twice.
+ */
 const poolBytes = 4_194_304;
 const wordCount = 1_024;
 
@@ -19,7 +22,7 @@ export class Values {
     for (let at = 0; at < this.#pool.length; ) at += this.#pool.write(words[randomInt(wordCount)]!, at, "latin1");
   }
 
-  /** The value is valid until the next call. */
+  /** Returns the next record value, which starts with the send time. It is valid until the next call. */
   next(sentMs: number): Uint8Array {
     const at = this.#at;
     this.#at = at + this.#valueBytes < poolBytes ? at + this.#valueBytes : 0;

@@ -6,7 +6,7 @@ import type { LatencySummary } from "../latency-histogram.ts";
 export interface Workload {
   /** `produce` times acks, `e2e` times delivery to a consumer, and `consume` rereads a backlog. */
   readonly mode: "produce" | "consume" | "e2e";
-  /** At least 8, for the send time. */
+  /** The size of each record's value. At least 8, since it holds the send time. */
   readonly valueBytes: number;
   /** Records per second over all clients. Undefined sends as fast as possible. */
   readonly rate: number | undefined;
@@ -19,7 +19,7 @@ export interface Workload {
   readonly batchBytes: number;
   readonly warmupMs: number;
   readonly durationMs: number;
-  /** Limit on one replica of the whole topic; at least `diskBytesMin`. */
+  /** The disk space that one replica of the whole topic may use; at least `diskBytesMin`. */
   readonly diskBytes: number;
   /** The benchmark fails after this long without progress. */
   readonly timeoutMs: number;
@@ -29,10 +29,10 @@ export type Phase = "fill" | "warmup" | "measure" | "drain";
 
 export interface BenchmarkProgress {
   readonly phase: Phase;
-  /** Time and records since the phase began. */
+  /** The time since the current benchmark phase began. `records` counts from then too. */
   readonly seconds: number;
   readonly records: number;
-  /** Undefined until a record has been timed. */
+  /** The latency percentiles so far. Undefined until a record has been timed. */
   readonly latencyMicros: LatencySummary | undefined;
 }
 
@@ -43,10 +43,13 @@ export function diskBytesMin({ partitions, valueBytes, batchBytes }: Workload): 
   return 4 * partitions * Math.max(valueBytes, batchBytes, 4_096);
 }
 
-/** A batch header and record framing, for the worst case of one record per batch. */
+/** The bytes that a batch header and record framing add to a value, in the worst case of one record per batch. */
 const recordOverheadBytes = 80;
 
-/** Live records get half the disk limit; the other half is for partly deleted segments. */
+/**
+ * The most records that a benchmark keeps in its topic. They get half the disk limit; the other half is for partly
+ * deleted segments.
+ */
 export function retainedRecordsMax({ diskBytes, valueBytes }: Workload): number {
   return Math.floor(diskBytes / 2 / (valueBytes + recordOverheadBytes));
 }
