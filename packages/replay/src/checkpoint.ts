@@ -23,17 +23,20 @@ export interface ReplayCounts {
 }
 
 export interface Checkpoint {
-  /** Identifies the replay on any copy of its cluster. Older versions did not write it. */
+  /**
+   * Identifies the replay independently of its cluster, so that a restored or mirrored cluster finds it. Older
+   * versions did not write it.
+   */
   readonly specId?: string;
-  /** Frozen by the first run. */
+  /** The source offsets to replay, as the first run has fixed them. */
   readonly range: TopicRange;
-  /** What is left to read after `step`. */
+  /** The offsets that are left to read after the records in `step`. */
   readonly remaining: readonly PartitionRange[];
   readonly counts: ReplayCounts;
   readonly isFinished: boolean;
   /** The warnings on the records that have been copied. A rerun and a verification repeat them. */
   readonly warnings?: readonly string[] | undefined;
-  /** The target may hold all, part or none of it. */
+  /** The last group of records that was prepared for the target. The target may hold all, part or none of it. */
   readonly step: Step;
 }
 
@@ -47,11 +50,14 @@ const fileName = "checkpoint";
 const temporaryName = "checkpoint.tmp";
 const formatVersion = 1;
 const newline = 10;
-/** A step of this size is probably followed by another, for which overwriting a file is faster than growing a new one. */
+/**
+ * From this many bytes of records on, a checkpoint is probably followed by another large one, for which
+ * overwriting a file is faster than growing a new one.
+ */
 const bulkStepBytesMin = 1_048_576;
 const loadAttemptsMax = 4;
 
-/** Makes the directory of a killed run safe to write to. The caller holds its lock. */
+/** Cleans up the checkpoint directory of a killed run, so that it is safe to write to. The caller holds its lock. */
 export async function recoverDirectory(directory: Directory): Promise<void> {
   await cleanUpExchange(directory);
   // The run may have renamed its checkpoint without syncing the directory.
@@ -90,7 +96,11 @@ export async function commitCheckpoint(directory: Directory, { step }: Checkpoin
   await directory.syncDirectory("");
 }
 
-/** @param path names the directory in errors. @throws {ReplayError} "stale" if it is unusable. */
+/**
+ * Reads a replay's checkpoint, if the directory has one.
+ * @param path names the directory in errors.
+ * @throws {ReplayError} "stale" if it is unusable.
+ */
 export async function loadCheckpoint(
   varve: Varve,
   directory: Directory,

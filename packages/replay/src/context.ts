@@ -29,7 +29,7 @@ export interface ReplayPorts {
 
 export interface ReplayOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Replaces the file system and HTTP, for a simulation. */
+  /** Replaces the file system and HTTP client that a replay uses, for a simulation. */
   readonly ports?: ReplayPorts | undefined;
   /** Replaces `compileFilter`, for a server that limits the cost of its callers' filters. */
   readonly compileFilter?: ((expression: string) => Promise<RecordFilter>) | undefined;
@@ -44,7 +44,7 @@ export function createContext(varve: Varve, { signal }: ReplayOptions): Context 
   return { varve, signal: signal ?? new AbortController().signal };
 }
 
-/** @returns undefined if the file does not exist. */
+/** Opens a file, or returns undefined if it does not exist. */
 export async function openExisting(
   directory: Directory,
   name: string,

@@ -30,7 +30,7 @@ export interface ReplayProgress extends Readonly<ReplayCounts> {
 interface CopyOptions {
   readonly range: TopicRange;
   readonly remaining: readonly PartitionRange[];
-  /** Updated in place. */
+  /** The replay's totals so far, which the loop updates in place. */
   readonly counts: ReplayCounts;
   readonly sink: Sink;
   readonly directory: Directory | undefined;
@@ -43,30 +43,39 @@ interface CopyOptions {
 
 const stepMsMax = 1_000;
 const recordsPerClockRead = 16;
-/** Copying a record costs far less than filtering it. */
+/**
+ * How many records are copied between two checks of the time slice. Copying a record costs far less than filtering
+ * it.
+ */
 const copiesPerClockRead = 256;
-/** Each wait ends a step, so this bounds the checkpoints per second of a paced replay. */
+/** The shortest wait of a paced replay. Each wait writes a checkpoint, so this bounds the checkpoints per second. */
 const waitMsMin = 10;
-/** Node's timers overflow at 2^31 ms. */
+/** The longest single wait of a paced replay, since Node's timers overflow at 2^31 ms. */
 const waitMsMax = 3_600_000;
 
 export class CopyLoop {
   readonly #replay: Replay;
   readonly #options: CopyOptions;
   readonly #clock: Clock;
-  /** Times the decoding of records across slices, since a slice of a merge may hold a single record. */
+  /**
+   * Yields to the event loop while records are decoded. It is shared across fetches, since a merge by timestamp
+   * may deliver one record at a time.
+   */
   readonly #slicer: TimeSlicer;
   readonly #pacer: Pacer | undefined;
-  /** By partition: the first offset that the sink has not taken. */
+  /** By partition, the first offset that has not been handed to the target's sink. */
   readonly #next: number[] = [];
   readonly #startedMs: number;
   #sealedMs = 0;
-  /** When the record that the pacer holds back is due. */
+  /** When the next record of a paced replay is due. */
   #dueMs = 0;
   readonly #warnings: Set<string>;
-  /** Undefined for a target that is no topic. */
+  /** Collects the jobs of each flow, so that they are written in one batch. Undefined if the target is not a topic. */
   #flows: FlowRuns | undefined;
-  /** The last sealed step's checkpoint and write. A failure carries over to every later step. */
+  /**
+   * The saving of the latest checkpoint, and the write of its records to the target. A failure carries over to all
+   * later ones.
+   */
   #saving: Promise<void> = Promise.resolve();
   #writing: Promise<void> = Promise.resolve();
 
@@ -81,7 +90,10 @@ export class CopyLoop {
     for (const { partition, from } of options.remaining) this.#next[partition] = from;
   }
 
-  /** @returns the warnings on the copied records, with those of earlier runs. */
+  /**
+   * Copies the rest of the replay's range to the target.
+   * @returns the warnings on the copied records, with those of earlier runs.
+   */
   async run(): Promise<readonly string[]> {
     // Freezes the range before the first record is delivered.
     await this.#flush();
@@ -138,7 +150,10 @@ export class CopyLoop {
     }
   }
 
-  /** @returns whether anything was skipped. */
+  /**
+   * Skips the offsets that retention has deleted, if the replay may.
+   * @returns whether any were skipped.
+   */
   async #skipExpired(): Promise<boolean> {
     const before = this.#remaining;
     const { partitions } = await withoutExpired(this.#replay, before, this.#replay.spec.skipExpired);
@@ -148,7 +163,10 @@ export class CopyLoop {
     return skipped > 0;
   }
 
-  /** Copies records as they are encoded. @returns false if the rest of the slice has to be decoded. */
+  /**
+   * Copies a fetch's records without decoding them.
+   * @returns false if the rest have to be decoded.
+   */
   async #copyEncoded({ partition, records, nextOffset }: FetchedSlice): Promise<boolean> {
     const { sink, counts } = this.#options;
     const encoded = new EncodedRecords(this.#replay.varve, records.bytes, this.#lastEraOf(partition));
@@ -209,7 +227,7 @@ export class CopyLoop {
     await this.#sealIfDue();
   }
 
-  /** Passes the partition's held records to the sink, without a pause or a step's end between them. */
+  /** Passes the collected jobs of a partition's flow to the sink, with no wait or checkpoint between them. */
   async #copyFlow(partition: number): Promise<void> {
     const { sink } = this.#options;
     const { records, hasOrphans } = this.#flows!.take(partition)!;
@@ -255,7 +273,10 @@ export class CopyLoop {
     else if (this.#clock.monotonicMs() - this.#sealedMs >= stepMsMax) await this.#flush();
   }
 
-  /** Waits for the previous step's checkpoint, then starts saving and writing the current one. */
+  /**
+   * Completes the current group of records: waits for the previous checkpoint, then starts saving this one and
+   * writing its records.
+   */
   async #seal(isFinished = false): Promise<void> {
     await this.#saving;
     const { range, counts, sink, failure } = this.#options;
@@ -281,7 +302,10 @@ export class CopyLoop {
     this.#sealedMs = this.#clock.monotonicMs();
   }
 
-  /** The previous checkpoint holds the only copy of its step, so it stays until that is written. */
+  /**
+   * Saves a checkpoint. The previous one holds the only copy of its records, so it is replaced only once those are
+   * written to the target.
+   */
   async #save(checkpoint: Checkpoint, previousWrite: Promise<void>): Promise<void> {
     const { directory } = this.#options;
     if (directory === undefined) return previousWrite;

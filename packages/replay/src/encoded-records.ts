@@ -6,13 +6,19 @@ import { eraOf } from "./era.ts";
 
 export class EncodedRecords {
   readonly reader: RecordReader;
-  /** False if `next` has stopped early: at a malformed record, or at a batch of a later era. */
+  /**
+   * False if `next` has stopped early: at a malformed record, or at a batch that was written after a later
+   * promotion or restore.
+   */
   isComplete = true;
   readonly #batches: Uint8Array;
   readonly #lastEra: number;
   #nextAt = 0;
 
-  /** @param batches whole batches of committed records, whose checksums have been verified. */
+  /**
+   * Starts before the first record of a fetch.
+   * @param batches whole batches of committed records, whose checksums have been verified.
+   */
   constructor(varve: Varve, batches: Uint8Array, lastEra: number) {
     this.reader = new RecordReader(varve.raw.ports.compression);
     this.#batches = batches;

@@ -3,7 +3,7 @@
 import { DiskError } from "@varve/runtime";
 import type { Directory } from "./context.ts";
 
-/** The replaced file's name during a swap. Nothing reads it. */
+/** The temporary name of the replaced file while two files are swapped. Nothing reads it. */
 const spareName = "exchange.tmp";
 
 /** Like `rename`, but may leave the replaced file under the name `from`, to be overwritten. */

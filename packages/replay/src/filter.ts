@@ -26,7 +26,7 @@ export interface RecordFilter {
    * @param decoded what a `RecordDecoder` gives for `needs`.
    */
   matches(partition: number, record: RecordView, decoded?: DecodedRecord): boolean;
-  /** The fields that the expression reads, which may have a registered schema. */
+  /** Which of key and value the expression reads, and so must be decoded if they have a registered schema. */
   readonly needs?: DecodeNeeds;
   readonly failures: Readonly<FilterFailures>;
   /** One line on the failures so far, naming the first; undefined if there were none. */
@@ -43,7 +43,7 @@ const variableTypes = {
   timestamp: "int",
 } as const;
 
-/** An environment takes far more memory than an expression, so filters share one. */
+/** The CEL environment that all filters share, since it takes far more memory than an expression. */
 let sharedEnvironment: Promise<Environment> | undefined;
 
 /**
@@ -143,7 +143,7 @@ async function loadEnvironment(): Promise<Environment> {
   return environment;
 }
 
-/** `<=` compares a number with a bigint exactly. */
+/** Whether two numbers are equal, even if one is a bigint. `<=` compares a number with a bigint exactly. */
 function isSameNumber(left: number | bigint, right: number | bigint): boolean {
   return left <= right && left >= right;
 }
@@ -175,7 +175,7 @@ function decode(bytes: Uint8Array | null): string | null {
   return bytes === null ? null : decoder.decode(bytes);
 }
 
-/** Decodes only the parts of a record that the expression reads. */
+/** The variables of a CEL filter for one record. Only the parts that the expression reads are decoded. */
 class Variables {
   readonly partition: bigint;
   readonly #record: RecordView;
@@ -206,7 +206,7 @@ class Variables {
     return this.#value;
   }
 
-  /** The first of repeated headers wins, as in `ConsumerRecord.header`. */
+  /** The record's headers by name. The first of repeated headers wins, as in `ConsumerRecord.header`. */
   get headers(): ReadonlyMap<string, string | null> {
     const headers = this.#record.headers().toReversed();
     return new Map(headers.map(({ key, value }) => [key, decode(value)]));
@@ -229,12 +229,18 @@ function parseJson(text: string): unknown {
   }
 }
 
-/** The library takes a `constructor` field for the object's type. */
+/**
+ * Converts an object with a `constructor` field to a map, since the CEL library would take that field for the
+ * object's type.
+ */
 function hideConstructor(object: object): object {
   return Object.hasOwn(object, "constructor") ? new Map(Object.entries(object)) : object;
 }
 
-/** A filter sees a decoded field as its JSON shows it. */
+/**
+ * Converts a field that was decoded with its schema to the value that a filter sees, which is the same as in its
+ * JSON.
+ */
 function fromDecoded(field: DecodedField & { readonly error?: undefined }): unknown {
   return isPlain(field.value) ? field.value : parseJson(field.json());
 }

@@ -6,7 +6,7 @@ import { type FlowNode, invariant } from "@varve/model";
 import { flowNodeOf, orphanedHeaders } from "@varve/record";
 import { copyOf, memoryOf } from "./merge-input.ts";
 
-/** The SDK writes a flow of at most 1 MB. */
+/** The most bytes of one flow's jobs that a replay collects. The SDK writes a flow of at most 1 MB. */
 const runBytesMax = 4 * 1024 * 1024;
 
 interface Run {
@@ -16,20 +16,23 @@ interface Run {
 
 export interface EndedRun {
   readonly records: readonly ConsumerRecord[];
-  /** Whether a parent lacks some of its children. Its record has been changed, so that a queue rejects it. */
+  /** Whether a parent job lacks some of its children. Its record has then been changed, so that a queue rejects it. */
   readonly hasOrphans: boolean;
 }
 
 export class FlowRuns {
-  /** By source partition. */
+  /** The jobs collected so far of each source partition's current flow. */
   readonly #runs = new Map<number, Run>();
 
-  /** The offset of the partition's first held record, if it has one. */
+  /** The offset of the first collected job of the partition's current flow, if there is one. */
   startOf(partition: number): number | undefined {
     return this.#runs.get(partition)?.jobs[0]?.record.offset;
   }
 
-  /** Whether the record cannot join its partition's held records, which must therefore be taken first. */
+  /**
+   * Whether the record does not continue the flow being collected in its partition, which must therefore be taken
+   * first.
+   */
   interrupts(record: ConsumerRecord): boolean {
     const run = this.#runs.get(record.partition);
     if (run === undefined) return false;
@@ -50,13 +53,13 @@ export class FlowRuns {
     return true;
   }
 
-  /** Whether the partition's held records end with their flow's last job. */
+  /** Whether the jobs collected for the partition end with their flow's last job. */
   isComplete(partition: number): boolean {
     const node = this.#runs.get(partition)?.jobs.at(-1)?.node;
     return node !== undefined && node.index === node.size - 1;
   }
 
-  /** Removes the partition's held records. */
+  /** Removes and returns the collected jobs of the partition's current flow. */
   take(partition: number): EndedRun | undefined {
     const jobs = this.#runs.get(partition)?.jobs;
     if (jobs === undefined) return undefined;

@@ -7,14 +7,14 @@ export class Hash {
   #low = 0x243f6a88;
   #high = 0x13198a2e;
 
-  /** Adds a safe integer. */
+  /** Adds a safe integer to the hash. */
   number(value: number): this {
     this.#word(value | 0);
     this.#word(Math.floor(value / 2 ** 32));
     return this;
   }
 
-  /** Adds the length too, so null, empty and adjacent fields stay distinct. */
+  /** Adds bytes and their length to the hash, so that null, empty and adjacent fields stay distinct. */
   bytes(bytes: Uint8Array | null): this {
     this.#word(bytes?.length ?? -1);
     if (bytes === null) return this;

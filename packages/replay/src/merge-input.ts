@@ -7,7 +7,7 @@ import type { Slice } from "./reader.ts";
 const objectBytes = 256;
 
 export interface BufferedSlice extends Slice {
-  /** The memory that the slice counts against the merge's limit for whole fetches. */
+  /** The memory that these fetched records count against the limit of a merge by timestamp. */
   readonly bytes: number;
   /** The timestamp of the record at `nextOffset`, if `trim` has dropped that record. */
   readonly nextTimestamp?: number;
@@ -16,7 +16,7 @@ export interface BufferedSlice extends Slice {
 export class MergeInput {
   readonly partition: number;
   readonly until: number;
-  /** The input's sort key: the timestamp of its next record, or -Infinity while that is unknown. */
+  /** The partition's sort key in the merge: the timestamp of its next record, or -Infinity while that is unknown. */
   timestamp: number = Number.NEGATIVE_INFINITY;
   /** The next record of `current`, if it has one left. */
   head: ConsumerRecord | undefined;
@@ -30,7 +30,10 @@ export class MergeInput {
     this.until = until;
   }
 
-  /** Ties go to the lower partition, since a topic that grows moves most keys to higher ones. */
+  /**
+   * Whether this partition's next record comes before the other's. Ties go to the lower partition, since a topic
+   * that grows moves most keys to higher ones.
+   */
   precedes(other: MergeInput | undefined): boolean {
     if (other === undefined) return true;
     return this.timestamp === other.timestamp ? this.partition < other.partition : this.timestamp < other.timestamp;
@@ -51,7 +54,10 @@ export class MergeInput {
     if (this.head === undefined) this.#rest = undefined;
   }
 
-  /** Replaces `current` with copies of its next records, up to `bytesMax`. The sort key stays. */
+  /**
+   * Frees memory by replacing the current fetch with copies of its next records, up to `bytesMax`. The sort key
+   * stays.
+   */
   trim(bytesMax: number): void {
     const records: ConsumerRecord[] = [];
     let bytes = 0;
@@ -78,7 +84,7 @@ export function memoryOf({ key, value, headers }: ConsumerRecord): number {
   return bytes;
 }
 
-/** A record's fields are views, which would keep its whole batch in memory. */
+/** Copies a record's bytes. Its fields are views, which would keep its whole batch in memory. */
 export function copyOf(record: ConsumerRecord): ConsumerRecord {
   const { topic, partition, offset, timestamp, key, value, leaderEpoch, topicId } = record;
   const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes);

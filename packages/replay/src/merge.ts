@@ -10,13 +10,17 @@ import type { TopicRange } from "./range.ts";
 import { checkTopicId, consume, endsOf, type Slice, take } from "./reader.ts";
 
 const mergeBytes = 64 * 1024 * 1024;
-/** A response has only one batch above the fetch size, and the other partitions are requested again. */
+/**
+ * The most partitions in one fetch of a merge by timestamp. A response has only one batch above the fetch size,
+ * and the other partitions are requested again.
+ */
 const fetchPartitionsMax = 128;
 /** Bounds the consecutive records of one partition that the merge yields at once. */
 const runBytesMax = 128 * 1024;
 
 /**
- * Yields the oldest record among the partitions' heads, so each partition keeps its order.
+ * Reads a range in timestamp order across partitions. It always yields the oldest of their next records, so each
+ * partition keeps its order.
  * @param bytesMax limits the whole fetches in memory, apart from the latest. Trimmed ones may take as much again.
  */
 export async function* readByTimestamp(
@@ -68,17 +72,17 @@ function siftDown(heap: MergeInput[]): void {
   }
 }
 
-/** Fills the inputs of a merge within its memory limit. Between calls, all partitions are paused. */
+/** Fetches records for a merge by timestamp, within its memory limit. Between calls, all partitions are paused. */
 class MergeFetcher implements AsyncDisposable {
   readonly #context: Context;
   readonly #range: TopicRange;
   readonly #consumer: Consumer;
   readonly #bytesMax: number;
   readonly #trimmedBytesMax: number;
-  /** The inputs that join the next fetch, which saves each of them a round trip. */
+  /** The partitions that join the next fetch ahead of need, which saves each of them a round trip. */
   readonly #prefetchable: Set<MergeInput>;
   #bytes = 0;
-  /** The input whose current fetch took the memory above the limit. It is trimmed before the next fetch. */
+  /** The partition whose current fetch took the memory above the limit. It is trimmed before the next fetch. */
   #overflow: MergeInput | undefined;
 
   constructor(context: Context, range: TopicRange, inputs: readonly MergeInput[], bytesMax: number) {
@@ -95,7 +99,7 @@ class MergeFetcher implements AsyncDisposable {
     this.#consumer.pause();
   }
 
-  /** Opens the next slice of an input that has none. */
+  /** Gives a partition whose buffered records are used up its next ones, fetching them if necessary. */
   async openNext(input: MergeInput): Promise<void> {
     if (input.prefetched === undefined) await this.#fetch(input);
     const slice = input.prefetched!;
@@ -105,7 +109,7 @@ class MergeFetcher implements AsyncDisposable {
       this.#prefetchable.add(input);
   }
 
-  /** Frees an input's current slice, whose records have been delivered. */
+  /** Frees a partition's buffered records, which have been delivered. */
   release(input: MergeInput): void {
     this.#bytes -= input.current!.bytes;
     input.current = undefined;
@@ -149,7 +153,7 @@ class MergeFetcher implements AsyncDisposable {
     await this.#consumer.seek(input.partition, input.current!.nextOffset);
   }
 
-  /** The size of a fetch, and of the one batch of it that is decompressed at a time. */
+  /** Estimates the memory of a fetch: its own size, plus the one batch of it that is decompressed at a time. */
   #memoryOf({ bytes, byteLength }: ConsumedBatch): number {
     const { compression } = this.#context.varve.raw.ports;
     let largest = 0;

@@ -16,12 +16,15 @@ export interface PartitionRange {
 export interface TopicRange {
   readonly topic: string;
   readonly topicId: TopicId;
-  /** Of the whole topic, selected or not. */
+  /** The number of partitions of the whole topic, whether selected or not. */
   readonly partitionCount: number;
   readonly partitions: readonly PartitionRange[];
-  /** Default "read-committed". */
+  /** Which transactional records are read. Default "read-committed". */
   readonly isolation?: Isolation | undefined;
-  /** By partition: the era (see `eraOf`) of the range's last batch when a replay froze the range. */
+  /**
+   * By partition, the era of the range's last batch when the replay fixed the range. An era is a span of leader
+   * epochs between promotions or restores.
+   */
   readonly eras?: Readonly<Record<number, number>>;
   /** The selected offsets that the range leaves out because they lay behind an open transaction, if any. */
   readonly withheld?: readonly PartitionRange[] | undefined;
@@ -43,7 +46,7 @@ export function offsetCount(partitions: readonly PartitionRange[]): number {
   return partitions.reduce((sum, { from, until }) => sum + until - from, 0);
 }
 
-/** @returns one offset for each of the partitions, in their order. */
+/** Looks up the start or end offset of each partition, in the given order. */
 export async function logBounds(
   { varve, signal }: Context,
   topic: string,
@@ -54,7 +57,10 @@ export async function logBounds(
   return (await varve.admin.listOffsets(topic, end, { partitions, isolation, signal })).map(({ offset }) => offset!);
 }
 
-/** An offset or a group's position may lie below the log start: see `withoutExpired`. */
+/**
+ * Resolves a selection's bounds to offsets. An offset or a group's position may lie below the log start: see
+ * `withoutExpired`.
+ */
 export async function resolveRange(
   context: Context,
   selection: Selection,
@@ -179,7 +185,7 @@ function absolute(name: string, given: Bound, nowMs: number): AbsoluteBound {
   throw new ReplayError("invalid", `${name} must be ${forms}, not ${JSON.stringify(given)}`);
 }
 
-/** NaN, which fails every comparison, if the bound is not a time. */
+/** Returns a bound's timestamp. If the bound is not a time, returns NaN, which fails every comparison. */
 function timeOf(bound: AbsoluteBound): number {
   return typeof bound === "object" && "timestamp" in bound ? bound.timestamp : Number.NaN;
 }

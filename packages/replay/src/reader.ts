@@ -9,7 +9,7 @@ import type { TopicRange } from "./range.ts";
 /** Consecutive records of one partition. */
 export interface Slice {
   readonly partition: number;
-  /** May run past `nextOffset`; those records are outside the range. */
+  /** The fetched records. They may run past `nextOffset`; those are outside the range. */
   readonly records: Iterable<ConsumerRecord>;
   /** Where the partition continues, past any offset gap that compaction or transactions left. */
   readonly nextOffset: number;
@@ -21,7 +21,7 @@ export interface FetchedSlice extends Slice {
 
 interface ReadOptions {
   readonly partitionMaxBytes?: number | undefined;
-  /** Makes a slice valid only until the next is requested. */
+  /** Whether fetch buffers are reused, so that records are valid only until the next fetch is requested. */
   readonly reusesBuffers?: boolean;
 }
 
@@ -62,7 +62,10 @@ export function consume(
   return varve.consume(assignments, { isolation, partitionMaxBytes, maxWaitMs: 20 });
 }
 
-/** A started consumer detects a recreated topic itself; this covers the time before it started. */
+/**
+ * Checks that the source topic has not been recreated. A started consumer detects that itself; this covers the
+ * time before it started.
+ */
 export async function checkTopicId(context: Context, range: TopicRange, consumer: Consumer): Promise<void> {
   await unlessStalled(context, range, (signal) => consumer.ready({ signal }));
   const { topicId } = await context.varve.admin.describeTopic(range.topic, { signal: context.signal });

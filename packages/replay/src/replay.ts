@@ -41,7 +41,7 @@ export async function identifyReplay(context: Context, spec: ReplaySpec, options
 }
 
 /**
- * A finished replay whose source or target has been deleted counts as never run.
+ * Loads a replay's checkpoint. A finished replay whose source or target has been deleted counts as never run.
  * @throws {ReplayError} "stale" for an unfinished one.
  */
 export async function findCheckpoint({

@@ -16,7 +16,7 @@ import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
 export interface RunOptions extends ReplayOptions {
   /** Called once with the replay's plan, before the target is changed. */
   readonly onPlan?: ((plan: ReplayPlan) => void) | undefined;
-  /** Called after each step is written: at least once a second while records flow. */
+  /** Called after each checkpointed write to the target: at least once a second while records flow. */
   readonly onProgress?: ((progress: ReplayProgress) => void) | undefined;
 }
 

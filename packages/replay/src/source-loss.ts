@@ -11,20 +11,29 @@ import { readRange } from "./reader.ts";
 /** The last stored batch of a partition's range. */
 interface LastBatch {
   readonly era: number;
-  /** False if the range's last offset is gone, as after compaction. It may have had a later era. */
+  /**
+   * Whether the batch holds the range's last offset. If that offset is gone, as after compaction, it may have been
+   * written after a later promotion or restore.
+   */
   readonly isAtEnd: boolean;
 }
 
 /** The factor by which the search for a last batch widens, backwards from the range's end. */
 const windowGrowth = 256;
 
-/** Adds the `eras` against which `checkSource` later compares the log. */
+/**
+ * Adds to a range the era (see `eraOf`) of each partition's last batch, by which `checkSource` later detects lost
+ * records.
+ */
 export async function withEras(context: Context, range: TopicRange): Promise<TopicRange> {
   const found = await findLastBatches(context, range);
   return { ...range, eras: Object.fromEntries([...found].map(([partition, { era }]) => [partition, era])) };
 }
 
-/** @throws {ReplayError} "stale" if a partition with `remaining` offsets has lost part of its range. */
+/**
+ * Checks that the source still has the records that the replay's first run selected.
+ * @throws {ReplayError} "stale" if a partition with `remaining` offsets has lost part of its range.
+ */
 export async function checkSource(
   context: Context,
   range: TopicRange,
@@ -52,7 +61,7 @@ export function sourceLossError(topic: string, partition: number): ReplayError {
   );
 }
 
-/** @returns nothing for a partition whose range holds no batch. */
+/** Finds the last batch in each partition's range. A partition whose range holds no batch is left out. */
 async function findLastBatches(context: Context, range: TopicRange): Promise<Map<number, LastBatch>> {
   const { varve, signal } = context;
   const found = new Map<number, LastBatch>();

@@ -92,7 +92,10 @@ export interface ReplaySpec extends Selection {
   readonly restart?: boolean | undefined;
 }
 
-/** @throws {ReplayError} unless each value is undefined or a positive number. */
+/**
+ * Validates numeric options.
+ * @throws {ReplayError} unless each value is undefined or a positive number.
+ */
 export function checkPositive(values: Readonly<Record<string, number | undefined>>): void {
   for (const [name, value] of Object.entries(values)) {
     if (value === undefined || (Number.isFinite(value) && value > 0)) continue;

@@ -36,7 +36,8 @@ export interface StateLookup extends Context {
 }
 
 /**
- * Another cluster's directory is used in place, so that both clusters share one lock and one progress.
+ * Finds the directory of a replay's checkpoint. That of a replay which began on another cluster is used in place,
+ * so that both clusters share one lock and one progress.
  * @param id names the directory of a replay that begins on this cluster.
  */
 export async function locateState(replay: StateLookup, id: string): Promise<StateLocation> {
@@ -70,6 +71,7 @@ export async function locateState(replay: StateLookup, id: string): Promise<Stat
 }
 
 /**
+ * Checks for an older version's checkpoint between the same topics, which may belong to this replay.
  * @returns notes for the plan of a new replay.
  * @throws {ReplayError} "stale" if starting may repeat the records of an unfinished replay.
  */
@@ -82,7 +84,10 @@ export function checkCandidate({ candidate, statePath, spec }: StateLookup & Sta
   throw new ReplayError("stale", `an ${advice} to resume it. If not, restart this one`);
 }
 
-/** Passes over an unusable checkpoint, so that it stops only the replay that it belongs to. */
+/**
+ * Reads a checkpoint that may be another replay's. Undefined if it is unusable, so that it stops only the replay
+ * that it belongs to.
+ */
 async function peek({ varve, ports }: StateLookup, path: string): Promise<Checkpoint | undefined> {
   try {
     const directory = ports.findDirectory(path);

@@ -5,9 +5,12 @@ import type { Context } from "./context.ts";
 import type { PartitionRange, TopicRange } from "./range.ts";
 import { readRange } from "./reader.ts";
 
-/** A range's last offsets may be transaction markers. */
+/** How many of a range's last offsets are read to find its last timestamp, since they may be transaction markers. */
 const lastOffsetsRead = 4;
-/** A longer replay more likely has a record with a wrong timestamp. */
+/**
+ * The longest plausible duration of a replay at the original timing. A longer one more likely has a record with a
+ * wrong timestamp.
+ */
 const plausibleMsMax = 7 * 86_400_000;
 
 /** The oldest and newest timestamp at the ends of the partitions. Undefined if no record there has one, or can be read. */

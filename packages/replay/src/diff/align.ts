@@ -3,13 +3,13 @@
 import type { Fingerprint } from "./fingerprints.ts";
 import type { Unmatched } from "./report.ts";
 
-/** A stream with lookahead. */
+/** One side of a topic comparison: a stream of record fingerprints, with lookahead. */
 export class Lookahead implements AsyncDisposable {
   readonly #chunks: AsyncGenerator<readonly Fingerprint[]>;
   #buffer: Fingerprint[] = [];
   #at = 0;
   #isDrained = false;
-  /** Records not yet taken, buffered or not. */
+  /** The number of records not yet taken, whether buffered or not. */
   remaining: number;
 
   constructor(chunks: AsyncGenerator<readonly Fingerprint[]>, count: number) {
@@ -49,7 +49,10 @@ export class Lookahead implements AsyncDisposable {
   }
 }
 
-/** Yields the unmatched records of both sides whenever either has more than `window`, and at the end. */
+/**
+ * Lines up two topics' records, and yields those without a match whenever either side has more than `window`, and
+ * at the end.
+ */
 export async function* align(
   source: Lookahead,
   target: Lookahead,
@@ -97,7 +100,10 @@ function nearestMatch(source: Lookahead, target: Lookahead, window: number): [nu
   return undefined;
 }
 
-/** With no match in sight, a side that is much longer probably has a run that the other lacks. */
+/**
+ * Chooses how many records to skip on each side when no match is in sight. A side that is much longer probably has
+ * a run that the other lacks.
+ */
 function blindSkip(source: Lookahead, target: Lookahead, window: number): [number, number] {
   const surplus = source.remaining - target.remaining;
   if (surplus >= window && source.peek(0) !== undefined) return [window, 0];

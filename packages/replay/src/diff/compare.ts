@@ -113,7 +113,7 @@ export async function compare(context: Context, source: Side, target: Side, opti
   return report;
 }
 
-/** Indexed by bucket. */
+/** A record count and a hash for each bucket of a topic. A bucket is a partition, or a share of the keys. */
 interface Digest {
   readonly counts: Float64Array;
   readonly hashes: Float64Array;
@@ -123,7 +123,10 @@ function recordCount({ counts }: Digest, buckets: Iterable<number> = counts.keys
   return [...buckets].reduce((sum, bucket) => sum + counts[bucket]!, 0);
 }
 
-/** Groups the buckets that differ; a group of several has at most `recordsMax` on either side. */
+/**
+ * Finds the buckets of records whose digests differ between two topics, and groups them for rereading. A group of
+ * several has at most `recordsMax` records on either side.
+ */
 function differingBuckets(left: Digest, right: Digest, recordsMax: number): Set<number>[] {
   const groups: Set<number>[] = [];
   let free = 0;

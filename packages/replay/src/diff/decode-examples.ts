@@ -7,15 +7,21 @@ import type { TopicRange } from "../range.ts";
 import { readRange } from "../reader.ts";
 import type { DiffReport, FieldDifference, RecordLocation } from "./report.ts";
 
-/** Each costs a fetch per side. */
+/** The most examples of a diff report that are decoded with their schemas. Each costs a fetch per topic. */
 const examplesMax = 100;
 const fieldsMax = 10;
 const previewLength = 200;
-/** Deeper values are compared whole, which keeps the work linear. */
+/**
+ * How deep two decoded values are compared field by field. Deeper parts are compared whole, which keeps the work
+ * linear.
+ */
 const depthMax = 20;
 const needs = { key: "optional", value: "optional" } as const;
 
-/** The verdict rests on the bytes, so an example that cannot be read again or decoded only adds a note. */
+/**
+ * Reads a diff report's examples again, and adds their decoded keys and differing fields. The result rests on the
+ * bytes, so an example that cannot be read or decoded only adds a note.
+ */
 export async function decodeExamples(
   context: Context,
   { differences, notes }: DiffReport,
@@ -78,7 +84,7 @@ function changedFields(source: DecodedField | undefined, target: DecodedField | 
   return found;
 }
 
-/** By their step in a path. */
+/** Returns the items or members of JSON text, keyed by their path segment, such as `[0]` or `.name`. */
 function childrenOf(json: string): ReadonlyMap<string, string> {
   if (json[0] === "[") return new Map(partsOf(json).map((item, index) => [`[${index}]`, item]));
   return new Map(membersOf(json).map(([name, member]) => [`.${name}`, member]));

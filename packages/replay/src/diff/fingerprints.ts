@@ -11,25 +11,28 @@ import { batchesOfProducer, readRange } from "../reader.ts";
 export interface Side {
   readonly range: TopicRange;
   readonly filter?: RecordFilter | undefined;
-  /** Only this producer's records count. */
+  /** If set, only this producer's records are compared. */
   readonly producerId?: number;
 }
 
 export interface Fingerprint {
   readonly partition: number;
   readonly offset: number;
-  /** Of key, value, headers and, if they are compared, the timestamp. */
+  /** A hash of the record's key, value, headers and, if timestamps are compared, its timestamp. */
   readonly hash: number;
-  /** Undefined for a null key. */
+  /** A hash of the record's key. Undefined for a null key. */
   readonly keyHash: number | undefined;
   /** The start of the key, for the report. */
   readonly key: string | null;
-  /** Its key or value starts like that of a registered schema. */
+  /** Whether the record's key or value starts like one that was encoded with a registered schema. */
   readonly hasSchemaId: boolean;
 }
 
 const keyPreviewBytes = 64;
-/** Fingerprints of small records take several times the size of their fetch. */
+/**
+ * The fetch size for a topic comparison. It is small, since the fingerprints of small records take several times
+ * the size of their fetch.
+ */
 const fetchBytes = 256 * 1024;
 const decoder = new TextDecoder();
 
@@ -66,7 +69,10 @@ export async function* readFingerprints(
   }
 }
 
-/** @returns a test that must be called with rising offsets. */
+/**
+ * Returns a test of whether this producer wrote the record at an offset. The test must be called with rising
+ * offsets.
+ */
 function writtenBy(bytes: Uint8Array, producerId: number): (offset: number) => boolean {
   const batches = batchesOfProducer(bytes, producerId);
   let batch = batches.next();

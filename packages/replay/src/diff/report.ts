@@ -57,7 +57,10 @@ export interface DiffReport {
 
 export interface Unmatched {
   readonly record: Fingerprint;
-  /** Equal for records, on either side, that lie between the same two matches. */
+  /**
+   * Numbers the stretch between two consecutive matching records in which this record lies. It is the same in both
+   * topics.
+   */
   readonly gap: number;
 }
 

@@ -6,10 +6,13 @@ import { forEachConcurrently } from "@varve/runtime";
 import type { Context } from "../context.ts";
 import { ReplayError } from "../error.ts";
 
-/** Partitions share a request up to this size. */
+/** The size up to which the batches of several partitions share one produce request. */
 const requestBytes = 1024 * 1024;
 const requestsMax = 8;
-/** A request's timeout allows only for its own upload, so a slower link carries one request at a time. */
+/**
+ * The lowest upload speed at which a replay sends several requests at once. A request's timeout allows only for
+ * its own upload.
+ */
 const concurrentBytesPerMsMin = 500;
 
 const sizeRemedy = "A resumed replay splits the batch; if one record exceeds the limit, raise the limit first";
@@ -35,7 +38,10 @@ export class BatchSender {
     this.#onStored = onStored;
   }
 
-  /** @throws the first error, once no request is in flight. */
+  /**
+   * Sends each partition's batches in order, with several requests at once if the link is fast.
+   * @throws the first error, once no request is in flight.
+   */
   async send(queues: readonly Queue[]): Promise<void> {
     const { clock } = this.#context.varve.raw.ports;
     const startMs = clock.monotonicMs();
@@ -58,7 +64,10 @@ export class BatchSender {
   }
 }
 
-/** Adds the topic and a remedy to a rejection. It keeps its class and code, on which callers match. */
+/**
+ * Adds the topic and a remedy to the error for a rejected batch. The error keeps its class and code, on which
+ * callers match.
+ */
 function explainRejection(error: unknown, topic: string): unknown {
   if (!(error instanceof ClusterError && error.code in remedies)) return error;
   const message = `topic ${topic} rejected a batch: ${error.message}. ${remedies[error.code]}`;

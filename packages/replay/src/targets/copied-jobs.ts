@@ -8,16 +8,22 @@ import { listStarts, logBounds, type TopicRange } from "../range.ts";
 import { readRange } from "../reader.ts";
 
 const idsMax = 200_000;
-/** Bounds the search, since a short range may have a long log behind it. */
+/**
+ * The most bytes after a replay's range that are searched for cancel records, since a short range may have a long
+ * log behind it.
+ */
 const searchedBytesMax = 256 * 1024 * 1024;
 
 const advice = `To keep them cancelled, replay the records with the header ${queueHeaders.cancel} before a worker starts:`;
 
-/** The ids of the jobs that a replay has copied without a cancel. */
+/** The ids of the jobs that a replay has copied without a record that cancels them. */
 export class CopiedJobs {
   /** Whether any run of the replay has copied a job with an id. */
   hasAny: boolean;
-  /** Undefined if some ids are unknown, after a resume or beyond `idsMax`. Every cancel then counts. */
+  /**
+   * The hashes of the copied jobs' ids. Undefined if some are unknown, after a resume or beyond `idsMax`; every
+   * cancel record then counts.
+   */
   #hashes: Set<number> | undefined;
 
   constructor(hasAny: boolean) {
@@ -25,7 +31,10 @@ export class CopiedJobs {
     this.#hashes = hasAny ? undefined : new Set();
   }
 
-  /** @param partition of the source. */
+  /**
+   * Notes the job id or cancellation in a copied record's headers.
+   * @param partition the record's partition in the source.
+   */
   note(partition: number, headers: readonly RecordHeader[]): void {
     for (const { key, value } of headers) {
       if (value === null) continue;
@@ -37,7 +46,10 @@ export class CopiedJobs {
     }
   }
 
-  /** Reads the source from the end of the range on, unless no copied job can be cancelled. */
+  /**
+   * Warns if records after the replay's range cancel copied jobs. It reads the source from the range's end on,
+   * unless no copied job can be cancelled.
+   */
   async warnings(context: Context, range: TopicRange): Promise<string[]> {
     if (!this.hasAny || this.#hashes?.size === 0) return [];
     let rest = range.partitions.map((each) => ({ ...each, from: each.until }));
@@ -74,7 +86,7 @@ export class CopiedJobs {
   }
 }
 
-/** A cancel acts only on its own partition. */
+/** Hashes a job id together with its partition, since a cancel record acts only on its own partition. */
 function hashOf(partition: number, jobId: Uint8Array): number {
   return partition * 2 ** 32 + (murmur2(jobId) >>> 0);
 }

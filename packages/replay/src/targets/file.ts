@@ -9,10 +9,10 @@ import type { FileTarget } from "../spec.ts";
 import { lineSink } from "./json-lines.ts";
 import type { Step, Target } from "./target.ts";
 
-/** The file before the step. */
+/** The state of the target file before a checkpoint's records are written. */
 interface FileState {
   readonly size: number;
-  /** Hash of its last `tailBytes`. */
+  /** A hash of the file's last `tailBytes` bytes. */
   readonly tail: number;
 }
 

@@ -85,7 +85,10 @@ function parseHeaders(given: Readonly<Record<string, string>>): Headers {
   return headers;
 }
 
-/** Record headers are prefixed and percent-encoded, so a record cannot set or inject a real one. */
+/**
+ * Builds the HTTP headers for a record's POST. Record headers are prefixed and percent-encoded, so a record cannot
+ * set or inject a real one.
+ */
 function recordHeaders(record: ConsumerRecord, sourceId: string): Headers {
   const { topic, partition, offset, timestamp, key, value } = record;
   const headers = new Headers({
@@ -107,7 +110,10 @@ function recordHeaders(record: ConsumerRecord, sourceId: string): Headers {
   return headers;
 }
 
-/** A record written after a promotion or a restore may have a lost record's offset, so its key adds the leader epoch. */
+/**
+ * Builds the idempotency key of a record's POST. A record written after a promotion or a restore may have a lost
+ * record's offset, so its key adds the leader epoch.
+ */
 function idempotencyKey({ partition, offset, leaderEpoch = 0 }: ConsumerRecord, sourceId: string): string {
   const place = `${sourceId}:${partition}:${offset}`;
   return leaderEpoch < successorEpochMin ? place : `${place}:${leaderEpoch}`;

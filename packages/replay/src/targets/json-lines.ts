@@ -7,7 +7,7 @@ import type { Sink, Target } from "./target.ts";
 const stepCharacters = 2 * 1024 * 1024;
 const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** A sink whose steps have one chunk of lines, or none. */
+/** Creates a replay sink that buffers records as JSON lines. Each checkpoint has one buffer of lines, or none. */
 export function lineSink<State>(
   stateOf: (chunks: readonly Uint8Array[]) => State,
   write: (lines: Uint8Array, state: State) => unknown,

@@ -26,13 +26,16 @@ import type { BatchSender } from "./batch-sender.ts";
 import type { TopicState } from "./topic-state.ts";
 
 interface PendingBatch extends RawBatch {
-  /** The number of leading records that an earlier run has stored as pieces. Default 0. */
+  /** The number of the batch's leading records that an earlier run has already stored in smaller batches. Default 0. */
   readonly storedCount?: number;
 }
 
 interface Destination {
   readonly topic: string;
-  /** Each partition's `end` is advanced past the batches that are found. */
+  /**
+   * The checkpoint's state of the target topic. Each partition's `end` is advanced past the batches that are found
+   * there.
+   */
   readonly state: TopicState;
   readonly batchBytesMax: number;
 }
@@ -69,7 +72,7 @@ export async function completeStep(
   }
 }
 
-/** Whether a resumed run may read the target where the step's batches could be. */
+/** Whether a resumed run is allowed to read the part of the target where the checkpoint's batches could be. */
 export async function canReadPending(context: Context, topic: string, state: TopicState): Promise<boolean> {
   const [range] = await unconfirmedRanges(context, topic, state, [...new Set(state.pending)]);
   try {
@@ -121,7 +124,10 @@ function expectedSequenceOf(error: unknown): number | undefined {
   return isOutOfOrder ? expectedSequenceIn(error.message) : undefined;
 }
 
-/** Removes a partition's records up to and including a sequence number. @returns false if the queue has no such record. */
+/**
+ * Removes a partition's pending records, up to and including a sequence number.
+ * @returns false if none has that number.
+ */
 function dropUpTo(queue: PendingBatch[], lastSequence: number): boolean {
   for (const [index, pending] of queue.entries()) {
     const storedCount = sequenceMinus(lastSequence, baseSequenceOf(pending.batch, 0)) + 1;
@@ -134,7 +140,7 @@ function dropUpTo(queue: PendingBatch[], lastSequence: number): boolean {
   return false;
 }
 
-/** @returns the unstored records in batches of at most `bytesMax`. A lone record may exceed that. */
+/** Splits a pending batch's unstored records into batches of at most `bytesMax`. A lone record may exceed that. */
 function splitToFit({ varve }: Context, { storedCount = 0, ...whole }: PendingBatch, bytesMax: number): RawBatch[] {
   const { batch } = whole;
   if (storedCount === 0 && batch.length <= bytesMax) return [whole];

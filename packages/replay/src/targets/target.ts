@@ -10,7 +10,7 @@ import type { TopicRange } from "../range.ts";
 export type Guarantee = "exactly once" | "at least once";
 
 export interface Step<State = unknown> {
-  /** JSON: what the target needs to finish this step in another process. */
+  /** What the target needs to finish writing these records in another process. It is stored as JSON. */
   readonly state: State;
   readonly chunks: readonly Uint8Array[];
   /** The CRC-32C of each chunk, if the sink knows them. */
@@ -25,9 +25,9 @@ export interface TargetPlan {
 }
 
 export interface Target<State = unknown> {
-  /** For people; holds no secrets. */
+  /** Names the target in messages. It holds no secrets. */
   readonly label: string;
-  /** Part of the replay's id. */
+  /** Identifies the target, as part of the replay's id. */
   readonly identity: string;
   /** Whether the topic or file that `saved` describes has been deleted. */
   isGone?(saved: Step<State>): Promise<boolean>;
@@ -39,24 +39,25 @@ export interface Target<State = unknown> {
   checkWritten?(step: Step<State>, isFinished: boolean): Promise<{ state: State; notes: readonly string[] }>;
   /** Checks the target without changing it. */
   plan(source: TopicRange, saved: Step<State> | undefined): Promise<TargetPlan>;
-  /** Prepares the target, or completes the saved step. */
+  /** Prepares the target for writing. On a resume, it first completes the write that the checkpoint has saved. */
   open(source: TopicRange, saved: Step<State> | undefined): Promise<Sink<State>>;
 }
 
 export interface Sink<State = unknown> {
   /**
-   * Buffers or delivers a record, possibly during a `write`. If it throws, it took nothing.
+   * Buffers or delivers a record, possibly during a `write`. If it throws, the record was not taken.
    * @param root for a job of a flow, the flow's first record, whose partition in the target it shares.
    */
   add(record: ConsumerRecord, root?: ConsumerRecord): Promise<void> | void;
   /** Called for each record that the filter leaves out. */
   noteFiltered?(record: ConsumerRecord): void;
-  /** How the records so far may act differently in the target than in the source. */
+  /** Warnings that the records copied so far may act differently in the target than in the source. */
   readonly warnings?: ReadonlySet<string>;
   /** Called once the whole range is written. @returns the warnings that depend on the records after it. */
   finalWarnings?(range: TopicRange): Promise<readonly string[]>;
   /**
-   * As `add`, for a reader's current record. A sink with this method keeps no view of any record that it is given.
+   * Adds a reader's current record without decoding it. A sink with this method keeps no view of any record that
+   * it is given.
    * @returns false if the record needs `add`.
    */
   addEncoded?(partition: number, record: RecordReader): boolean;
@@ -67,11 +68,14 @@ export interface Sink<State = unknown> {
   addTogether?(records: readonly ConsumerRecord[]): boolean;
   /** Whether records of one key from several source partitions end up in one target partition. */
   readonly repartitions?: boolean;
-  /** The step must be sealed before the next `add`. */
+  /** Whether the sink's buffer is full, so that `seal` must be called before the next `add`. */
   readonly isFull: boolean;
-  /** May be called while the previous step is being written. */
+  /**
+   * Turns the buffered records into a step, which is checkpointed and then written. It may be called while the
+   * previous step is being written.
+   */
   seal(): Step<State>;
-  /** Once this has succeeded, the step's chunks may be reused. */
+  /** Writes a checkpointed group of records to the target. Once this has succeeded, its buffers may be reused. */
   write?(step: Step<State>): Promise<void>;
   close?(): Promise<void>;
 }

@@ -24,19 +24,26 @@ interface Output {
   readonly topic: string;
   readonly clusterId: string;
   readonly isCompacted: boolean;
-  /** All batches before this step were acknowledged. */
+  /** The checkpoint's pending write. All of the replay's earlier batches were acknowledged. */
   readonly step: Step<TopicState>;
 }
 
-/** "removed": the last batches are absent, but retention or compaction can explain that. */
+/**
+ * The result of looking for a replay's acknowledged batches in the target. "removed" means that the last are
+ * absent, but retention or compaction can explain that.
+ */
 type Finding = "present" | "lost" | "removed" | "unauthorized";
 
-/** Names the cluster and the era of a topic. A promotion, a return or a restore changes the name. */
+/**
+ * Returns a text that identifies a topic's cluster and its span of leader epochs. It changes with a promotion, a
+ * restore, or a former primary's return as a mirror.
+ */
 export function historyOf(clusterId: string, ends: readonly PartitionOffset[]): string {
   return `${clusterId}:${ends.reduce((latest, { leaderEpoch }) => Math.max(latest, eraOf(leaderEpoch)), 0)}`;
 }
 
 /**
+ * Checks that the target topic still has the batches that it acknowledged.
  * @returns the state with which to continue on this cluster, and notes for the plan.
  * @throws {ReplayError} "stale" if output is lost, or if an unfinished replay cannot rule that out.
  */
@@ -82,8 +89,8 @@ function ifUnauthorized(error: unknown): Finding {
 }
 
 /**
- * Looks for all acknowledged batches in a partition. Finding the last would not do: a leader that
- * has lost every batch of a producer accepts any sequence next.
+ * Looks for all of the replay's acknowledged batches in a target partition. Finding the last would not do: a
+ * leader that has lost every batch of a producer accepts any sequence next.
  */
 async function findBatches(
   context: Context,
@@ -107,7 +114,7 @@ async function findBatches(
   const stored = await withoutExpired(context, written, true);
   let nextOffset = stored.partitions[0]!.from;
   let nextSequence = 0;
-  /** The offsets since the replay's previous batch that retention or compaction may have emptied. */
+  /** The number of offsets since the replay's previous batch that retention or compaction may have emptied. */
   let removed = nextOffset - start;
   for await (const { records } of readRange(context, stored)) {
     const { bytes } = records;

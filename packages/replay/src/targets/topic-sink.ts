@@ -40,13 +40,16 @@ interface TopicSinkOptions {
 
 const batchBytes = 1024 * 1024;
 const stepBytes = 8 * 1024 * 1024;
-/** Exceeds a batch's header and a record's length, timestamp and offset together. */
+/** An upper bound on a batch's header and a record's length, timestamp and offset together. */
 const framingBytesMax = 128;
-/** A builder starts small, because a step may touch thousands of partitions. */
+/**
+ * The initial size of a partition's batch buffer. It is small, because a replay may fill batches for thousands of
+ * partitions at once.
+ */
 const smallBatchBytes = 8 * 1024;
 /**
- * A leader recognises a producer's last five batches, so a step has at most five per partition.
- * The `add` that finishes the fourth leaves one more, open or finished.
+ * The most finished batches per partition before a checkpoint is due. A leader recognises a producer's last five
+ * batches, and the `add` that finishes the fourth leaves one more, open or finished.
  */
 const finishedBatchesMax = 4;
 const inspectedHeaders = [...placeBoundHeaders, queueHeaders.jobId];
@@ -184,7 +187,7 @@ export class TopicSink implements Sink<TopicState> {
     for (const batch of step.chunks) this.#context.varve.raw.buffers.release(batch);
   }
 
-  /** Completes a step that an earlier run may have written in part. */
+  /** Completes a checkpointed write that an earlier run may have done in part. */
   recover(step: Step<TopicState>): Promise<void> {
     const { topic, batchBytesMax } = this.#options;
     return completeStep(this.#context, { topic, state: this.#state, batchBytesMax }, this.#queues(step), this.#sender);
@@ -195,7 +198,10 @@ export class TopicSink implements Sink<TopicState> {
     if (record.key === null && needsKeys) throw rejected(record, `the record has no key, and ${topic} is compacted`);
   }
 
-  /** A cancel acts on whichever job with its id comes before it in its partition. */
+  /**
+   * Adds warnings if a copied cancel record may act differently in the target. It acts on whichever job with its
+   * id comes before it in its partition.
+   */
   #checkCancel(partition: number): void {
     const { partitions } = this.#state;
     this.#hasCopiedCancel = true;
@@ -243,7 +249,10 @@ export class TopicSink implements Sink<TopicState> {
     invariant(fits, "a replay would drop a batch that exceeds the target's size limit");
   }
 
-  /** @returns false if the batch is too large for the topic; it is dropped and uses no sequence. */
+  /**
+   * Finishes a partition's open batch, and gives it the producer's next sequence.
+   * @returns false if the batch is too large for the topic; it is dropped and uses no sequence.
+   */
   #finish(partition: number, codec: Codec, builder: BatchBuilder = this.#open.get(partition)!.builder): boolean {
     const { batches } = this.#open.get(partition)!;
     const { recordCount } = builder;
@@ -268,7 +277,10 @@ export class TopicSink implements Sink<TopicState> {
     return Map.groupBy(batches, ({ partition }) => partition);
   }
 
-  /** Extends the batch's own checksum over its first bytes, which spares a pass over the records. */
+  /**
+   * Computes the CRC-32C of a whole batch by extending its own checksum over its first bytes, which spares a pass
+   * over the records.
+   */
   #checksumOf(batch: Uint8Array): number {
     const head = this.#context.varve.raw.ports.compression.crc32c(batch.subarray(0, checksummedAt));
     return joinedCrc32c(head, crcOf(batch, 0), batch.length - checksummedAt);

@@ -3,9 +3,9 @@
 import type { TopicId } from "@varve/client";
 
 interface PartitionState {
-  /** The log end before the replay wrote anything. */
+  /** The target partition's end offset before the replay wrote anything. */
   readonly start: number;
-  /** Follows an acknowledged batch; no pending batch can lie below it. */
+  /** An offset just after an acknowledged batch of the replay. No pending batch can lie below it. */
   end: number;
   /** The base sequence of the next batch to be built. */
   sequence: number;
@@ -13,13 +13,16 @@ interface PartitionState {
 
 export interface TopicState {
   readonly topicId: TopicId;
-  /** The topic's `historyOf` when it last had all acknowledged batches. Older versions did not write it. */
+  /**
+   * Identifies the cluster and span of leader epochs (`historyOf`) in which the target last had all acknowledged
+   * batches. Older versions did not write it.
+   */
   readonly history?: string;
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly partitions: readonly PartitionState[];
   /** Whether a job with an id has been copied. Older versions did not write it. */
   readonly hasJobIds?: boolean | undefined;
-  /** The partition of each chunk of the step. */
+  /** The target partition of each batch in the checkpoint. */
   readonly pending: readonly number[];
 }

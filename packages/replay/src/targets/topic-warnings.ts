@@ -7,7 +7,7 @@ import { timeSpanOf } from "../time-span.ts";
 
 type JobWarning = "misplacedKeys" | "filteredCancel" | "separatedCancel" | "foreignCancel";
 
-/** For records that a queue treats differently in the target than in the source. */
+/** The warnings for records that a queue treats differently in a replay's target than in its source. */
 export const jobWarnings: Readonly<Record<JobWarning, string>> = {
   misplacedKeys:
     "Each flow went to the partition of its first job, so some of its jobs are not in the partitions of their keys. " +
@@ -23,7 +23,7 @@ export const jobWarnings: Readonly<Record<JobWarning, string>> = {
     "Each also cancels the target's own unfinished job with that id, if there is one.",
 };
 
-/** Bounds the queues that `workerWarnings` describes. */
+/** The most queues that are checked for workers on a replay's target. */
 const checkedQueuesMax = 100;
 
 /** Warns if a queue has workers on the target. They may reach a copied job before the record that cancels it is copied. */

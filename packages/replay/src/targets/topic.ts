@@ -103,7 +103,10 @@ async function findTopic({ varve, signal }: Context, topic: string): Promise<Top
   }
 }
 
-/** The source's layout and settings, except those that would reject or replace old timestamps. */
+/**
+ * Builds the specification of a new target topic, with the source's layout and settings, except those that would
+ * reject or replace old timestamps.
+ */
 async function likeSource({ varve, signal }: Context, source: TopicRange, name: string): Promise<TopicSpec> {
   const { replicas, targetReplicas } = (await varve.admin.describeTopic(source.topic, { signal })).partitions[0]!;
   const entries = await varve.admin.describeConfigs(source.topic, { signal });
@@ -171,7 +174,10 @@ async function describeExisting(
   return notes;
 }
 
-/** @param config of the target, or of the source if the target will be created like it. */
+/**
+ * Returns the warnings about a replay into this topic.
+ * @param config that of the target, or of the source if the target will be created like it.
+ */
 async function warningsOf(
   context: Context,
   source: TopicRange,
@@ -190,7 +196,10 @@ function retentionMs(config: Config): number {
   return isKeptForever ? Number.POSITIVE_INFINITY : Number(config["retention.ms"]);
 }
 
-/** Whether reading the target may fail to show that a pending batch was stored. */
+/**
+ * Whether retention or compaction may have removed a checkpointed batch from the target, so that reading cannot
+ * show that it was stored.
+ */
 async function mayHaveDeletedPending(
   context: Context,
   topic: string,
