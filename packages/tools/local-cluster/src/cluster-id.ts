@@ -3,7 +3,7 @@
 import { uuidToText } from "@varve/model";
 import { nodeEntropy } from "@varve/runtime/node";
 
-/** A 22-character UUID without a leading dash, which would look like a flag. */
+/** Generates a cluster id: a 22-character UUID without a leading dash, which would look like a flag. */
 export function generateClusterId(): string {
   const entropy = nodeEntropy();
   for (;;) {

@@ -11,14 +11,14 @@ import { holdsLock } from "./process-identity.ts";
 import { readProcesses } from "./state-files.ts";
 
 const pollIntervalMs = 50;
-/** Orphaned nodes shut down on their own. One that takes longer than this is killed. */
+/** How long a node whose supervisor has died may take to shut down on its own, before it is killed. */
 const orphanWaitMsMax = 20_000;
 
 const permissionAdvice =
   "Run it as the user who started the cluster there (with sudo after `sudo varve up`); --data-dir names another directory.";
 
 /**
- * Returns undefined if already locked.
+ * Locks a directory, or returns undefined if it is already locked.
  * @throws {LocalClusterError} if the directory is not writable.
  */
 export async function tryLockDirectory(directory: string): Promise<DiskLock | undefined> {
@@ -40,7 +40,7 @@ export async function tryLockDirectory(directory: string): Promise<DiskLock | un
 }
 
 /**
- * Takes the lock for a new supervisor.
+ * Locks a local cluster's directory for a new supervisor.
  * @throws {LocalClusterError} naming the current holder.
  */
 export async function claimDirectory(directory: string): Promise<DiskLock> {
@@ -56,7 +56,7 @@ export async function claimDirectory(directory: string): Promise<DiskLock> {
   );
 }
 
-/** Waits for the lock. Returns undefined after `waitMs`. */
+/** Waits for a directory's lock, and takes it. Returns undefined after `waitMs`. */
 export async function lockWhenFree(directory: string, waitMs: number): Promise<DiskLock | undefined> {
   const deadlineMs = performance.now() + waitMs;
   for (;;) {
@@ -131,7 +131,7 @@ export function signalProcess(directory: string, pid: number, signal: NodeJS.Sig
   }
 }
 
-/** True for any pid if the operating system does not reveal the lock's holder. */
+/** Whether `pid` may hold the directory's lock. True for any pid if the operating system does not reveal the holder. */
 async function mayBeHolder(directory: string, pid: number | undefined): Promise<boolean> {
   const holder = await lockHolder(directory);
   return pid !== undefined && (holder === pid || holder === "hidden");

@@ -1,6 +1,6 @@
 // The error for a problem that the user can fix.
 
-/** The CLI has an exit code of each name. */
+/** The kinds of a local cluster's failure. The CLI has an exit code for each. */
 export type FailureKind = "failed" | "usage" | "notFound" | "denied";
 
 export class LocalClusterError extends Error {

@@ -4,7 +4,10 @@ import { connect, createServer } from "node:net";
 import { LocalClusterError } from "./error.ts";
 import { PortReservations } from "./port-reservations.ts";
 
-/** Below the ephemeral range, so that outgoing connections cannot take a stopped node's port. */
+/**
+ * The range from which random ports are drawn. It is below the ephemeral range, so that outgoing connections
+ * cannot take a stopped node's port.
+ */
 export const randomRange: { readonly first: number; readonly last: number } = { first: 15_000, last: 29_999 };
 const connectMsMax = 200;
 const triesMax = 2_000;
@@ -32,7 +35,10 @@ export async function freePort(
   throw new LocalClusterError("failed", `no free port at or above ${first}; try another ${flag}, or ${flag} 0`);
 }
 
-/** On macOS and Windows a loopback bind succeeds beside a wildcard listener, and takes its clients. */
+/**
+ * Whether a port can be bound, and nothing accepts connections on it. On macOS and Windows a loopback bind
+ * succeeds beside a wildcard listener, and takes its clients.
+ */
 export async function isFree(port: number): Promise<boolean> {
   return (await canBind(port)) && !(await canConnect(port));
 }

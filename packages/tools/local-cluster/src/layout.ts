@@ -10,7 +10,7 @@ export type ProtocolPorts = { readonly [Name in ProtocolName]?: number };
 export interface LocalNode {
   readonly nodeId: NodeId;
   readonly roles: readonly ("broker" | "controller")[];
-  /** Loopback ports. Only brokers have those for clients, and only multi-node clusters have `cluster`. */
+  /** The node's loopback ports. Only brokers have those for clients, and only multi-node clusters have `cluster`. */
   readonly ports: ProtocolPorts & {
     readonly client?: number;
     readonly kafka?: number;
@@ -22,23 +22,23 @@ export interface LocalNode {
 
 export interface LocalLayout {
   readonly clusterId: string;
-  /** The choice from which the Kafka ports were assigned; absent until one is made. */
+  /** The first Kafka port that was asked for, 0 for random ones, or "off". Absent until a choice is made. */
   readonly kafkaPort?: number | "off" | undefined;
-  /** The same for the HTTP gateway. */
+  /** The first port of the HTTP API that was asked for, 0 for random ones, or "off". Absent until a choice is made. */
   readonly gatewayPort?: number | "off" | undefined;
   /** The first port of each enabled protocol, or 0 for random ones. */
   readonly protocolPorts?: ProtocolPorts | undefined;
   /** The setting `gateway.routes`. */
   readonly routes?: readonly string[] | undefined;
-  /** Set by `varve up --secure`, and never cleared. */
+  /** Whether the cluster uses TLS and logins. Set by `varve up --secure`, and never cleared. */
   readonly isSecure?: true;
-  /** Set by `varve up --tiered`, and never cleared. */
+  /** Whether the cluster has an object store. Set by `varve up --tiered`, and never cleared. */
   readonly isTiered?: true;
   readonly nodes: readonly LocalNode[];
 }
 
 export const nodesMax = 32;
-/** Three tolerate one failure; more would slow down metadata commits. */
+/** The most controllers in a local cluster. Three tolerate one failure; more would slow down metadata commits. */
 const controllersMax = 3;
 /** Controller-only nodes get ids above this. */
 const controllerIdBase = 100;
@@ -95,7 +95,7 @@ export function nodeFolder(directory: string, nodeId: NodeId): string {
   return join(directory, `node-${nodeId}`);
 }
 
-/** The object store of a tiered cluster. */
+/** The directory that serves as a tiered local cluster's object store. */
 export function remoteDirectory(directory: string): string {
   return join(directory, "remote");
 }

@@ -46,15 +46,18 @@ export interface LocalClusterOptions {
   readonly areRolesApart: boolean;
   /** The first port that a new cluster tries; 0 picks random ports. */
   readonly port: number;
-  /** If omitted, a new cluster serves no Kafka clients and an existing one stays as it is. */
+  /** The first port for Kafka clients. If omitted, a new cluster serves none and an existing one stays as it is. */
   readonly kafkaPort?: PortChoice | undefined;
-  /** The same for the HTTP API and the console. */
+  /**
+   * The first port for the HTTP API and the console. If omitted, a new cluster serves neither and an existing one
+   * stays as it is.
+   */
   readonly gatewayPort?: PortChoice | undefined;
   /** The protocol gateways to serve. If omitted, an existing cluster keeps its own. */
   readonly protocols?: ProtocolChoice | undefined;
   /** The items of `gateway.routes`. If omitted, an existing cluster keeps its own. */
   readonly routes?: readonly string[] | undefined;
-  /** Secures a new or existing cluster. One that was secured stays so without it. */
+  /** Turns on TLS and logins for a new or existing cluster. One that was secured stays so without this option. */
   readonly isSecure?: boolean;
   /** Gives the cluster an object store in its directory. One that has it keeps it. */
   readonly isTiered?: boolean;
@@ -80,7 +83,7 @@ export class LocalCluster {
   readonly folder: string;
   readonly layout: LocalLayout;
   readonly supervisor: Supervisor;
-  /** Undefined for a cluster without TLS and logins. */
+  /** How clients log in to the cluster. Undefined for one without TLS and logins. */
   readonly security: LocalSecurity | undefined;
   readonly #lock: DiskLock;
   readonly #reservations: PortReservations;
@@ -244,7 +247,7 @@ async function newLayout(
 }
 
 /**
- * The existing layout, with occupied ports replaced.
+ * Returns an existing cluster's layout, with occupied ports replaced.
  * @throws {LocalClusterError} if the options conflict with it.
  */
 async function reuseLayout(

@@ -17,7 +17,10 @@ export function hasRandomPorts({ nodes }: LocalLayout): boolean {
   return nodes.some(({ ports }) => ports.http >= randomRange.first);
 }
 
-/** Repeating the earlier choice, or making none, keeps the ports, even if lower ones have become free. */
+/**
+ * Assigns the brokers' Kafka or HTTP API ports. Repeating the earlier choice, or making none, keeps the ports,
+ * even if lower ones have become free.
+ */
 export async function withPorts(
   layout: LocalLayout,
   listener: OptionalListener,

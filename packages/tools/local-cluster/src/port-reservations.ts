@@ -10,7 +10,10 @@ import { once } from "node:events";
 export class PortReservations {
   readonly #sockets = new Map<number, Socket>();
 
-  /** @returns false if the port has another owner. Where UDP is unavailable, every port counts as reserved. */
+  /**
+   * Reserves a TCP port against other local clusters, by binding the UDP port with the same number.
+   * @returns false if the port has another owner. Where UDP is unavailable, every port counts as reserved.
+   */
   async reserve(port: number): Promise<boolean> {
     if (this.#sockets.has(port)) return true;
     const socket = createSocket("udp4");

@@ -14,7 +14,7 @@ import type { PortReservations } from "./port-reservations.ts";
 export type ProtocolChoice = { readonly [Name in ProtocolName]?: number | "auto" };
 
 const portMax = 65_535;
-/** Of the port that an error suggests. */
+/** How far above an occupied port lies the alternative that the error message suggests. */
 const suggestionStep = 10_000;
 
 export function firstPortsOf(earlier: ProtocolPorts, choice: ProtocolChoice, isRandom: boolean): ProtocolPorts {
@@ -28,6 +28,7 @@ export function firstPortsOf(earlier: ProtocolPorts, choice: ProtocolChoice, isR
 }
 
 /**
+ * Assigns the ports of a local cluster's protocol gateways.
  * @param choice replaces the earlier one; undefined keeps that.
  * @throws {LocalClusterError} if a port is in use, or is needed twice.
  */

@@ -3,10 +3,10 @@
 import { join, resolve } from "node:path";
 import type { NodeId } from "@varve/model";
 
-/** The super user. */
+/** The name of a secure local cluster's super user. */
 export const adminUser = "admin";
 
-/** Paths are absolute. */
+/** The certificates, password and client settings of a secure local cluster, by absolute path. */
 export interface SecurityFiles {
   readonly directory: string;
   readonly caFile: string;
@@ -33,7 +33,7 @@ export function securityFilesOf(dataDirectory: string): SecurityFiles {
   };
 }
 
-/** By the name of the `varve server` flag. */
+/** Returns the security settings of a local cluster's node, keyed by `varve server` flag. */
 export function securitySettings(dataDirectory: string, nodeId: NodeId): Readonly<Record<string, string>> {
   const { directory, caFile, user, passwordFile } = securityFilesOf(dataDirectory);
   return {
@@ -53,7 +53,7 @@ export function adminFlags({ caFile, certFile, keyFile }: SecurityFiles): readon
 }
 
 export interface LocalSecurity extends SecurityFiles {
-  /** Null if it could not be saved. */
+  /** The name of the CLI profile that logs in to the cluster. Null if it could not be saved. */
   readonly profile: string | null;
   readonly warnings: readonly string[];
 }

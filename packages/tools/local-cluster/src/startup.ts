@@ -7,7 +7,7 @@ import type { LocalCluster } from "./local-cluster.ts";
 import { isNewCluster } from "./state-files.ts";
 import type { NodeEvent } from "./supervisor/supervised-node.ts";
 
-/** After this many exits a node is no longer awaited. The supervisor still restarts it. */
+/** After a node has exited this often, `varve up` stops waiting for it. The supervisor still restarts it. */
 const exitsMax = 3;
 
 export class Startup {

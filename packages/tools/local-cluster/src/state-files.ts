@@ -10,20 +10,23 @@ import type { LocalLayout } from "./layout.ts";
 
 const layoutFile = "cluster.json";
 const processesFile = "processes.json";
-/** Exists from the creation of a cluster until one of its nodes has served. */
+/** The name of a marker file that exists from a local cluster's creation until one of its nodes has served. */
 const newClusterFile = "new-cluster";
 /** The format version of `cluster.json`. A release without security rejects 2, and so cannot start it unprotected. */
 const versionOf = ({ isSecure }: LocalLayout) => (isSecure ? 2 : 1);
 
 export interface Processes {
   readonly supervisor: number;
-  /** Absent if the supervisor is of an older release, which stops only on a signal. */
+  /**
+   * Whether the supervisor obeys a stop request file. Absent for one of an older release, which stops only on a
+   * signal.
+   */
   readonly watchesStopRequests?: true;
   readonly nodes: readonly { readonly nodeId: NodeId; readonly pid: number }[];
 }
 
 /**
- * Returns undefined if there is no cluster.
+ * Reads a local cluster's layout, or returns undefined if there is no cluster.
  * @throws {LocalClusterError} if the format is unknown.
  */
 export function readLayout(directory: string): LocalLayout | undefined {
@@ -53,7 +56,10 @@ export function readLayout(directory: string): LocalLayout | undefined {
   );
 }
 
-/** Writes durably: nodes reject a different cluster id, so the id must survive a power failure. */
+/**
+ * Writes a local cluster's layout durably. Nodes reject a different cluster id, so the id must survive a power
+ * failure.
+ */
 export function writeLayout(directory: string, layout: LocalLayout): void {
   const path = join(directory, layoutFile);
   writeFileSync(`${path}.new`, `${JSON.stringify({ version: versionOf(layout), ...layout }, undefined, 2)}\n`, {
@@ -63,7 +69,7 @@ export function writeLayout(directory: string, layout: LocalLayout): void {
   syncDirectorySync(directory);
 }
 
-/** The pids are stale unless the directory is locked. */
+/** Reads the recorded pids of a local cluster's supervisor and nodes. They are stale unless the directory is locked. */
 export function readProcesses(directory: string): Processes | undefined {
   const text = readIfExists(join(directory, processesFile));
   return text === undefined ? undefined : (tryParseJson(text) as Processes | undefined);

@@ -8,7 +8,10 @@ import { join } from "node:path";
 import process from "node:process";
 import { retryWhileHeld } from "@varve/runtime/node";
 
-/** The supervisor polls, because network and virtual file systems deliver no change events. */
+/**
+ * How often the supervisor looks for a stop request file. It polls, because network and virtual file systems
+ * deliver no change events.
+ */
 const pollIntervalMs = 200;
 
 const pathIn = (directory: string) => join(directory, "stop-request");

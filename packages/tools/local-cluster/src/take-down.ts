@@ -10,7 +10,10 @@ import { hasRunOnWindowsSince } from "./process-identity.ts";
 import { processesWrittenAtMs, readLayout, readProcesses, removeProcesses } from "./state-files.ts";
 import { isStopRequestPending, removeStopRequest, writeStopRequest } from "./stop-request.ts";
 
-/** Longer than the supervisor waits before it kills its nodes. */
+/**
+ * How long `varve down` waits for the supervisor to exit. It is longer than the supervisor waits before it kills
+ * its nodes.
+ */
 const stopMsMax = 90_000;
 /** A stop request that is not acknowledged within this time has no live recipient. */
 const acknowledgeMsMax = 15_000;
@@ -22,7 +25,10 @@ export interface TakenDown {
   readonly lock: DiskLock;
 }
 
-/** @throws {LocalClusterError} if the cluster does not exist or does not stop. */
+/**
+ * Stops a local cluster that another process supervises.
+ * @throws {LocalClusterError} if the cluster does not exist or does not stop.
+ */
 export async function takeDown(directory: string, say: (line: string) => void): Promise<TakenDown> {
   const layout = existsSync(directory) ? readLayout(directory) : undefined;
   if (layout === undefined)
@@ -83,7 +89,10 @@ async function lockOnceStopped(directory: string, pid: number): Promise<DiskLock
   throw stillUp(directory, `process ${pid} did not stop; run \`${killCommand(pid)}\`, and its nodes will shut down`);
 }
 
-/** Takes the lock if its unidentified holder has exited meanwhile. @param recordedPid may be that holder's. */
+/**
+ * Takes a directory's lock if its unidentified holder has exited meanwhile, and otherwise throws.
+ * @param recordedPid may be that holder's.
+ */
 async function lockOrFail(directory: string, recordedPid?: number): Promise<DiskLock> {
   const lock = await tryLockDirectory(directory);
   if (lock !== undefined) return lock;

@@ -3,15 +3,15 @@
 import { ClusterError, type Varve } from "@varve/client";
 
 export interface Backlog {
-  /** Empty if nothing is left. */
+  /** Describes the work that the queue or group has left. Empty if there is none. */
   readonly left: readonly string[];
-  /** Changes whenever the group gets or finishes work. */
+  /** A text that changes whenever the queue or group gets or finishes work. */
   readonly progress: string;
   /** If only delayed jobs are left: when the first is due. */
   readonly idleUntilMs?: number | undefined;
 }
 
-/** Enough to find the next due time of a test's queue. */
+/** How many of a queue's jobs are examined to find the next due time, which is enough for a test. */
 const peekedJobsMax = 100;
 
 export async function backlogOf(

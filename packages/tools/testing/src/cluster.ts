@@ -45,10 +45,10 @@ import { TcpGateway } from "./tcp-gateway.ts";
 import type { ClusterOptions, TestCluster } from "./test-cluster.ts";
 
 const nodesMax = 9;
-/** The range of `Date`. */
+/** The largest time that a `Date` can hold. */
 const timeMsMax = 8_640_000_000_000_000;
 const metadataPollMs = 5;
-/** All clients share one simulated host. */
+/** The name of the simulated host that all clients share. */
 const clientHost = "client";
 
 /** Near-zero disk and network latency, so that tests wait only for CPU work. */
@@ -136,13 +136,13 @@ class ClusterInProcess implements TestCluster {
   readonly #nodes: readonly TestNode[];
   readonly #clients = new Set<Varve>();
   readonly #startMs: number;
-  /** Both are undefined with the real clock. */
+  /** Skips idle virtual time. Like `#stallWarning`, it is undefined with the real clock. */
   readonly #fastForward: FastForward | undefined;
   readonly #stallWarning: StallWarning | undefined;
   #pace: Pace;
   #bootstrap: readonly string[] = [];
   readonly #failures: Error[] = [];
-  /** Rejects with the first failure. */
+  /** Rejects with the first error that crashes a node or client. */
   readonly #failed: PromiseWithResolvers<never> = Promise.withResolvers();
   #ending: Promise<void> | undefined;
 
@@ -395,7 +395,7 @@ class ClusterInProcess implements TestCluster {
     for (const varve of [...this.#clients]) varve.close({ signal: AbortSignal.abort(failure) }).catch(() => {});
   }
 
-  /** Creates a host; call once per name. */
+  /** Creates a simulated machine. Call it once per host name. */
   #machine(host: string): SimNode {
     const machine = this.#world.node(host);
     machine.clock.jump(this.#startMs - simulationStartMs);

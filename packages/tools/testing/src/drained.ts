@@ -12,18 +12,18 @@ export interface DrainOptions {
 }
 
 export interface DrainTime {
-  /** In milliseconds since the Unix epoch. */
+  /** Returns the cluster's time, in milliseconds since the Unix epoch. */
   now(): number;
   pass(durationMs: number): Promise<void>;
   setTimer(delayMs: number, callback: () => void): { cancel(): void };
-  /** Whether a long wait is cheaper than several short ones. */
+  /** Whether the clock is virtual, so that a long wait is cheaper than several short ones. */
   readonly isVirtual: boolean;
 }
 
 const defaultTimeoutMs = 30_000;
 const pollMsMin = 10;
 const realPollMsMax = 100;
-/** The last look gets this long, so that the error can say what is left. */
+/** The least time allowed for reading the backlogs, even at the deadline, so that the error can say what is left. */
 const lookMsMin = 2_000;
 /** The longest delay of a timer. */
 const timerMsMax = 2_147_483_647;
@@ -49,7 +49,10 @@ export function drained(varve: Varve, groups: string | readonly string[], option
   return waitUntilDrained(varve, groups, options, realTime);
 }
 
-/** @param clients those whose group members need not wait for their commit interval. */
+/**
+ * Waits until the queues and consumer groups have nothing left to do.
+ * @param clients the clients whose group members need not wait for their commit interval.
+ */
 export async function waitUntilDrained(
   varve: Varve,
   groups: string | readonly string[],
@@ -86,7 +89,7 @@ export async function waitUntilDrained(
   }
 }
 
-/** An outage counts as work that is left. */
+/** Reads what each queue or group has left to do. An outage counts as work that is left. */
 async function look(
   varve: Varve,
   names: readonly string[],

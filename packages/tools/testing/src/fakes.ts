@@ -25,7 +25,10 @@ import { queueHeaders } from "@varve/model";
 /** A record as it would be sent. `partition`, `offset` and `timestamp` default to 0, 0 and now. */
 export type FakeRecordFields<T> = Pick<ProducerRecordOf<T>, "key" | "value" | "headers" | "partition" | "timestamp"> & {
   readonly offset?: number | undefined;
-  /** Default: another for each fake. Give two fakes the same to test a repeated delivery. */
+  /**
+   * The fake record's idempotency key; by default a unique one. Give two fakes the same to test a repeated
+   * delivery.
+   */
   readonly idempotencyKey?: string | undefined;
 };
 
@@ -65,7 +68,7 @@ export interface FakeJobControls {
 export type FakeQueueJobFields<Jobs> = JobToAdd<Jobs> & {
   /** How often the fake job has been delivered. Default 1. */
   readonly deliveryCount?: number | undefined;
-  /** Default: another for each fake. Give two fakes the same to test a repeated delivery. */
+  /** The fake job's idempotency key; by default a unique one. Give two fakes the same to test a repeated delivery. */
   readonly idempotencyKey?: string | undefined;
   /** What `job.children()` returns, without the positions. Default: none. */
   readonly children?: readonly WithoutPosition<ChildJob<Jobs>>[] | undefined;
@@ -127,7 +130,10 @@ export async function fakeJob(
   return Object.assign(typeof target === "string" ? job : await target.decode(job), controls);
 }
 
-/** Version 0.4.0 of the SDK has these members on the definition itself. */
+/**
+ * What encodes and decodes a queue's jobs. Version 0.4.0 of the SDK has these members on the queue definition
+ * itself.
+ */
 type QueueSource = Queue["definition"];
 type AnyJobFields = FakeQueueJobFields<JobDefinitions>;
 
@@ -210,7 +216,10 @@ async function storedRecord(
   return record;
 }
 
-/** Fakes share their position and often their timestamp, so a key that is computed from those would repeat. */
+/**
+ * Overrides a fake record's idempotency key. Fakes share their position and often their timestamp, so a key
+ * computed from those would repeat.
+ */
 function setIdempotencyKey(record: ConsumerRecord, value: string): void {
   Object.defineProperty(record, "idempotencyKey", { value });
 }

@@ -7,24 +7,39 @@
 import type { Clock, Timer } from "@varve/runtime";
 import type { ScheduledEvent, SimDisk, World } from "@varve/sim";
 
-/** Timers up to this long are heartbeats, polls and request timeouts, which a jump leaves alone. */
+/**
+ * The longest timer that a jump over idle time leaves alone. Such timers are heartbeats, polls and request
+ * timeouts.
+ */
 export const shortTimerMsMax = 60_000;
-/** A `pass` up to this long is simulated in full. Also the limit for the first of a series of jumps. */
+/**
+ * The longest `pass` that is simulated in full, without jumping over idle time. It is also the limit for the first
+ * of a series of jumps.
+ */
 const exactPassMsMax = 600_000;
-/** Simulated between jumps and before a deadline. Outlasts the log cleaner's default backoff. */
+/**
+ * How much time is simulated in full between jumps, and before a deadline. It outlasts the log cleaner's default
+ * backoff.
+ */
 const awakeMs = 16_000;
-/** Ticks closer together than this would keep the cluster from idling for long. */
+/** The interval below which a schedule's ticks count as dense, and would keep the cluster from idling for long. */
 const denseTicksMs = 1_800_000;
-/** Replaces `awakeMs` and the idle time around such ticks. A scheduler reads its clock this often. */
+/**
+ * The time simulated around a dense schedule's ticks, instead of `awakeMs` and the usual idle time. A scheduler
+ * reads its clock this often.
+ */
 const tickAwakeMs = 1_000;
-/** Covers the rounding of wall clocks. */
+/** The margin around a due time that covers the rounding of wall clocks. */
 const dueSlackMs = 2;
-/** An idle node writes these files when it erases its journal. That leads to no further work, so it delays no jump. */
+/**
+ * Matches the files that an idle node writes when it erases its journal. That leads to no further work, so it
+ * delays no jump in time.
+ */
 const journalErasurePaths = /^(journal\/|(recovery-point|log-start)-offset-checkpoint)/;
 
-/** A timer that jumps bring closer. */
+/** A long timer, whose remaining delay each jump over idle time shortens. */
 interface LongTimer {
-  /** In `elapsedMs`. */
+  /** When the timer is due, in the cluster's elapsed time including jumps. */
   readonly dueMs: number;
   readonly start: (delayMs: number) => Timer;
   running: Timer;
@@ -34,22 +49,25 @@ export class FastForward {
   readonly #world: World;
   readonly #nextQueueDeadlineInMs: () => number;
   readonly #nextTickInMs: () => number;
-  /** The servers' housekeeping. What falls due within a jump runs once, after it. */
+  /** The servers' long housekeeping timers. One that falls due within a jump in time runs once, after it. */
   readonly #serverTimers = new Set<LongTimer>();
-  /** No jump crosses the end of a `pass`. */
+  /** The timers that end the pending `pass` calls. No jump in time crosses one. */
   readonly #passes = new Set<LongTimer>();
-  /** Pending timers that must run in monotonic time. */
+  /** The number of pending timers that must run in monotonic time, and so prevent jumps. */
   #holds = 0;
   #skippedMs = 0;
   #activeMs = 0;
   #testActiveMs = 0;
   /** Whether a node has written to its disk since the last check. */
   #hasWritten = false;
-  /** The next due time as of the last check, in `elapsedMs`. */
+  /** When the next job or scheduled record is due, as of the last check, in the cluster's elapsed time. */
   #dueMs = Number.POSITIVE_INFINITY;
   #check: ScheduledEvent | undefined;
 
-  /** The functions give the time until a delayed job or a schedule's tick is due; infinite if there is none. */
+  /**
+   * Creates the skipper of idle virtual time. The functions give the time until a delayed job or a schedule's tick
+   * is due; infinite if there is none.
+   */
   constructor(world: World, nextQueueDeadlineInMs: () => number, nextTickInMs: () => number) {
     this.#world = world;
     this.#nextQueueDeadlineInMs = nextQueueDeadlineInMs;
@@ -60,14 +78,14 @@ export class FastForward {
     return this.#world.nowMs + this.#skippedMs;
   }
 
-  /** The test has done something, so every short timer must run before the next jump. */
+  /** Notes that the test has done something, so that every short timer must run before the next jump in time. */
   noteActivity(): void {
     this.#activeMs = this.#elapsedMs;
     this.#testActiveMs = this.#elapsedMs;
     this.#check ??= this.#scheduleCheck();
   }
 
-  /** Resolves after `durationMs`, including jumps. */
+  /** Resolves after `durationMs` of cluster time, including the idle time that is skipped. */
   delay(durationMs: number): Promise<void> {
     return new Promise((resolve) => {
       const end = () => {
@@ -80,13 +98,13 @@ export class FastForward {
     });
   }
 
-  /** Allows no jump for `durationMs`. */
+  /** Prevents jumps over idle time for `durationMs`. */
   holdFor(durationMs: number): void {
     const setTimer = (delayMs: number, callback: () => void) => this.#world.scheduler.afterInOrder(delayMs, callback);
     this.#hold(setTimer, durationMs, () => this.noteActivity());
   }
 
-  /** A write to this disk shows that its node is not idle. */
+  /** Watches a node's disk, since a write shows that the node is not idle. */
   watchDisk(disk: SimDisk): void {
     disk.onEffect = (_, kind, path) => {
       this.#hasWritten ||= kind === "disk.write" && !journalErasurePaths.test(path);
@@ -99,7 +117,10 @@ export class FastForward {
     );
   }
 
-  /** A client's long timer is a backoff or time limit that the application chose, so it prevents jumps. */
+  /**
+   * Wraps a client's clock so that its long timers prevent jumps in time. They are backoffs or time limits that
+   * the application chose.
+   */
   clientClock(clock: Clock): Clock {
     return withLongTimers(clock, (delayMs, callback) => this.#hold(clock.setTimer.bind(clock), delayMs, callback));
   }

@@ -18,7 +18,10 @@ import type { TcpGateway } from "./tcp-gateway.ts";
 
 const closeGraceMs = 0;
 
-/** The simulated network cannot share a port between gRPC and HTTP/1.1, so the latter gets one that is otherwise unused. */
+/**
+ * Returns the simulated address for the HTTP/1.1 connections to a gRPC port. The simulated network cannot share a
+ * port between the two, so HTTP/1.1 gets one that is otherwise unused.
+ */
 const http1AddressOf = (address: string): string => address.replace(/\d+$/, "1");
 
 export class Gateway {
@@ -29,6 +32,7 @@ export class Gateway {
   readonly #proxies = new Map<string, MessageListener>();
 
   /**
+   * Creates a proxy from real loopback ports into the simulated network.
    * @param outside the real network.
    * @param inside the simulated network of a host that outlives the gateway.
    * @param tcp forwards the connections that speak HTTP/1.1.
@@ -61,7 +65,10 @@ export class Gateway {
     await Promise.all([...this.#proxies.values()].map((proxy) => proxy.close(closeGraceMs)));
   }
 
-  /** The listener stays open while its node is down, so the port survives restarts. */
+  /**
+   * Opens the real listener for a simulated address. It stays open while its node is down, so the port survives
+   * restarts.
+   */
   async #open(options: ListenOptions): Promise<MessageListener> {
     // One simulated connection per external connection, because a login belongs to its connection.
     const links = new Map<IncomingConnection, MessageConnection>();

@@ -22,7 +22,7 @@ export interface NodeOptions {
   readonly config: ServerConfig;
   /** The parent of the nodes' data directories; undefined for in-memory disks. */
   readonly directory: string | undefined;
-  /** Undefined without real ports. */
+  /** The proxy from real ports into the simulated network. Undefined if the cluster has no real ports. */
   readonly gateway: Gateway | undefined;
   readonly security: SecurityPorts;
   readonly protocols: ProtocolModules | undefined;
@@ -48,7 +48,7 @@ export class TestNode {
   #tcpGateway: TcpGateway | undefined;
   #kafkaAddresses: readonly string[] = [];
   readonly #protocolAddresses = new Map<ProtocolName, string>();
-  /** Of the protocols on the message network. A node learns them when it starts. */
+  /** The real addresses of the gRPC-based protocol gateways. A node learns them when it starts. */
   readonly #grpcAddresses = new Map<ProtocolName, string>();
   #incarnation: Incarnation | undefined;
   /** Resolves when the previous incarnation has released the data directory. */
@@ -82,7 +82,7 @@ export class TestNode {
     return (this.#incarnation?.running?.view.broker?.metadata.image.users.size ?? 0) > 0;
   }
 
-  /** A gauge that holds a Unix time, in milliseconds; infinite if it is 0 or the node is down. */
+  /** Reads a gauge that holds a Unix time, and returns it in milliseconds; infinite if it is 0 or the node is down. */
   timeOf(gauge: `varve_${string}`): number {
     const seconds = this.isAlive && this.machine.alive ? this.machine.ports.metrics.value(gauge) : 0;
     return seconds === 0 ? Number.POSITIVE_INFINITY : seconds * 1_000;
@@ -170,7 +170,7 @@ export class TestNode {
     this.#freed = incarnation.disk?.end() ?? Promise.resolve();
   }
 
-  /** Shuts down gracefully. */
+  /** Shuts the node down gracefully. */
   async stop(): Promise<void> {
     const incarnation = this.#incarnation;
     if (incarnation?.running === undefined) return;

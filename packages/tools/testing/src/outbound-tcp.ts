@@ -8,7 +8,10 @@ export class OutboundTcp implements TcpNetwork {
   readonly #ended = new AbortController();
   readonly #sockets = new Set<TcpSocket>();
 
-  /** @param inside the simulated network, on which the node still listens. */
+  /**
+   * Creates a TCP interface that connects to real servers.
+   * @param inside the simulated network, on which the node still listens.
+   */
   constructor(inside: TcpNetwork) {
     this.listen = inside.listen.bind(inside);
   }
@@ -20,7 +23,7 @@ export class OutboundTcp implements TcpNetwork {
     return socket;
   };
 
-  /** Closes what a killed node leaves open. */
+  /** Closes the real sockets that a killed node leaves open. */
   end(): void {
     this.#ended.abort();
     for (const socket of this.#sockets) socket.destroy();

@@ -3,9 +3,12 @@
 import type { World } from "@varve/sim";
 import { realTimers } from "./real-timers.ts";
 
-/** Caps each step, so that a stalled or overloaded test process causes no timeouts in the cluster. */
+/**
+ * The most simulated time that passes per step with a real clock, so that a stalled or overloaded test process
+ * causes no timeouts in the cluster.
+ */
 const stepMsMax = 20;
-/** Simulated time runs this far ahead, so that a chain of short delays needs no real timers. */
+/** How far simulated time runs ahead of the real clock, so that a chain of short delays needs no real timers. */
 const leadMs = 1;
 /** How often an idle world reads the real clock. External calls are timed from the last reading. */
 const pollMsMax = 10;
@@ -38,7 +41,7 @@ export class Wakeup {
   }
 }
 
-/** Time advances only during `run`. */
+/** Drives a virtual clock, which advances at full speed but only during `run`. */
 export function virtualPace(world: World): Pace {
   let waiting = 0;
   let loop: Promise<void> | undefined;
@@ -65,7 +68,10 @@ export function virtualPace(world: World): Pace {
   };
 }
 
-/** @param wakeup notified when an event is scheduled in the world. */
+/**
+ * Drives simulated time so that it follows the real clock.
+ * @param wakeup notified when an event is scheduled in the world.
+ */
 export function realPace(world: World, wakeup: Wakeup): Pace {
   let isStopped = false;
   const loop = followRealClock(world, wakeup, () => isStopped);

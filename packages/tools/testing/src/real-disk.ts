@@ -14,7 +14,10 @@ export class RealDisk {
   readonly #running = new Set<Promise<unknown>>();
   #isAlive = true;
 
-  /** @param directory an absolute path, created if missing. */
+  /**
+   * Opens a real data directory for one incarnation of a node.
+   * @param directory an absolute path, created if missing.
+   */
   constructor(directory: string) {
     const disk = nodeDisk(directory);
     const openStore = nodeStores(directory);

@@ -3,7 +3,10 @@
 import { emitWarning } from "@varve/runtime/node";
 import { realTimers } from "./real-timers.ts";
 
-/** Real time. Below the default timeouts of Vitest and Jest. */
+/**
+ * The real time after which a test is warned that virtual time is stopped. It is below the default timeouts of
+ * Vitest and Jest.
+ */
 export const stallWarningMs = 2_000;
 
 const message =
@@ -15,7 +18,10 @@ export class StallWarning {
   #waiters = 0;
   #hasWarned = false;
 
-  /** Time advances until `wait` settles. @param hasClients whether anything could hang afterwards. */
+  /**
+   * Suspends the warning while virtual time advances, which it does until `wait` settles.
+   * @param hasClients whether anything could hang afterwards.
+   */
   async during<Value>(wait: Promise<Value>, hasClients: () => boolean): Promise<Value> {
     this.#waiters += 1;
     this.cancel();
@@ -28,7 +34,10 @@ export class StallWarning {
     }
   }
 
-  /** Work has been scheduled. If time is stopped, the process must live long enough to say so. */
+  /**
+   * Notes that work has been scheduled. If virtual time is stopped, the process must then live long enough to warn
+   * of it.
+   */
   noteWork(): void {
     this.#timer?.ref();
   }

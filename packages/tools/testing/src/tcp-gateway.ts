@@ -5,7 +5,7 @@ import type { TcpEvents, TcpListener, TcpNetwork, TcpSocket } from "@varve/runti
 import { realTimers } from "./real-timers.ts";
 
 /**
- * The real port accepts even when its node is unreachable, so the client is reset after this long.
+ * How long the proxy tries to reach a node before it resets the client, whom the real port has already accepted.
  * After a normal close or a request timeout, kafkajs would retry the same broker.
  */
 const connectMsMax = 1_000;
@@ -13,12 +13,13 @@ const connectMsMax = 1_000;
 export class TcpGateway {
   readonly #outside: TcpNetwork;
   readonly #inside: TcpNetwork;
-  /** Both by real address. */
+  /** The real listeners and, below, their simulated targets, both by real address. */
   readonly #listeners = new Map<string, TcpListener>();
   readonly #targets = new Map<string, string>();
   readonly #clients = new Set<TcpSocket>();
 
   /**
+   * Creates a TCP proxy from real loopback ports into the simulated network.
    * @param outside the real network.
    * @param inside the simulated network of a host that outlives the gateway.
    */
@@ -27,7 +28,7 @@ export class TcpGateway {
     this.#inside = inside;
   }
 
-  /** @returns a real address for `target`. */
+  /** Opens a real port that forwards to the simulated address `target`, and returns its address. */
   async open(target: string, address = "127.0.0.1:0"): Promise<string> {
     const listener = await this.#outside.listen(address, (client) => this.forward(client, target));
     this.#listeners.set(listener.address, listener);
@@ -35,7 +36,7 @@ export class TcpGateway {
     return listener.address;
   }
 
-  /** Refuses connections, like a dead broker. kafkajs never gives up a broker that accepts them. */
+  /** Makes a real port refuse connections, like a dead broker. kafkajs never gives up a broker that accepts them. */
   suspend(address: string): void {
     this.#listeners.get(address)?.close();
     this.#listeners.delete(address);
@@ -75,7 +76,7 @@ export class TcpGateway {
   }
 }
 
-/** Stops reading until the chunk is written, which passes backpressure on. */
+/** Forwards a chunk between two sockets. It stops reading until the chunk is written, which passes backpressure on. */
 function relay(chunk: Uint8Array, from: TcpSocket, to: TcpSocket): void {
   from.pause();
   to.write([chunk], () => from.resume());

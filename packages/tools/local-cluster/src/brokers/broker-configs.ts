@@ -14,7 +14,7 @@ import {
 } from "@varve/model";
 import { configProblems } from "@varve/server";
 
-/** Their clients dial a particular broker, so each broker has a port of its own. */
+/** The listeners whose clients dial a particular broker, so that each of a node's brokers needs a port of its own. */
 const ownListeners = [
   "listener",
   "kafka.listener",
@@ -24,17 +24,17 @@ const ownListeners = [
   "pulsar.http.listener",
 ] as const;
 
-/** The listener's setting, and that of its advertised address. */
+/** Returns a listener's setting key, and that of its advertised address if it has one. */
 function withAdvertised(key: (typeof ownListeners)[number]) {
   return key === "pulsar.http.listener" ? [key] : [key, `advertised.${key}` as const];
 }
 
-/** The listeners on which any broker can serve any client. */
+/** The listeners on which any broker can serve any client, so that a node's brokers can share their ports. */
 export function sharedListeners(node: ServerConfig): readonly `${ProtocolName}.listener`[] {
   return enabledProtocols(node).flatMap((name) => (name === "pulsar" ? [] : (`${name}.listener` as const)));
 }
 
-/** A standalone node becomes a cluster whose only controller is its first broker. */
+/** Turns a standalone node's config into that of a cluster whose only controller is the node's first broker. */
 export function asClusterNode(node: ServerConfig, clusterId: string): ServerConfig {
   if (node["controller.quorum.voters"].length > 0) return node;
   return {
@@ -49,6 +49,7 @@ export function asClusterNode(node: ServerConfig, clusterId: string): ServerConf
 }
 
 /**
+ * Derives the config of one of a node's brokers.
  * @param node from `asClusterNode`.
  * @param position from 1.
  * @param sharesPorts whether an extra broker opens `sharedListeners` too.
@@ -75,7 +76,7 @@ export function brokerConfig(node: ServerConfig, position: number, sharesPorts: 
   };
 }
 
-/** Why a node with valid settings cannot run the brokers at these positions, of which the first is 1. */
+/** Returns the reasons why a node with valid settings cannot run several brokers, at these positions from 1. */
 export function multiBrokerProblems(node: ServerConfig, positions: readonly number[]): readonly string[] {
   const problems = [...nodeProblems(node)];
   if (problems.length > 0) return problems;

@@ -5,15 +5,18 @@ import { availableParallelism, totalmem } from "node:os";
 import { posix } from "node:path";
 import { brokersPerNodeMax, type ServerConfig } from "@varve/model";
 
-/** A busy broker's event loop fills a core, and its other threads part of another. */
+/**
+ * The cores that `brokers: auto` allows per broker. A busy broker's event loop fills a core, and its other threads
+ * part of another.
+ */
 const coresPerBroker = 1.5;
-/** With its share of the page cache. */
+/** The memory that `brokers: auto` allows per broker, including its share of the page cache. */
 const bytesPerBroker = 2 ** 30;
 
 export interface Machine {
   readonly cores: number;
   readonly memoryBytes: number;
-  /** @returns "" if the file cannot be read. */
+  /** Reads a text file, or returns "" if it cannot be read. */
   read(path: string): string;
 }
 
@@ -55,7 +58,7 @@ function usableBytes(machine: Machine): number {
   return lowest([machine.memoryBytes, ...files.map((file) => Number(machine.read(file)))]);
 }
 
-/** Ignores what stands for no limit: a missing file, "max" and -1. */
+/** Returns the lowest of several cgroup limits. Ignores what stands for no limit: a missing file, "max" and -1. */
 function lowest(limits: readonly number[]): number {
   return Math.min(...limits.filter((limit) => limit > 0));
 }

@@ -7,7 +7,7 @@ import type { DiskLock } from "@varve/runtime";
 import { nodeDisk, retryWhileHeld, syncDirectory } from "@varve/runtime/node";
 
 const removedSuffix = ".removed";
-/** A file with records, in a partition's directory or in quarantine. */
+/** Matches the name of a log segment, in a partition's directory or in quarantine. */
 const segmentFile = /\d{20}\.log/;
 
 export class BrokerDirectories {
@@ -20,7 +20,8 @@ export class BrokerDirectories {
   }
 
   /**
-   * Keeps other supervisors out, and finishes the removals that a crash has interrupted.
+   * Locks the extra brokers' directories against other supervisors, and finishes the removals that a crash has
+   * interrupted.
    * @throws {DiskError}
    */
   async lock(): Promise<DiskLock> {
@@ -30,13 +31,16 @@ export class BrokerDirectories {
     return lock;
   }
 
-  /** The positions of the extra brokers that have a directory. Call after `lock`. */
+  /** Lists the positions, from 2, of the node's extra brokers that have a data directory. Call it after `lock`. */
   async positions(): Promise<readonly number[]> {
     const numbers = (await readdir(this.#root)).filter((name) => /^[1-9]\d*$/.test(name)).map(Number);
     return numbers.filter((position) => position >= 2 && position <= brokersPerNodeMax);
   }
 
-  /** Undefined if the first broker's directory is new. If it is unreadable, that broker reports it. */
+  /**
+   * Reads the cluster id from the first broker's data directory. Undefined if that is new, or unreadable, which
+   * that broker reports itself.
+   */
   async storedClusterId(): Promise<string | undefined> {
     const text = await readFile(join(this.#dataDir, "meta.properties"), "utf8").catch(() => "");
     return /^cluster\.id=(.+)$/m.exec(text)?.[1];

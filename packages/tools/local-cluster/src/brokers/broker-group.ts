@@ -14,7 +14,10 @@ import type { Assignment, BrokerReport, Probe, ProbeResults, SupervisorCalls, Su
 import { StopOrder } from "./stop-order.ts";
 import { watchForHang } from "./watchdog.ts";
 
-/** A new cluster reaches its feature level within this time. One that is being upgraded may take days. */
+/**
+ * How long a node's start waits for the feature level that extra brokers need. A new cluster reaches it within
+ * this time; one that is being upgraded may take days.
+ */
 const upgradeWaitMs = 5_000;
 /** After its grace period, a broker may close its logs for this long before it is killed. */
 const closingMsMax = 180_000;
@@ -22,13 +25,13 @@ const closingMsMax = 180_000;
 export interface Member {
   readonly brokerId: NodeId;
   readonly position: number;
-  /** Whether it is an extra broker without a directory. */
+  /** Whether this is an extra broker that has no data directory yet. */
   readonly isNew: boolean;
   readonly assignment: Assignment;
 }
 
 export interface BrokerGroupOptions {
-  /** By position. */
+  /** The node's brokers, in order of their position on it. */
   readonly members: readonly Member[];
   readonly program: Program;
   readonly directories: Pick<BrokerDirectories, "retire">;
@@ -44,9 +47,9 @@ export class BrokerGroup {
   readonly #stopOrder: StopOrder;
   readonly #links = new Map<NodeId, BrokerLink>();
   readonly #reports = new Map<NodeId, BrokerReport>();
-  /** The extra brokers that probes cover. */
+  /** The node's second and later brokers, which its health probes cover. */
   readonly #extras: Set<NodeId>;
-  /** Those of them that the node does not wait for. */
+  /** The extra brokers that the node's start does not wait for, since they need the cluster's upgrade. */
   readonly #deferred = new Set<NodeId>();
   readonly #upgraded = Promise.withResolvers<true>();
   readonly #failure = new AbortController();
@@ -72,7 +75,8 @@ export class BrokerGroup {
   }
 
   /**
-   * Resolves once the brokers serve, except for new ones that wait for the cluster's upgrade.
+   * Starts the node's brokers, and resolves once they serve, except for new ones that wait for the cluster's
+   * upgrade.
    * @param signal must abort with `failed`.
    * @throws the signal's reason.
    */
@@ -95,7 +99,10 @@ export class BrokerGroup {
     return members.flatMap(({ brokerId }) => (surplus.includes(brokerId) ? [] : (this.#reports.get(brokerId) ?? [])));
   }
 
-  /** @returns the exit code of the first broker that failed, or 0. */
+  /**
+   * Stops all of the node's brokers.
+   * @returns the exit code of the first broker that failed, or 0.
+   */
   async stop(): Promise<number> {
     const supervisor = this.#supervisor;
     this.#stopping = supervisor.nodeIds.filter((id) => supervisor.stateOf(id).kind === "serving");
@@ -143,7 +150,7 @@ export class BrokerGroup {
     this.#failure.abort();
   }
 
-  /** Created by the first message of each process. */
+  /** Returns the IPC link to a broker's process. The first message of each process creates it. */
   #linkOf(brokerId: NodeId): BrokerLink {
     const known = this.#links.get(brokerId);
     if (known !== undefined) return known;

@@ -3,15 +3,21 @@
 import { Channel } from "./channel.ts";
 import type { BrokerCalls, Probe, ProbeOutcome, ProbeResults, SupervisorCalls } from "./protocol.ts";
 
-/** Below the usual timeouts of probes and scrapes. */
+/**
+ * How long the supervisor waits for a broker to answer a health probe. It is below the usual timeouts of probes
+ * and scrapes.
+ */
 const probeTimeoutMs = 3_000;
 
 export class BrokerLink {
   isClosed = false;
   readonly #channel: Channel<BrokerCalls>;
-  /** One call per probe at a time, so that requests cannot pile up for a process that hangs. */
+  /**
+   * The pending call of each kind of probe. Requests share it, so that they cannot pile up for a process that
+   * hangs.
+   */
   readonly #probing = new Map<Probe, Promise<ProbeOutcome<unknown>>>();
-  /** Ends each pending probe. */
+  /** A function for each pending probe, which ends it. */
   readonly #cancels = new Set<() => void>();
 
   constructor(calls: SupervisorCalls, send: (message: object) => void) {
@@ -27,7 +33,7 @@ export class BrokerLink {
     return this.#probing.get(probe) as Promise<ProbeOutcome<ProbeResults[Name]>>;
   }
 
-  /** Call when the process has exited. */
+  /** Closes the link, and ends the pending probes. Call it when the broker's process has exited. */
   close(): void {
     this.isClosed = true;
     this.#channel.close();

@@ -6,9 +6,12 @@ type Message =
 
 type Methods = Record<string, (...args: readonly unknown[]) => Promise<unknown>>;
 
-/** Both ends are the same program, so messages are not validated. A method that rejects ends its process. */
+/**
+ * Makes calls in both directions over a process's IPC channel. Both ends are the same program, so messages are not
+ * validated. A method that rejects ends its process.
+ */
 export class Channel<Remote extends object> {
-  /** Its calls never settle if the other process exits. */
+  /** A proxy for the other process's methods. Its calls never settle if that process exits. */
   readonly remote: Remote;
   readonly #local: object;
   readonly #send: (message: object) => void;
@@ -38,7 +41,7 @@ export class Channel<Remote extends object> {
     this.#pending.delete(id);
   }
 
-  /** Call when the other process has exited, so that its successor gets none of its results. */
+  /** Closes the channel. Call it when the other process has exited, so that its successor gets none of its results. */
   close(): void {
     this.#isClosed = true;
   }

@@ -8,7 +8,7 @@ import { isWildcard } from "@varve/model";
 import { splitAddress } from "@varve/runtime";
 
 /**
- * The reservation lasts until this process exits.
+ * Reserves the gateway ports that a node's brokers share, until this process exits.
  * @returns false where the system cannot spread connections over processes, or Node ignores `reusePort`.
  * @throws if an address is taken. The brokers would otherwise share it with another server.
  */
@@ -29,8 +29,9 @@ export async function reserveSharedPorts(addresses: readonly string[]): Promise<
 }
 
 /**
- * Another node could bind the port with SO_REUSEPORT too, while this node's brokers start. So each also
- * binds a name in the abstract namespace of Unix sockets, which has the scope of a port. Source: unix(7).
+ * Reserves one shared port for this node. Another node could bind the port with SO_REUSEPORT too, while this
+ * node's brokers start. So each also binds a name in the abstract namespace of Unix sockets, which has the scope
+ * of a port. Source: unix(7).
  */
 async function reserve(address: string): Promise<void> {
   const probe = await listen(splitAddress(address));

@@ -15,9 +15,9 @@ export interface BrokerReport
 export interface Assignment {
   readonly config: ServerConfig;
   readonly pretty: boolean;
-  /** Without the surplus ones. */
+  /** The number of brokers that the node is configured to run, without the surplus ones. */
   readonly brokerCount: number;
-  /** The listeners that every broker binds. */
+  /** The listener addresses that all of the node's brokers bind. */
   readonly sharedAddresses: readonly string[];
   /** The brokers beyond the `brokers` setting, which run only to hand over their partitions. */
   readonly surplus: readonly NodeId[];
@@ -27,7 +27,7 @@ export interface ProbeResults {
   readonly liveness: true;
   readonly readiness: readonly ReadinessCheck[];
   readonly stop: readonly ReadinessCheck[];
-  /** In the Prometheus text format. */
+  /** The broker's metrics, in the Prometheus text format. */
   readonly metrics: string;
 }
 
@@ -35,31 +35,34 @@ export type Probe = keyof ProbeResults;
 
 export type ProbeOutcome<Result> =
   | { readonly kind: "ok"; readonly result: Result }
-  /** Its process runs, but has not responded in time. */
+  /** The broker's process runs, but has not responded in time. */
   | { readonly kind: "silent" }
-  /** It is starting, or about to be restarted. */
+  /** The broker is starting, or about to be restarted. */
   | { readonly kind: "absent" }
-  /** It has no data yet, and the node serves without it. */
+  /** The broker has no data yet, and the node serves without it. */
   | { readonly kind: "deferred" };
 
 export type Survey<Result> = readonly (ProbeOutcome<Result> & { readonly brokerId: NodeId })[];
 
-/** What a broker calls. */
+/** The calls that a broker process makes to its node's supervisor. */
 export interface SupervisorCalls {
   join(): Promise<Assignment>;
-  /** Probes the extra brokers. */
+  /** Runs a health or metrics probe on each of the node's extra brokers. */
   survey<Name extends Probe>(probe: Name): Promise<Survey<ProbeResults[Name]>>;
-  /** The cluster has reached the feature level that extra brokers need. */
+  /** Reports that the cluster has reached the feature level that extra brokers need. */
   reportUpgraded(): Promise<void>;
-  /** The caller has no replicas left, and the cluster has removed it. */
+  /** Reports that the calling broker has no replicas left, and the cluster has removed it. */
   reportRetired(): Promise<void>;
-  /** As in `Siblings`. */
+  /** Resolves once the gateways of all of the node's brokers are drained. The caller's own must be. */
   whenGatewaysDrained(): Promise<void>;
   whenDependentsStopped(): Promise<void>;
 }
 
-/** What the supervisor calls. */
+/** The calls that a node's supervisor makes to a broker process. */
 export interface BrokerCalls {
-  /** @returns undefined until the broker has opened its probes. */
+  /**
+   * Runs one of the broker's health or metrics probes.
+   * @returns undefined until the broker has opened them.
+   */
   probe<Name extends Probe>(probe: Name): Promise<ProbeResults[Name] | undefined>;
 }

@@ -16,17 +16,21 @@ import type { BrokerReport } from "./protocol.ts";
 
 export interface RunBrokersOptions {
   readonly config: ServerConfig;
-  /** From `brokerCountOf`. */
+  /** The number of brokers to run, from `brokerCountOf`. */
   readonly count: number;
-  /** Calls `joinSupervisor`, runs the broker, and prints its `BrokerReport` as a line of JSON. */
+  /**
+   * The program of each broker process. It calls `joinSupervisor`, runs the broker, and prints its `BrokerReport`
+   * as a line of JSON.
+   */
   readonly program: Program;
-  /** Human-readable logs instead of JSON. */
+  /** Whether to write human-readable logs instead of JSON. */
   readonly pretty: boolean;
   readonly onServing: (reports: readonly BrokerReport[]) => Promise<void>;
 }
 
 /**
- * Runs until `signal` aborts, or a broker needs an operator, and then stops all brokers.
+ * Runs a node as several broker processes until `signal` aborts, or a broker needs an operator, and then stops
+ * them all.
  * @returns the node's exit code.
  * @throws {ConfigError}; {DiskError} for the data directory; {Error} if a gateway's address is in use.
  */
@@ -59,7 +63,7 @@ async function supervise(group: BrokerGroup, { onServing }: RunBrokersOptions, s
   return group.stop();
 }
 
-/** The wanted brokers, and all others that still have a directory. */
+/** Lists the brokers that a node must run: the configured ones, and all others that still have a data directory. */
 async function planMembers(
   { config, count, pretty }: RunBrokersOptions,
   directories: BrokerDirectories,

@@ -3,7 +3,10 @@
 
 import type { NodeId } from "@varve/model";
 
-/** Waits for a set of brokers. It is open until `expect` is called. */
+/**
+ * Waits until each of a set of brokers has reached some step of its shutdown. Nothing waits until `expect` names
+ * them.
+ */
 class Barrier {
   #missing = new Set<NodeId>();
   readonly #waiting: (() => void)[] = [];
@@ -22,7 +25,7 @@ class Barrier {
   }
 }
 
-/** Until `begin`, a broker that stops by itself waits for nothing. */
+/** Orders the shutdown of a node's brokers. Until `begin`, a broker that stops by itself waits for nothing. */
 export class StopOrder {
   readonly #firstId: NodeId;
   readonly #gateways = new Barrier();

@@ -5,7 +5,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { BrokerLink } from "./broker-link.ts";
 
 const intervalMs = 3_000;
-/** Silence is counted in checks, not in time, so that a stall of the whole machine blames no broker. */
+/**
+ * How many unanswered checks mean that a broker hangs. Checks are counted instead of time, so that a stall of the
+ * whole machine blames no broker.
+ */
 const silentChecksMax = 10;
 
 /** Resolves with true once the broker has been silent for about 30 s, or with false when the link closes. */

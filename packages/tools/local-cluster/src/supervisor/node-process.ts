@@ -14,25 +14,25 @@ export interface Program {
 }
 
 export interface NodeProcessEvents {
-  /** A line of standard error, without its newline. */
+  /** Called with each line of the node's standard error, without its newline. */
   line(text: string): void;
-  /** The first line of standard output, which signals readiness. */
+  /** Called with the first line of the node's standard output, which signals readiness. */
   serving(report: string): void;
-  /** A value that the process sent over its IPC channel. */
+  /** Called with each value that the process sends over its IPC channel. */
   message(value: unknown): void;
-  /** Called exactly once, after all other events. */
+  /** Called exactly once when the process has ended, after all other events. */
   ended(end: ProcessExit): void;
 }
 
-/** Longer lines may be split. */
+/** The length above which a line of a node's output may be split. */
 const lineCharactersMax = 65_536;
 
 export class NodeProcess {
   readonly #child: ChildProcess;
 
   /**
-   * The child gets its own process group, so Ctrl-C reaches only the supervisor, which orders the
-   * shutdown. Its IPC channel closes if the supervisor dies, and `varve server` then exits.
+   * Spawns a node's process. The child gets its own process group, so Ctrl-C reaches only the supervisor, which
+   * orders the shutdown. Its IPC channel closes if the supervisor dies, and `varve server` then exits.
    */
   constructor(program: Program, args: readonly string[], events: NodeProcessEvents) {
     this.#child = spawn(program.file, [...program.args, ...args], {
@@ -61,7 +61,7 @@ export class NodeProcess {
     });
   }
 
-  /** Undefined when it could not be started. */
+  /** The process id. Undefined if the process could not be started. */
   get pid(): number | undefined {
     return this.#child.pid;
   }
@@ -76,7 +76,7 @@ export class NodeProcess {
     requestShutdown(this.#child);
   }
 
-  /** Does nothing after the exit, when the pid may have been reused. */
+  /** Sends a signal to the process. Does nothing after its exit, when the pid may have been reused. */
   signal(signal: NodeJS.Signals): void {
     this.#child.kill(signal);
   }

@@ -38,12 +38,15 @@ const fatalExitCodes: ReadonlyMap<number, string> = new Map(
   ].map(({ code, about }) => [code, about]),
 );
 
-/** One instance per node. See "Exit codes" in docs/operations.md. */
+/** Decides whether and when to restart one node after an exit. See "Exit codes" in docs/operations.md. */
 export class RestartPolicy {
   #backoffMs = backoffMsMin;
   #diskFailedAtMs: readonly number[] = [];
 
-  /** @param servedMs how long it had served; 0 when it never did. */
+  /**
+   * Decides what to do after a node's process has exited.
+   * @param servedMs how long it had served; 0 when it never did.
+   */
   after(end: ProcessExit, servedMs: number, nowMs: number): RestartDecision {
     if (end.kind === "unstartable") return { kind: "down", why: end.message };
     const why = end.kind === "exit" ? fatalExitCodes.get(end.code) : undefined;

@@ -5,12 +5,15 @@ import { type ProcessExit, type RestartDecision, RestartPolicy } from "./restart
 
 export type NodeEvent =
   | { readonly kind: "started"; readonly pid: number }
-  /** A line that its process wrote to standard error. */
+  /** A line that the node's process wrote to standard error. */
   | { readonly kind: "line"; readonly text: string }
   | { readonly kind: "message"; readonly value: unknown }
-  /** `report` is the first line of the node's standard output. */
+  /** The node has begun to serve. `report` is the first line of its standard output. */
   | { readonly kind: "serving"; readonly pid: number; readonly report: string }
-  /** `next` is undefined if the supervisor stopped the node. */
+  /**
+   * The node's process has ended. `next` says whether it is restarted, and is undefined if the supervisor stopped
+   * it.
+   */
   | {
       readonly kind: "ended";
       readonly pid: number | undefined;
@@ -20,7 +23,7 @@ export type NodeEvent =
 
 export type NodeState =
   | { readonly kind: "down"; readonly why: string }
-  /** Backing off before a restart. */
+  /** The node is backing off before a restart. */
   | { readonly kind: "waiting"; readonly timer: NodeJS.Timeout }
   | { readonly kind: "starting"; readonly process: NodeProcess }
   | { readonly kind: "serving"; readonly process: NodeProcess; readonly sinceMs: number };
@@ -33,7 +36,10 @@ export class SupervisedNode {
   #state: NodeState = { kind: "down", why: "It has not been started." };
   #shouldRun = false;
 
-  /** @param notify called after the state has changed. */
+  /**
+   * Prepares a node for supervision, without starting it.
+   * @param notify called after the state has changed.
+   */
   constructor(program: Program, args: readonly string[], notify: (event: NodeEvent) => void) {
     this.#program = program;
     this.#args = args;
@@ -73,7 +79,7 @@ export class SupervisedNode {
     this.#process?.signal(signal);
   }
 
-  /** See `NodeProcess.send`. */
+  /** Sends JSON to the node's process over its IPC channel. The message is lost if none is running. */
   send(message: object): void {
     this.#process?.send(message);
   }

@@ -105,7 +105,7 @@ export class Supervisor {
     this.#node(nodeId).signal("SIGCONT");
   }
 
-  /** See `NodeProcess.send`. */
+  /** Sends JSON to a node's process over its IPC channel. The message is lost if none is running. */
   send(nodeId: NodeId, message: object): void {
     this.#node(nodeId).send(message);
   }

@@ -18,7 +18,10 @@ export interface SupervisedBroker {
   readonly signal: AbortSignal;
 }
 
-/** Takes over the process's signals. @param interrupted has aborted if one has arrived before. */
+/**
+ * Makes this process one of a supervised node's brokers, and takes over its signals.
+ * @param interrupted has aborted if a signal arrived earlier.
+ */
 export async function joinSupervisor(interrupted: AbortSignal): Promise<SupervisedBroker> {
   const signal = anySignal([interrupted, followSupervisor()]);
   const probes: { observed?: Observed } = {};

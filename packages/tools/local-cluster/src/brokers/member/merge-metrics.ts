@@ -3,12 +3,15 @@
 import type { NodeId } from "@varve/model";
 
 interface Family {
-  /** By keyword: HELP and TYPE. */
+  /** A Prometheus metric's comment lines, by keyword: HELP and TYPE. */
   readonly comments: Map<string, string>;
   readonly samples: string[];
 }
 
-/** The text format allows one HELP and TYPE per metric, and needs its samples to be adjacent. */
+/**
+ * Joins several brokers' Prometheus scrapes, and labels each sample with its broker. The text format allows one
+ * HELP and TYPE per metric, and needs its samples to be adjacent.
+ */
 export function mergeMetrics(scrapes: readonly (readonly [brokerId: NodeId, text: string])[]): string {
   const families = new Map<string, Family>();
   for (const [brokerId, text] of scrapes) {

@@ -7,14 +7,17 @@ import type { Probe, ProbeResults, SupervisorCalls, Survey } from "../protocol.t
 import { mergeMetrics } from "./merge-metrics.ts";
 
 const missing = { silent: "does not respond", absent: "is starting" } as const;
-/** Longer than the supervisor waits for a broker. */
+/**
+ * How long the first broker waits for the supervisor to probe the others. It is longer than the supervisor waits
+ * for a broker.
+ */
 const surveyMsMax = 4_000;
-/** The metrics of a broker that reports none. */
+/** The metrics text that stands in for a broker that reports none. */
 const notReady = "# TYPE varve_ready gauge\nvarve_ready 0\n";
 const supervisorHangs: ReadinessCheck = { name: "brokers", problem: "the node's supervisor does not respond" };
 
 export function observeNode(firstId: NodeId, own: Observed, supervisor: Pick<SupervisorCalls, "survey">): Observed {
-  /** Undefined if the supervisor hangs. */
+  /** Asks the supervisor to probe the node's other brokers. Undefined if the supervisor hangs. */
   const survey = <Name extends Probe>(probe: Name): Promise<Survey<ProbeResults[Name]> | undefined> =>
     Promise.race([supervisor.survey(probe), delay(surveyMsMax, undefined, { ref: false })]);
   async function checks(
@@ -46,7 +49,10 @@ export function observeNode(firstId: NodeId, own: Observed, supervisor: Pick<Sup
   };
 }
 
-/** One check per name, so that `?exclude` works as on a node with one broker. */
+/**
+ * Merges the health checks of a node's brokers into one per name, so that `?exclude` works as on a node with one
+ * broker.
+ */
 function mergeChecks(survey: Survey<readonly ReadinessCheck[]>): readonly ReadinessCheck[] {
   const all = survey.flatMap((one) =>
     one.kind === "ok" ? one.result.map((check) => ({ ...check, brokerId: one.brokerId })) : [],

@@ -9,18 +9,25 @@ import { failureOf } from "@varve/model";
 import type { ServingBroker } from "@varve/server";
 import type { Assignment } from "../protocol.ts";
 
-/** Tells a decommission that this file asked for from an operator's, after which a broker stays out. */
+/**
+ * The marker file of a broker that is decommissioning itself. It tells that apart from an operator's decommission,
+ * after which a broker stays out.
+ */
 const markerFile = "retiring";
 const pollMs = 100;
 const backoffMs = 2_000;
-/** While the node's brokers start, their partitions have no leaders, which is no cause for a warning. */
+/**
+ * How often a broker's request to be decommissioned may be rejected before it warns. While the node's brokers
+ * start, their partitions have no leaders, which is normal.
+ */
 const quietRejectionsMax = 10;
-/** A lasting obstacle is reported about once a minute. */
+/** How many rejections of a decommission pass between warnings, which makes about one a minute. */
 const rejectionsPerWarning = 30;
-/** How long a removed broker may take to delete its last replicas. */
+/** How many polls a removed broker may take to delete its last replicas. */
 const deletionPollsMax = 100;
 
 /**
+ * Decommissions this broker if the node's `brokers` setting no longer covers it.
  * @returns true once the cluster has removed the broker; false if it stays.
  * @throws the signal's reason.
  */
@@ -59,7 +66,11 @@ export async function retireIfSurplus(
   return true;
 }
 
-/** Names all surplus brokers, so that none takes over the partitions of another. @returns why it failed. */
+/**
+ * Asks the cluster to decommission all of the node's surplus brokers at once, so that none takes over the
+ * partitions of another.
+ * @returns why it failed.
+ */
 async function requestDecommission(
   surplus: Assignment["surplus"],
   { broker }: ServingBroker,
