@@ -11,7 +11,7 @@ import type {
 import { invalid } from "./options.ts";
 import { checkDefinition } from "./queues.ts";
 
-/** The options of `varve.run`. */
+/** The options of `@OnRecord`, which are those of `varve.run`. */
 export type OnRecordOptions = TypedOptions<RunOptions>;
 
 export type Subscription =
@@ -24,7 +24,10 @@ export type Subscription =
 
 export type MarkedMethod = Subscription & { readonly method: string | symbol };
 
-/** By the prototype that declares them. Other decorators may replace a method, so its function is no key. */
+/**
+ * The methods marked with `@OnJob` or `@OnRecord`, by the prototype that declares them. The function itself cannot
+ * be the key, since other decorators may replace it.
+ */
 const markedMethods = new WeakMap<object, MarkedMethod[]>();
 
 /**
@@ -53,7 +56,7 @@ function marking(subscription: Subscription): MethodDecorator {
   };
 }
 
-/** The handlers of an object or a prototype, with those that it inherits and has not marked again. */
+/** Returns the handler methods of an object or prototype, including those that it inherits and has not marked again. */
 export function markedMethodsOf(object: object | null): readonly MarkedMethod[] {
   if (object === null) return [];
   const own = markedMethods.get(object) ?? [];

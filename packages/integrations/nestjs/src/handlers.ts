@@ -14,7 +14,7 @@ export interface WorkerPlan {
 }
 
 type Handler = MarkedMethod & {
-  /** `Class.method`, for error messages. */
+  /** The handler's name as `Class.method`, for error messages. */
   readonly label: string;
   call(item: object, ...rest: unknown[]): unknown;
 };
@@ -23,7 +23,10 @@ type NestModule = NonNullable<ReturnType<ModulesContainer["get"]>>;
 type Wrapper = ReturnType<NestModule["getProviderByKey"]>;
 type Methods = Record<string | symbol, (...args: unknown[]) => unknown>;
 
-/** @throws {ClusterError} INVALID_CONFIG if two handlers conflict. */
+/**
+ * Finds the application's handler methods, and groups them into one worker per queue or consumer group.
+ * @throws {ClusterError} INVALID_CONFIG if two handlers conflict.
+ */
 export function planWorkers(modules: ModulesContainer, moduleRef: ModuleRef, shutdown: Shutdown): WorkerPlan[] {
   const wrappers = [...modules.values()].flatMap((module) => [
     ...module.providers.values(),

@@ -13,15 +13,21 @@ export interface VarveModuleAsyncOptions
   extends Pick<ModuleMetadata, "imports">,
     Pick<FactoryProvider<VarveModuleOptions>, "inject" | "useFactory"> {}
 
-/** Import it once, in the root module. Every module can then inject `Varve`, `VarveHealth` and queues. */
+/**
+ * The NestJS module for Varve. Import it once, in the root module. Every module can then inject `Varve`,
+ * `VarveHealth` and queues.
+ */
 // biome-ignore lint/complexity/noStaticOnlyClass: Nest identifies a module by its class
 export class VarveModule {
-  /** The client connects on its first use, so the application starts without a broker. */
+  /**
+   * Configures the module with fixed options. The client connects on its first use, so the application starts
+   * without a broker.
+   */
   static forRoot(options: VarveModuleOptions): DynamicModule {
     return VarveModule.forRootAsync({ useFactory: () => options });
   }
 
-  /** As `forRoot`, with options from other providers. */
+  /** Configures the module with options that a factory builds from other providers. */
   static forRootAsync({ imports = [], inject = [], useFactory }: VarveModuleAsyncOptions): DynamicModule {
     return {
       module: VarveModule,

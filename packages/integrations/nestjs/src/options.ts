@@ -9,7 +9,7 @@ export interface VarveModuleOptions {
   readonly client?: ClientOptions | undefined;
   /** Which handlers this instance runs: all (the default), none, or those of the listed queues and groups. */
   readonly workers?: boolean | readonly string[] | undefined;
-  /** Options by the name of a queue or a group. Each overrides that of a decorator. */
+  /** Worker options by the name of a queue or a group. They override those given to a decorator. */
   readonly workerOptions?: Readonly<Record<string, QueueWorkOptions | Omit<RunOptions, "group">>> | undefined;
 }
 
@@ -19,7 +19,10 @@ export function invalid(problem: string): ClusterError {
   return new ClusterError("INVALID_CONFIG", `VarveModule: ${problem}`);
 }
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Validates the module's options.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function checkOptions(options: VarveModuleOptions): void {
   const { bootstrap: _bootstrap, client: _client, workers = true, workerOptions = {}, ...unknown } = options;
   for (const name of Object.keys(unknown))

@@ -7,7 +7,10 @@ import { invalid } from "./options.ts";
 /** The type of an injected queue, as in `QueueOf<typeof mailQueue>`. */
 export type QueueOf<Definition> = JobsOf<Definition> extends infer Jobs extends JobDefinitions ? Queue<Jobs> : never;
 
-/** Decorators run as classes load, and Nest reads these lists later, so no queue has to be registered. */
+/**
+ * The providers of all queues that `@InjectQueue` has named. Decorators run as classes load, and Nest reads these
+ * lists later, so no queue has to be registered.
+ */
 const providers: Provider[] = [];
 const exported: symbol[] = [];
 const tokens = new WeakMap<object, symbol>();
@@ -30,7 +33,10 @@ export function InjectQueue<Jobs extends JobDefinitions>(
   return Inject(token);
 }
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Checks that a decorator was given a queue from `defineQueue`.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function checkDefinition(decorator: string, definition: unknown): void {
   if (typeof (definition as QueueDefinition | undefined)?.encode !== "function" || !("options" in Object(definition)))
     throw invalid(`${decorator} takes a queue from defineQueue; if it got undefined, two files import each other`);

@@ -6,7 +6,7 @@ import { ClusterError, type Varve } from "@varve/client";
 
 export type Run = Promise<void> & { close(): void };
 
-/** The wait before each check of the cluster. A healthy shutdown is over by then. */
+/** How long a shutdown waits before each check of whether the cluster is down. A healthy shutdown is over by then. */
 const checkIntervalMs = 250;
 /** The cluster counts as down if no broker responds for this long. */
 const silenceMs = 2_000;
@@ -32,7 +32,10 @@ export class Shutdown {
     }
   }
 
-  /** @throws the error of a worker that has failed. */
+  /**
+   * Stops the workers and waits for them, unless no handler is running and no broker responds.
+   * @throws the error of a worker that has failed.
+   */
   async stopWorkers(runs: readonly Run[]): Promise<void> {
     for (const run of runs) run.close();
     const errors: unknown[] = [];
@@ -47,7 +50,10 @@ export class Shutdown {
     if (errors.length > 0) throw errors[0];
   }
 
-  /** The client waits for its workers too, so it must give up on those that `stopWorkers` has left. */
+  /**
+   * Closes the client. That waits for its workers too, so if `stopWorkers` gave up on them and the cluster is
+   * still down, the wait is aborted.
+   */
   async closeClient(): Promise<void> {
     const givenUp = new AbortController();
     const closed = this.#varve.close({ signal: givenUp.signal });
@@ -56,7 +62,10 @@ export class Shutdown {
     await closed;
   }
 
-  /** @returns true once `work` has settled, or false once no handler runs and no broker responds. */
+  /**
+   * Waits for `work` while the cluster is up.
+   * @returns true once it has settled, or false once no handler runs and no broker responds.
+   */
   async #endsBeforeOutage(work: Promise<unknown>): Promise<boolean> {
     const ended = new AbortController();
     const settled = Promise.allSettled([work]).then(() => ended.abort());

@@ -10,7 +10,8 @@ import { type Run, Shutdown } from "./shutdown.ts";
 export class VarveWorkersModule {}
 
 /**
- * Nest starts modules in the order of falling distance from the root, and stops them in reverse.
+ * Sets a module's place in Nest's lifecycle order. Nest starts modules by falling distance from the root, and
+ * stops them in reverse.
  * @param distance must be set before the first hook, when Nest sorts the modules.
  */
 export function placeModule(modules: ModulesContainer, metatype: unknown, distance: number): void {
@@ -29,7 +30,10 @@ function createWorkers(
   const runs: Run[] = [];
   const stop = () => shutdown.stopWorkers(runs.splice(0));
   return {
-    /** Does not wait for the cluster. A worker that fails for good is an unhandled rejection, as without Nest. */
+    /**
+     * Starts the workers, without waiting for the cluster. A worker that fails for good is an unhandled rejection,
+     * as without Nest.
+     */
     async onApplicationBootstrap(): Promise<void> {
       const plans = planWorkers(modules, moduleRef, shutdown);
       const names = plans.map(({ name }) => name);

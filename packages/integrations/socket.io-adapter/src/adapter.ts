@@ -10,7 +10,7 @@ import { WaitingBroadcasts } from "./waiting-broadcasts.ts";
 
 type Broadcast = Extract<Command, { type: "broadcast" }>;
 
-/** Addresses sockets that were chosen earlier, whatever their rooms are now. */
+/** Broadcast options that can name sockets chosen earlier, whatever their rooms are now. */
 interface ChosenOptions extends BroadcastOptions {
   readonly chosen?: Iterable<Socket>;
 }
@@ -19,7 +19,10 @@ export class VarveAdapter extends Adapter implements Receiver {
   readonly #namespace: Namespace;
   readonly #hub: Hub;
   readonly #connected = new WeakSet<Socket>();
-  /** Undefined without recovery, where no broadcast waits. */
+  /**
+   * The broadcasts that wait for their offsets in the topic. Undefined without connection-state recovery, where
+   * none waits.
+   */
   readonly #waiting: WaitingBroadcasts | undefined;
   #isClosed = false;
   #isDisconnecting = false;
@@ -92,7 +95,10 @@ export class VarveAdapter extends Adapter implements Receiver {
     this.#hub.recovery?.sessions.close(this.#namespace.sockets.get(sid)!, "disconnected");
   }
 
-  /** Socket.IO's type lacks the null that stands for "not recovered". */
+  /**
+   * Recovers a reconnecting client's session. It resolves with null if that is impossible, although Socket.IO's
+   * type does not say so.
+   */
   override async restoreSession(pid: string, offset: string): Promise<Session> {
     const session = await this.#hub.recovery?.restore(this.#namespace.name, pid, offset);
     // A new session would replace the one that the client can recover elsewhere, once its connection closes.
@@ -241,7 +247,7 @@ export class VarveAdapter extends Adapter implements Receiver {
     for (const socket of this.#socketsOf(optionsOf(audience))) recovery.sessions.missed(socket, offset);
   }
 
-  /** This namespace's sockets have had every packet up to this offset. */
+  /** The topic offset up to which this namespace's sockets have had every packet. */
   get #lastOffset(): number {
     const { position } = this.#hub.log;
     return this.#delivered === position ? position : position - 1;

@@ -23,11 +23,14 @@ export interface Responder {
   clientAck(value: unknown): void;
 }
 
-/** A namespace's side of the hub. */
+/** The interface by which one namespace's adapter receives messages from the shared topic. */
 export interface Receiver {
   receive(command: Command, offset: number): void;
   serve(request: Request, responder: Responder): void;
-  /** The sockets of a broadcast that is not in the log, or that they got without an offset. */
+  /**
+   * Notes that these sockets cannot be recovered across a broadcast, since it is not in the log or they got it
+   * without an offset.
+   */
   markUnrecoverable(audience: Audience, offset: number): void;
 }
 
@@ -37,9 +40,12 @@ export class Hub {
   readonly log: TopicLog;
   readonly peers: Peers;
   readonly order: LocalOrder;
-  /** Undefined without `connectionStateRecovery`. */
+  /** Restores the sessions of reconnecting clients. Undefined without `connectionStateRecovery`. */
   readonly recovery: Recovery | undefined;
-  /** Records are not coming back from the log, so local clients no longer wait for them. */
+  /**
+   * Whether this server's records have stopped coming back from the log. Local clients then no longer wait for
+   * them.
+   */
   isStalled = false;
   readonly #receivers = new Map<string, Receiver>();
   readonly #timer: NodeJS.Timeout;
@@ -81,7 +87,7 @@ export class Hub {
     this.#receivers.set(namespace, receiver);
   }
 
-  /** Closes the hub with its last namespace. */
+  /** Removes a namespace. After the last one, closes the server's connection to the topic. */
   async detach(namespace: string, receiver: Receiver): Promise<void> {
     if (this.#receivers.get(namespace) === receiver) this.#receivers.delete(namespace);
     if (this.#receivers.size > 0) return;
@@ -89,7 +95,10 @@ export class Hub {
     await this.#closing;
   }
 
-  /** @throws if the body cannot be written as JSON. */
+  /**
+   * Encodes a message for the other servers, with the next sequence number.
+   * @throws if the body cannot be written as JSON.
+   */
   encode(namespace: string, body: Body): Outgoing {
     this.#sequence += 1;
     const sequence = this.#sequence;
@@ -100,7 +109,7 @@ export class Hub {
     this.log.append(namespace, value, settled);
   }
 
-  /** Appends, and reports a failure. */
+  /** Appends a message to the topic, and reports a failure to `onError`. */
   publish(outgoing: Outgoing, failed?: (error: unknown) => void): void {
     this.append(outgoing, (error) => {
       if (error === undefined) return;

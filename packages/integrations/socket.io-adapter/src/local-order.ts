@@ -1,9 +1,15 @@
 // Keeps this server's own operations in call order while its broadcasts wait for their offsets.
 
 export interface Operation {
-  /** The sequence number of the record to wait for, if any. */
+  /**
+   * The sequence number of this server's record that must be read back from the topic before the operation runs,
+   * if any.
+   */
   readonly waitsFor?: number | undefined;
-  /** @param offset of that record; undefined if it was not read back. */
+  /**
+   * Performs the operation on the local sockets.
+   * @param offset that of the awaited record; undefined if it was not read back.
+   */
   run(offset: number | undefined): void;
   /** Writes a waiting packet to one socket, if it is meant for it. */
   sendEarly?(socketId: string): void;
@@ -31,7 +37,8 @@ export class LocalOrder {
   }
 
   /**
-   * Runs the record's operation. Earlier ones run first: their records would have come before it.
+   * Runs the operation that waited for this record to be read back. Earlier ones run first: their records would
+   * have come before it.
    * @returns false if it has already run, or will run, without an offset.
    */
   readBack(sequence: number, offset: number): boolean {
@@ -42,14 +49,20 @@ export class LocalOrder {
     return true;
   }
 
-  /** Stops waiting for one record, or for all. */
+  /**
+   * Stops waiting for one record to be read back from the topic, or for all, and runs the operations that are then
+   * ready.
+   */
   release(sequence?: number): void {
     if (sequence === undefined) this.#awaited.clear();
     else this.#awaited.delete(sequence);
     this.#runReady();
   }
 
-  /** Stops at the first operation that is not a packet, since that may disconnect the socket. */
+  /**
+   * Writes the waiting packets to one socket ahead of their turn. Stops at the first operation that is not a
+   * packet, since that may disconnect the socket.
+   */
   sendEarly(socketId: string): void {
     for (const { sendEarly } of this.#operations.slice(this.#head)) {
       if (sendEarly === undefined) return;

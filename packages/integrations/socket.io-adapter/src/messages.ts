@@ -2,36 +2,48 @@
 
 import type { BroadcastFlags, Room } from "socket.io-adapter";
 
-/** The sockets in any of `rooms`, or all if there are none, and in none of `except`. */
+/**
+ * The recipients of a broadcast: the sockets in any of `rooms` (or all, if it is empty) that are in none of
+ * `except`.
+ */
 export interface Audience {
   readonly rooms: readonly Room[];
   readonly except: readonly Room[];
 }
 
-/** No packet for the socket has an offset above `sent` and below `next`. `sent` is -1 before its first one. */
+/**
+ * A range of topic offsets with no packet for a socket: those above `sent` and below `next`. `sent` is -1 before
+ * its first packet.
+ */
 export type QuietRange = [sent: number, next: number];
 
 export interface Session {
   readonly type: "session";
   readonly pid: string;
   readonly sid: string;
-  /** The offset of the claim that recovered the session, or -1. It fences the previous server's records. */
+  /**
+   * The offset of the claim record by which the current server took over the session, or -1. It fences the
+   * previous server's records.
+   */
   readonly epoch: number;
-  /** An "ended" session cannot be recovered. */
+  /** The state of the session's socket. An "ended" session cannot be recovered. */
   readonly state: "connected" | "disconnected" | "ended";
   readonly rooms: readonly Room[];
-  /** Oldest first, and only since `rooms` last changed. */
+  /**
+   * The offset ranges without a packet for this socket, oldest first, since `rooms` last changed. Recovery skips
+   * them.
+   */
   readonly quiet: readonly QuietRange[];
   readonly data?: unknown;
 }
 
-/** Every other server responds to a request, also if it lacks the namespace. */
+/** A message to which every other Socket.IO server responds, even if it lacks the namespace. */
 export type Request =
   | ({ readonly type: "broadcast-with-ack"; readonly args: unknown[]; readonly flags: BroadcastFlags } & Audience)
   | ({ readonly type: "fetch-sockets" } & Audience)
   | { readonly type: "server-emit-with-ack"; readonly args: unknown[] };
 
-/** `to` and `request` are the `server` and `sequence` of the request. */
+/** A server's response to a request. `to` and `request` are the request's `server` and `sequence`. */
 export type Response = { readonly to: string; readonly request: number } & (
   | { readonly type: "response"; readonly values: readonly unknown[]; readonly error?: string }
   | { readonly type: "client-ack"; readonly value?: unknown }
@@ -50,7 +62,7 @@ export type Body =
   | Session
   | { readonly type: "heartbeat"; readonly startedAtMs: number }
   | { readonly type: "goodbye" }
-  /** The client has reconnected to the sender. */
+  /** Claims a session: its client has reconnected to the server that sends this. */
   | { readonly type: "claim"; readonly pid: string }
   /** An earlier broadcast to this audience may be missing from the log. */
   | ({ readonly type: "gap" } & Audience);
@@ -69,7 +81,8 @@ const formatVersion = 1;
 type Path = readonly (string | number)[];
 
 /**
- * JSON. Binary values are nulls in it; their bytes follow a zero byte, and `binary` lists their paths and sizes.
+ * Encodes a message as JSON. Binary values become nulls; their bytes follow a zero byte, and `binary` lists their
+ * paths and sizes.
  * @throws as `JSON.stringify`, or a RangeError for a circular value.
  */
 export function encode(message: object): Buffer {
@@ -77,7 +90,7 @@ export function encode(message: object): Buffer {
   const parts: Uint8Array[] = [];
   const path: (string | number)[] = [];
 
-  /** Copies only the objects that contain binary values. */
+  /** Moves the binary values out of `value`, and replaces them by nulls. Copies only the objects that contain one. */
   function extract(value: unknown): unknown {
     if (typeof value !== "object" || value === null) return value;
     const bytes = bytesOf(value);
@@ -112,7 +125,7 @@ function bytesOf(value: object): Uint8Array | undefined {
   return value instanceof ArrayBuffer ? new Uint8Array(value) : undefined;
 }
 
-/** @returns a message that shares no memory with `value`, or undefined if that is not a message. */
+/** Decodes a record's value into a message that shares no memory with it. Undefined if it is not a valid message. */
 export function decode(value: Uint8Array): Message | undefined {
   const bytes = Buffer.from(value.buffer, value.byteOffset, value.length);
   const zeroAt = bytes.indexOf(0);

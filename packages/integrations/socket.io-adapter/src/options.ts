@@ -27,7 +27,7 @@ export interface Settings {
   readonly timeoutMs: number;
   readonly heartbeatMs: number;
   readonly recoveryBytesMax: number;
-  /** Never throws. */
+  /** Reports a background error to the application. Never throws. */
   report(what: string, cause?: unknown): void;
 }
 

@@ -5,14 +5,20 @@ import type { Settings } from "./options.ts";
 
 interface Peer {
   startedAtMs: number;
-  /** This server's heartbeats since the peer's last record. An outage of the cluster adds none. */
+  /**
+   * How many of its own heartbeats this server has read since the peer's last record. An outage of the cluster
+   * adds none.
+   */
   missed: number;
 }
 
 export interface Caller {
-  /** Called once, with the values that have arrived. */
+  /** Called once when the request ends, with the values that the other servers have returned. */
   done(error: Error | undefined, values: unknown[]): void;
-  /** Keeps the request open after `done`, until it times out or has had as many acks as the values add up to. */
+  /**
+   * Receives each client's ack. If set, the request stays open after `done`, until it times out or has had as many
+   * acks as the returned values add up to.
+   */
   clientAck?(value: unknown): void;
 }
 
@@ -34,7 +40,7 @@ const discoveryMs = 500;
 export class Peers {
   readonly #settings: Settings;
   readonly #peers = new Map<string, Peer>();
-  /** By the request's sequence number. */
+  /** The requests that wait for other servers' responses, by sequence number. */
   readonly #requests = new Map<number, Pending>();
   #isDiscovering = true;
 
@@ -50,7 +56,10 @@ export class Peers {
     return this.#peers.has(server);
   }
 
-  /** Ends the discovery soon. */
+  /**
+   * Called once this server has read the topic's history. Shortly afterwards, it assumes that it knows all other
+   * servers.
+   */
   caughtUp(): void {
     const timer = setTimeout(
       () => {
@@ -62,7 +71,10 @@ export class Peers {
     timer.unref();
   }
 
-  /** Takes every message of another server. @param ageMs is 0 for a live one. */
+  /**
+   * Updates a server's liveness from one of its messages.
+   * @param ageMs is 0 for a message written since this server started.
+   */
   heard(message: Message, ageMs: number): void {
     const missed = Math.floor(ageMs / this.#settings.heartbeatMs);
     const peer = this.#peers.get(message.server);
@@ -73,7 +85,10 @@ export class Peers {
     } else if (peer !== undefined) peer.missed = missed;
   }
 
-  /** This server has read its own heartbeat. */
+  /**
+   * Counts a missed heartbeat for every other server, and drops those with too many. Called when this server reads
+   * its own heartbeat.
+   */
   expire(): void {
     for (const [server, peer] of this.#peers) {
       peer.missed += 1;
@@ -92,7 +107,7 @@ export class Peers {
     this.#requests.set(request, pending);
   }
 
-  /** This server has read its own request, and so knows every server that was there before it. */
+  /** Notes that this server has read its own request from the topic, and so knows every server that must respond. */
   stored(request: number): void {
     const pending = this.#requests.get(request);
     if (pending === undefined) return;

@@ -7,7 +7,7 @@ export interface Packet {
   readonly type: number;
   /** The event's name, then its arguments. */
   data: unknown[];
-  /** Set if the sender expects an ack. */
+  /** The packet's ack id. Set if the sender expects an ack. */
   id?: number;
 }
 
@@ -36,12 +36,18 @@ export interface Namespace {
   _onServerSideEmit(args: unknown[]): void;
 }
 
-/** The base class has no public way to list a broadcast's sockets at once, or to be given them. */
+/**
+ * The private method of Socket.IO's base adapter that visits a broadcast's sockets. That class has no public way
+ * to list them at once, or to be given them.
+ */
 export interface Applier {
   apply(options: BroadcastOptions, visit: (socket: Socket) => void): void;
 }
 
-/** @throws {ClusterError} INVALID_CONFIG if this version of Socket.IO lacks a private part that the adapter needs. */
+/**
+ * Checks that a namespace has the Socket.IO internals that the adapter uses.
+ * @throws {ClusterError} INVALID_CONFIG if this version of Socket.IO lacks a private part that the adapter needs.
+ */
 export function checkNamespace(given: object): Namespace {
   const namespace = given as Partial<Namespace> & { readonly _preConnectSockets?: unknown };
   const parts = {

@@ -5,15 +5,18 @@ import { ClusterError, type ConsumerRecord, DamagedRecordsError, type Producer, 
 import type { Settings } from "./options.ts";
 
 export interface LogListener {
-  /** Reading starts here. Records that were read before do not lead up to it. */
+  /** Called with the offset at which reading starts. Records that were read before do not lead up to it. */
   started(offset: number): void;
-  /** @param isLive false for a record from before this server's start. */
+  /**
+   * Called with each record of the topic, in order.
+   * @param isLive false for a record from before this server's start.
+   */
   record(record: ConsumerRecord, isLive: boolean): void;
-  /** All records from before this server's start have been read. */
+  /** Called once all records from before this server's start have been read. */
   caughtUp(): void;
-  /** Live records were deleted before they were read. */
+  /** Called if records written since this server's start were deleted before it read them. */
   lost(): void;
-  /** The application has closed the Varve client. */
+  /** Called when the application has closed the Varve client. */
   ended(): void;
 }
 
@@ -28,12 +31,12 @@ const bufferBytes = 64 * 2 ** 20;
 const unsentOverheadBytes = 256;
 const deliveryTimeoutMs = 120_000;
 const retentionMsMin = 600_000;
-/** How long other work may wait for a large fetch. */
+/** How long the records of a large fetch are processed before other work gets a turn. */
 const stepMs = 2;
 
 export class TopicLog {
   readonly startedAtMs: number = Date.now();
-  /** Changes if the topic is recreated. Undefined until the cluster first responds. */
+  /** The topic's id, which changes if it is recreated. Undefined until the cluster first responds. */
   topicId: string | undefined;
   /** The offset of the next record to read. During `LogListener.record`, that record's. */
   position = 0;
@@ -45,17 +48,26 @@ export class TopicLog {
   readonly #stop = new AbortController();
   readonly #opened = Promise.withResolvers<void>();
   #producer: Producer | undefined;
-  /** Appends that wait for the topic. */
+  /** The appends that wait for the topic to be opened. */
   #unsent: Unsent[] = [];
   #unsentBytes = 0;
-  /** The producer limits only the number of records that wait for its buffer. */
+  /**
+   * The bytes that the producer has yet to store. They are counted here, since it limits only the number of
+   * records that wait for its buffer.
+   */
   #sendingBytes = 0;
   /** The end of the log when it was opened. */
   #liveFrom = 0;
-  /** The first record since this server's start. Its clients may need those from here on, so none is skipped. */
+  /**
+   * The offset of the first record since this server's start. Its clients may need those from here on, so none is
+   * skipped.
+   */
   #neededFrom = 0;
 
-  /** @param historyMs how far back reading starts. */
+  /**
+   * Starts opening and reading the topic.
+   * @param historyMs how far back reading starts.
+   */
   constructor(varve: Varve, settings: Settings, historyMs: number, listener: LogListener) {
     this.#varve = varve;
     this.#settings = settings;
@@ -64,7 +76,10 @@ export class TopicLog {
     void this.#run();
   }
 
-  /** Records are stored in call order. @param settled called once and later, with the error if there is one. */
+  /**
+   * Appends a record to the topic, in call order.
+   * @param settled called once and asynchronously, with the error if there is one.
+   */
   append(key: string, value: Uint8Array, settled: Unsent["settled"]): void {
     const fail = (error: ClusterError): void => queueMicrotask(() => settled(error));
     const record = { key, value, atMs: Date.now(), settled };
@@ -77,7 +92,7 @@ export class TopicLog {
     }
   }
 
-  /** Waits up to `timeoutMs` for earlier appends. */
+  /** Stops reading and writing, after waiting up to `timeoutMs` for earlier appends. */
   async close(): Promise<void> {
     const { timeoutMs } = this.#settings;
     const deadline = new AbortController();
@@ -126,7 +141,10 @@ export class TopicLog {
     }
   }
 
-  /** Keeps the position after an error, if the log still has it. */
+  /**
+   * Opens the topic, and chooses the offset to read from. After an error it keeps the previous position, if the
+   * log still has it.
+   */
   async #open(signal: AbortSignal): Promise<void> {
     const { topic } = this.#settings;
     const options = { signal, partitions: [0] };
@@ -153,7 +171,10 @@ export class TopicLog {
     this.#opened.resolve();
   }
 
-  /** A user who may not create topics can still use an existing one. */
+  /**
+   * Returns the topic's id, creating the topic only if it is missing, so that a user who may not create topics can
+   * use an existing one.
+   */
   async #ensureTopic(signal: AbortSignal): Promise<string> {
     const { admin } = this.#varve;
     const { topic } = this.#settings;

@@ -10,7 +10,10 @@ import type { Socket } from "./socket-io.ts";
 export interface WaitingBroadcast {
   readonly audience: Audience;
   readonly recipients: Set<Socket>;
-  /** Undefined if recovery does not replay it. */
+  /**
+   * The sockets whose rooms have changed so that recovery would replay this broadcast wrongly. Undefined if
+   * recovery does not replay it.
+   */
   readonly unsettled: Set<Socket> | undefined;
 }
 
@@ -32,13 +35,16 @@ export class WaitingBroadcasts {
     return broadcast;
   }
 
-  /** Call it after the broadcast was sent. */
+  /** Stops tracking a broadcast. Call it after the broadcast was sent. */
   remove(broadcast: WaitingBroadcast): void {
     this.#waiting.delete(broadcast);
     for (const socket of broadcast.unsettled ?? []) this.#sessions.countUnsettled(socket, -1);
   }
 
-  /** The replay of the socket's missed packets lacks those that are not yet in the log. */
+  /**
+   * Adds a recovered socket to the waiting broadcasts that address it, since the replay of its missed packets
+   * lacks those that are not yet in the log.
+   */
   recovered(socket: Socket): void {
     for (const { audience, recipients } of this.#waiting) if (addresses(audience, socket.rooms)) recipients.add(socket);
   }

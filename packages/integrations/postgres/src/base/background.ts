@@ -5,7 +5,7 @@ import { checkFunction, invalid, messageOf } from "./options.ts";
 import { abandonable, Scope, sleep } from "./signals.ts";
 
 export interface BackgroundOptions {
-  /** Aborting it has the effect of `close()`. */
+  /** Aborting this signal closes the relay or sink, like `close()`. */
   readonly signal?: AbortSignal | undefined;
   /**
    * Called with each failure that is waited out or worked around. One that lasts is reported every 30 s.
@@ -24,12 +24,12 @@ export interface Attempt {
 }
 
 export interface Background {
-  /** Begins each message, such as "outbox shop". */
+  /** The prefix of each message, such as "outbox shop". */
   readonly name: string;
   readonly varve: Varve;
   /** Whether the application has ended the pool. */
   isPoolEnded(): boolean;
-  /** Runs until a failure or until `closing` aborts. It is called again whenever it settles. */
+  /** Runs the relay or sink until a failure, or until `closing` aborts. It is called again whenever it settles. */
   attempt(attempt: Attempt): Promise<void>;
   /** Whether a failure of `attempt` ends the run. */
   isFatal(error: unknown): boolean;
@@ -41,7 +41,10 @@ const closedPollMs = 1_000;
 const repeatAfterMs = 30_000;
 const rememberedMessagesMax = 100;
 
-/** The run also ends, without an error, once the application has closed the client or ended the pool. */
+/**
+ * Keeps a relay or sink running, and restarts it after each failure that is not fatal. The run also ends, without
+ * an error, once the application has closed the client or ended the pool.
+ */
 export function runInBackground(background: Background, options: BackgroundOptions): GroupRun {
   const { name, varve } = background;
   if (typeof varve?.consume !== "function") throw invalid(name, "expected a client, as from createClient(address)");

@@ -13,9 +13,12 @@ export type LogEntry =
   | { readonly kind: "expired" }
   | {
       readonly kind: "held";
-      /** Undefined if compaction has removed the offset's batch. */
+      /** The leader epoch of the offset's batch. Undefined if compaction has removed the batch. */
       readonly leaderEpoch: number | undefined;
-      /** Undefined for a transaction marker, a record that compaction has removed, or one that `isolation` hides. */
+      /**
+       * The record at the offset. Undefined for a transaction marker, a record that compaction has removed, or one
+       * that `isolation` hides.
+       */
       readonly record: ConsumerRecord | undefined;
     };
 
@@ -49,7 +52,7 @@ export async function isLost(
   return leaderEpoch !== undefined && entry.leaderEpoch !== undefined && entry.leaderEpoch !== leaderEpoch;
 }
 
-/** The log start offset, or the high watermark. */
+/** Looks up a partition's log start offset ("earliest") or high watermark ("latest"). */
 export async function offsetAt(
   varve: Varve,
   { topic, partition }: TopicPartition,
@@ -60,7 +63,7 @@ export async function offsetAt(
   return found!.offset!;
 }
 
-/** @returns undefined if the topic does not exist. */
+/** Looks up a topic's id and partition count. Undefined if the topic does not exist. */
 export async function findTopic(
   varve: Varve,
   topic: string,

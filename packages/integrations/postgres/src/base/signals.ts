@@ -13,12 +13,15 @@ export function abandonable<T>(work: Promise<T>, signal: AbortSignal | undefined
   });
 }
 
-/** @throws the signal's reason. */
+/**
+ * Waits for `durationMs`.
+ * @throws the signal's reason if it aborts first.
+ */
 export function sleep(durationMs: number, signal: AbortSignal): Promise<void> {
   return setTimeout(durationMs, undefined, { signal }).catch(() => signal.throwIfAborted());
 }
 
-/** A controller that also aborts with any of its parents, and when it is disposed. */
+/** An `AbortController` that also aborts with any of its parent signals, and when it is disposed. */
 export class Scope extends AbortController implements Disposable {
   readonly #parents: readonly AbortSignal[];
   readonly #follow = (): void => this.abort(this.#parents.find(({ aborted }) => aborted)?.reason);

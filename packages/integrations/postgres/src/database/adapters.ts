@@ -3,19 +3,28 @@
 
 import { invalid } from "../base/options.ts";
 
-/** A statement whose parameter goes between its two parts. Neither part contains `?` or `$`. */
+/** An SQL statement whose single parameter goes between its two parts. Neither part contains `?` or `$`. */
 export type Statement = readonly [before: string, after: string];
 
-/** Resolves with the number of rows that the statement returned. Prisma gives the number that it changed. */
+/**
+ * Runs a statement in the application's transaction, and resolves with the number of rows that it returned. Prisma
+ * gives the number that it changed.
+ */
 export type Execute = (statement: Statement, parameter: string) => Promise<number>;
 
 // biome-ignore lint/suspicious/noExplicitAny: the object of a library whose types are not available
 type Foreign = any;
 
 interface Adapter {
-  /** A method that the earlier adapters' libraries lack. */
+  /**
+   * The name of a method that identifies this database library's objects. The libraries of earlier adapters in the
+   * list lack it.
+   */
   readonly method: string;
-  /** False for the library's pool or client, on which a statement would commit by itself. */
+  /**
+   * Whether `db` is a transaction. False for the library's pool or client, on which a statement would commit by
+   * itself.
+   */
   isTransaction(db: Foreign): boolean;
   run(db: Foreign, text: string, parameter: string): PromiseLike<Foreign>;
   readonly placeholder?: string;
@@ -55,14 +64,14 @@ const postgres: Adapter = {
   run: (db, text, parameter) => db.unsafe(text, [parameter]),
 };
 
-/** An entity manager. It has a query runner only in a transaction. */
+/** The adapter for TypeORM's entity manager, which has a query runner only in a transaction. */
 const typeOrm: Adapter = {
   method: "getRepository",
   isTransaction: (db) => db.queryRunner?.isTransactionActive === true,
   run: (db, text, parameter) => db.query(text, [parameter]),
 };
 
-/** A client of pg, a transaction of PGlite, or a query runner of TypeORM. */
+/** The adapter for a client of pg, a transaction of PGlite, or a query runner of TypeORM. */
 const connection: Adapter = {
   method: "query",
   isTransaction: (db) =>
@@ -74,7 +83,10 @@ const connection: Adapter = {
 
 const adapters = [prisma, kysely, drizzle, knex, postgres, typeOrm, connection];
 
-/** @throws {ClusterError} INVALID_CONFIG unless `db` is a transaction of a known library. */
+/**
+ * Returns a function that runs statements in the application's transaction.
+ * @throws {ClusterError} INVALID_CONFIG unless `db` is a transaction of a known library.
+ */
 export function executorOf(call: string, db: Foreign): Execute {
   const adapter = adapters.find(({ method }) => typeof db?.[method] === "function");
   if (adapter === undefined)

@@ -8,17 +8,20 @@ import { abandonable, Scope } from "../base/signals.ts";
 import { type Connection, isPglite, isPgPool, type PgPool, type Pool, type PooledConnection } from "./pool.ts";
 
 /**
- * The database could not be reached, or the connection ended. A commit that fails this way may have succeeded.
- * A handler that lets this error pass uses no attempt.
+ * Builds the error for a database that could not be reached, or a connection that ended. A commit that fails this
+ * way may have succeeded. If a handler lets this error pass, it does not count as a failed attempt.
  */
 export const outage = (cause: unknown): OutageError => new OutageError("waiting for the database", { cause });
 
-/** A request has exceeded its time limit, and its connection was closed. */
+/** Thrown if a database request has exceeded its time limit, and its connection was closed. */
 export class RequestTimeout extends OutageError {}
 
-/** A relay or a sink reports that it has waited this long for a connection. */
+/** After waiting this long for a database connection, a relay or a sink reports the wait. */
 const slowConnectMs = 5_000;
-/** After a failed statement, PostgreSQL turns COMMIT into a rollback without an error. */
+/**
+ * The message for a transaction in which a statement's error was caught. PostgreSQL then turns COMMIT into a
+ * rollback without an error.
+ */
 const swallowedError = "a statement failed and its error was caught, so the transaction was rolled back";
 const ignore = (): void => {};
 
@@ -28,8 +31,9 @@ export class Database {
   readonly #attempt: Attempt | undefined;
 
   /**
+   * Wraps the application's pool.
    * @param timeoutMs limits each statement or transaction, with the wait for its connection.
-   * @param attempt of a relay or a sink. It hears of long waits for a connection, which end when it closes.
+   * @param attempt the running relay or sink. It is told of long waits for a connection, which end when it closes.
    * @throws {ClusterError} INVALID_CONFIG
    */
   constructor(call: string, pool: Pool, timeoutMs?: number, attempt?: Attempt) {
@@ -56,12 +60,18 @@ export class Database {
     return (await (isPgPool(pool) ? this.#withConnection(pool, run, signal) : run(pool))).rows;
   }
 
-  /** Runs a statement whose one column, `json`, is text. Applications change how pg parses other types. */
+  /**
+   * Runs a query whose one column, `json`, is text, and parses each row. Other column types are unreliable, since
+   * applications change how pg parses them.
+   */
   async queryJson<Row>(text: string, values: readonly unknown[], signal?: AbortSignal): Promise<Row[]> {
     return (await this.query<{ json: string }>(text, values, signal)).map(({ json }) => JSON.parse(json) as Row);
   }
 
-  /** Commits when `body` resolves. @throws {OutageError} or the error of `body` or of the commit. */
+  /**
+   * Runs `body` in a database transaction, and commits when it resolves.
+   * @throws {OutageError} or the error of `body` or of the commit.
+   */
   transaction<T>(body: (connection: Connection) => Promise<T>, signal?: AbortSignal): Promise<T> {
     const pool = this.#pool;
     if (isPgPool(pool)) return this.#withConnection(pool, (connection) => this.#transact(connection, body), signal);

@@ -7,7 +7,10 @@ export interface Connection {
 }
 
 export interface PooledConnection extends Connection {
-  /** @param destroy closes the connection instead of returning it to the pool. */
+  /**
+   * Returns the connection to its pool.
+   * @param destroy closes the connection instead.
+   */
   release(destroy?: boolean): void;
   on(event: "error", listener: () => void): unknown;
   off(event: "error", listener: () => void): unknown;

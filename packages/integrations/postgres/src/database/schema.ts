@@ -20,8 +20,8 @@ export function tableNamer(call: string, schema: string | undefined): (table: st
 }
 
 /**
- * One statement that runs `statements` unless `versionTable` exists. Instances that start together wait for each
- * other, and later runs lock no table.
+ * Builds one SQL statement that runs `statements` unless `versionTable` exists. Instances that start together wait
+ * for each other, and later runs lock no table.
  */
 export function creationSql(versionTable: string, statements: string): string {
   return `DO $$ BEGIN

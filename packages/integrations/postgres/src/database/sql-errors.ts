@@ -1,11 +1,11 @@
 // Decides by its SQLSTATE what a database error says about the record that was being written.
 
 /**
- * - `conflict`: a deadlock or a serialization failure, which a repetition cures.
- * - `timeout`: the server's `statement_timeout`. The statement was too large, or has waited for a lock.
- * - `outage`: the connection, a read-only standby, the login, resources, a lock's timeout, a shutdown, I/O, or
- *   SQL that does not fit the schema or the grants.
- * - `record`: anything else, including an error that is not the database's.
+ * The cause of a database error. `conflict` is a deadlock or a serialization failure, which a retry cures.
+ * `timeout` is the server's `statement_timeout`: the statement was too large, or has waited for a lock. `outage`
+ * covers the connection, a read-only standby, the login, resources, a lock's timeout, a shutdown, I/O, and SQL
+ * that does not fit the schema or the grants. `record` is anything else, including an error that is not the
+ * database's.
  */
 export type Blame = "conflict" | "timeout" | "outage" | "record";
 
@@ -33,12 +33,12 @@ export function isMissingTable(error: unknown): boolean {
   return serverErrorOf(error)?.code === "42P01";
 }
 
-/** Whether a NOT NULL column was given no value. */
+/** Whether a database error says that a NOT NULL column was given no value. */
 export function isNullViolation(error: unknown): boolean {
   return serverErrorOf(error)?.code === "23502";
 }
 
-/** Also finds an error that a library has wrapped. */
+/** Finds PostgreSQL's own error in `error`, also if a library has wrapped it. */
 function serverErrorOf(error: unknown): ServerError | undefined {
   let next = error as ServerError | undefined;
   for (let depth = 0; depth < 4 && next instanceof Object; depth++) {

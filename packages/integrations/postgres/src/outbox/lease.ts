@@ -5,7 +5,10 @@ import { randomUUID } from "node:crypto";
 import type { Database } from "../database/database.ts";
 import type { OutboxTables } from "./tables.ts";
 
-/** A relay that dies or freezes is replaced after this long. */
+/**
+ * How long the active relay's lease lasts without renewal. A relay that dies or freezes is replaced after this
+ * long.
+ */
 const leaseMs = 6_000;
 export const renewalMs = 2_000;
 
@@ -17,7 +20,10 @@ export class Lease {
     this.#table = state;
   }
 
-  /** @returns whether this relay now holds the lease. */
+  /**
+   * Tries to become the outbox's active relay.
+   * @returns whether this relay now holds the lease.
+   */
   async claim(database: Database, signal: AbortSignal): Promise<boolean> {
     const sql = `UPDATE ${this.#table} SET holder = $1, seen_at = now()
       WHERE holder IS NULL OR seen_at NOT BETWEEN now() - interval '${leaseMs} ms' AND now() + interval '${leaseMs} ms' RETURNING 1`;
@@ -25,6 +31,7 @@ export class Lease {
   }
 
   /**
+   * Extends this relay's lease.
    * @param problem what `outbox.status` shows. Null clears it, and undefined leaves it.
    * @returns false if another relay has claimed the lease.
    */

@@ -6,7 +6,7 @@ import { type RowReceipt, rowIdHeader } from "./markers.ts";
 import type { RelayStore } from "./relay-store.ts";
 import { rowColumns } from "./tables.ts";
 
-/** A record's time is taken from the relay's clock, which may be this far behind the database's. */
+/** How far the relay's clock, which gives records their timestamps, is assumed to be behind the database's at most. */
 const clockSkewMs = 3_600_000;
 const receiptsPerStatement = 5_000;
 
@@ -16,11 +16,14 @@ interface SentRow {
   readonly id: string;
   readonly offset: number;
   readonly leaderEpoch: number | null;
-  /** False for a bare receipt, whose record cannot be sent again. */
+  /** Whether the sent row still has its content. If only its offset is kept, its record cannot be sent again. */
   readonly isKept: boolean;
 }
 
-/** Finds pending rows whose records the log has although their marker is lost, and counts them as sent. */
+/**
+ * Searches the topics for the records of pending rows, and marks those that it finds as sent. This covers batches
+ * whose entry in the outbox's marker topic was lost.
+ */
 export async function settleStoredRows(varve: Varve, store: RelayStore): Promise<void> {
   const { database, tables, signal } = store;
   const sql = `SELECT json_build_object('topic', topic, 'timestamp',

@@ -3,7 +3,7 @@
 
 import type { Receipt, TypedTransaction, Varve } from "@varve/client";
 
-/** A place in a partition, which the leader epoch makes unique across restores and promotions. */
+/** A record's partition, offset and leader epoch. The epoch makes the place unique across restores and promotions. */
 export interface Stored {
   readonly partition: number;
   readonly offset: number;
@@ -20,23 +20,35 @@ export type RowReceipt = readonly [
 ];
 
 export interface Marker {
-  /** Counts the batches of one set of tables, from 1. */
+  /** The number of this batch of outbox rows. Each set of outbox tables counts from 1. */
   readonly batch: number;
   readonly rows: readonly RowReceipt[];
 }
 
-/** Names a record's row. The SDK derives `idempotencyKey` from it, so that stays the same if the row is sent again. */
+/**
+ * The header with the id of a record's outbox row. The SDK derives `idempotencyKey` from it, so that stays the
+ * same if the row is sent again.
+ */
 export const rowIdHeader = "varve.outbox.id";
 
-/** A database that is restored to within this time finds every marker that it has missed. */
+/**
+ * How long the marker topic keeps its list of sent batches before compaction. A database that is restored to
+ * within this time finds every batch that it has missed.
+ */
 const historyMs = 7 * 86_400_000;
-/** A relay that dies holds up the readers of its topics until its successor starts, or for this long. */
+/**
+ * The timeout of the relay's transactions. A relay that dies holds up the readers of its topics for this long, or
+ * until its successor starts.
+ */
 const transactionTimeoutMs = 10_000;
 
-/** The markers of one set of tables. Databases whose outboxes have the same name share a topic, but no markers. */
+/**
+ * Writes and reads an outbox's markers: the records, committed with each batch, that list its rows. Databases
+ * whose outboxes have the same name share a topic, but no markers.
+ */
 export class Markers {
   readonly topic: string;
-  /** The transactional id. */
+  /** The transactional id that all relays of these outbox tables use, so that each fences the one before. */
   readonly relayId: string;
   readonly #varve: Varve;
   readonly #tablesId: string;
@@ -48,20 +60,26 @@ export class Markers {
     this.#tablesId = tablesId;
   }
 
-  /** Creates the topic unless it exists. @returns its id. */
+  /**
+   * Creates the outbox's marker topic unless it exists.
+   * @returns its id.
+   */
   async createTopic(signal: AbortSignal): Promise<string> {
     const config = { "cleanup.policy": "compact", "min.compaction.lag.ms": historyMs, "segment.bytes": 67_108_864 };
     const spec = { name: this.topic, partitions: 1, config, ifNotExists: true };
     return (await this.#varve.admin.createTopic(spec, { signal })).topicId;
   }
 
-  /** Ends the previous relay's transaction, and rejects its later ones. @returns a place after all its markers. */
+  /**
+   * Fences the previous relay: ends its transaction, and rejects its later ones.
+   * @returns a position in the marker topic after all that it has committed.
+   */
   async fence(signal: AbortSignal): Promise<Stored> {
     const options = { id: this.relayId, timeoutMs: transactionTimeoutMs, takeOver: true, signal };
     return storedAt(await this.#varve.transaction((tx) => this.#sendFence(tx), options));
   }
 
-  /** Commits the records that `send` writes together with their marker. */
+  /** Commits, in one transaction, the records that `send` writes and a marker record that lists their rows. */
   commit(
     batch: number,
     send: (tx: TypedTransaction) => Promise<readonly RowReceipt[]>,
@@ -78,7 +96,10 @@ export class Markers {
     return this.#varve.transaction(body, { id: this.relayId, timeoutMs: transactionTimeoutMs, signal });
   }
 
-  /** The committed markers after `offset`, or from the first, up to a fence. */
+  /**
+   * Yields this outbox's committed markers, which list the rows of each sent batch, from after `offset` (or the
+   * start) up to the position `fence`.
+   */
   async *between(offset: number | undefined, fence: Stored, signal: AbortSignal): AsyncIterable<Marker & Stored> {
     const from = offset === undefined ? "earliest" : { offset: offset + 1 };
     const options = { partitions: [0], from, until: { offset: fence.offset + 1 }, signal } as const;
@@ -92,7 +113,10 @@ export class Markers {
   }
 }
 
-/** @throws if a broker has recognized a resent batch but no longer knows its offset. The transaction then aborts. */
+/**
+ * Returns where a sent record was stored.
+ * @throws if a broker has recognized a resent batch but no longer knows its offset. The transaction then aborts.
+ */
 export function storedAt(receipt: Receipt): Stored {
   const { topic, partition, offset } = receipt;
   if (offset === undefined) throw new Error(`the broker did not return an offset in ${topic}-${partition}`);

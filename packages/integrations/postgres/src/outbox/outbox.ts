@@ -45,13 +45,16 @@ export interface Outbox {
   relay(varve: Varve, pool: Pool, options?: BackgroundOptions): GroupRun;
   /** Returns the backlog and its age. */
   status(pool: Pool): Promise<OutboxStatus>;
-  /** Lists the oldest 1,000 rows that are set aside. */
+  /** Lists the oldest 1,000 rows that are set aside because the cluster has rejected them. */
   failed(pool: Pool): Promise<FailedRow[]>;
-  /** Sends rows that are set aside again, ahead of the later rows of their keys. Resolves with their number. */
+  /**
+   * Sends rows again that the cluster has rejected, ahead of the later rows of their keys. Resolves with their
+   * number.
+   */
   retry(pool: Pool, ids: readonly string[] | "all"): Promise<number>;
   /**
-   * Deletes rows that are set aside, which releases their keys. With `{ topic }` it deletes all unsent rows of
-   * that topic, such as one that will never exist. Resolves with their number.
+   * Deletes rows that the cluster has rejected, so that the later rows of their keys are sent. With `{ topic }` it
+   * deletes all unsent rows of that topic, such as one that will never exist. Resolves with their number.
    */
   discard(pool: Pool, rows: readonly string[] | "all" | { readonly topic: string }): Promise<number>;
   /** Lets a relay go on that has stopped because the database or the cluster has lost data. */

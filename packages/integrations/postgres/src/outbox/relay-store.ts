@@ -10,19 +10,19 @@ import { type OutboxTables, rowColumns } from "./tables.ts";
 
 export interface RelayState {
   readonly version: number;
-  /** Identifies this set of tables. */
+  /** Identifies this set of outbox tables. Recreated tables get a new id. */
   readonly id: string;
   readonly revision: string;
-  /** The last batch whose rows have left the pending table. */
+  /** The number of the last batch whose rows have left the pending table. */
   readonly batch: number;
   readonly clusterId: string | null;
   readonly markerTopicId: string | null;
-  /** The tables reflect every marker up to this offset. */
+  /** The offset in the marker topic up to which the tables know which rows were sent. */
   readonly markerOffset: number | null;
   readonly markerEpoch: number | null;
   /** The number of sent rows that the database has lost since the last `resume`. */
   readonly orphans: number;
-  /** Why the result is no longer exact. The relay sends nothing until `resume` clears it. */
+  /** Why exactly-once delivery can no longer be guaranteed, if so. The relay sends nothing until `resume` clears it. */
   readonly stopReason: string | null;
 }
 
@@ -38,11 +38,11 @@ export interface PendingRow {
 
 export interface Page {
   readonly rows: readonly PendingRow[];
-  /** Whether a limit has ended the page, so that more rows are probably waiting. */
+  /** Whether the read stopped at its row or size limit, so that more rows are probably waiting. */
   readonly isFull: boolean;
 }
 
-/** A batch ends with the row that takes it past this size. */
+/** The size limit of a batch of outbox rows. A batch ends with the row that takes it past this size. */
 const batchBytes = 4_194_304;
 const superseded = "another relay has taken over, or the database has gone back in time; taking over again";
 
@@ -62,9 +62,9 @@ export class RelayStore {
   readonly tables: OutboxTables;
   readonly signal: AbortSignal;
   #revision: string;
-  /** The revision that the latest change writes. It equals `#revision` once that change has returned. */
+  /** The state row's revision that the latest change writes. It equals `#revision` once that change has returned. */
   #proposed: string;
-  /** The revisions that the latest read may see, since changes run beside it. */
+  /** The revisions of the state row that the latest read may see, since changes run concurrently with it. */
   #readable: string[] | undefined;
   #batch: number;
 
@@ -77,7 +77,7 @@ export class RelayStore {
     this.#batch = state.batch;
   }
 
-  /** See `RelayState.batch`. */
+  /** The number of the last batch whose rows have left the pending table. */
   get batch(): number {
     return this.#batch;
   }
@@ -145,7 +145,7 @@ export class RelayStore {
     return this.change(steps, "", [position, error.replaceAll("\0", "")]);
   }
 
-  /** Records that the tables reflect this cluster's markers up to the fence. */
+  /** Records in the state row that the tables reflect all of this cluster's marker topic up to the position `fence`. */
   anchor(clusterId: string, topicId: string, fence: Stored): Promise<void> {
     const assignments = "cluster_id = $2, marker_topic_id = $3, marker_offset = $4, marker_epoch = $5,";
     return this.change("", assignments, [clusterId, topicId, fence.offset, fence.leaderEpoch ?? null]);
@@ -156,7 +156,8 @@ export class RelayStore {
   }
 
   /**
-   * Runs one statement under the revision check. Calls must not overlap.
+   * Runs one statement, which takes effect only if the state row still has the revision that this relay last saw.
+   * Calls must not overlap.
    * @param steps queries for its WITH clause. Each change must depend on `EXISTS (SELECT FROM current)`.
    * @param assignments to the state row, each followed by a comma.
    * @param values the parameters from $2 on.
@@ -173,7 +174,10 @@ export class RelayStore {
     this.#revision = revision;
   }
 
-  /** Takes the batch as $2, and the columns of the receipts as $3 to $7. */
+  /**
+   * Builds the SQL that moves rows from the pending table to the sent table. It takes the batch number as $2, and
+   * the columns of the receipts as $3 to $7.
+   */
   #movingToSent(match: string): string {
     const { pending, sent } = this.tables;
     // The subqueries hide the arrays' length from the planner, which would otherwise scan the whole backlog.
@@ -191,7 +195,7 @@ export class RelayStore {
   }
 }
 
-/** An array literal of numbers or UUIDs, which need no quoting. */
+/** Builds a PostgreSQL array literal of numbers or UUIDs, which need no quoting. */
 function arrayOf(items: readonly (string | number)[]): string {
   return `{${items.join()}}`;
 }

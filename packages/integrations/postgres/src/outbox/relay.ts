@@ -24,7 +24,7 @@ export interface RelaySettings {
 const statementTimeoutMs = 60_000;
 /** A closing relay waits this long to hand over its lease, which otherwise lapses. */
 const releaseTimeoutMs = 1_000;
-/** How often a relay checks for a free lease, and a stopped one for `resume`. */
+/** How often a standby relay checks whether the lease is free, and a stopped one whether `resume` was called. */
 const waitingPollMs = 500;
 
 export function startRelay(settings: RelaySettings, varve: Varve, pool: Pool, options: BackgroundOptions): GroupRun {
@@ -39,7 +39,10 @@ export function startRelay(settings: RelaySettings, varve: Varve, pool: Pool, op
   );
 }
 
-/** After a failure the relay releases its lease, so that an instance with working connections takes over. */
+/**
+ * Waits for the lease, and then sends rows as the active relay. After a failure it releases the lease, so that an
+ * instance with working connections takes over.
+ */
 async function runTerm(settings: RelaySettings, varve: Varve, pool: Pool, attempt: Attempt): Promise<void> {
   const { name, label, tables, keepSentMs } = settings;
   const database = new Database(label, pool, statementTimeoutMs, attempt);

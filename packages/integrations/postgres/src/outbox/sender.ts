@@ -11,12 +11,15 @@ import { type Outgoing, outgoingOf, sendPart } from "./row-records.ts";
 import type { Term } from "./takeover.ts";
 
 export const batchRowsMax = 2_500;
-/** An idle relay polls after a tenth of the time since its last row, within these bounds. */
+/** The bounds of an idle relay's poll interval, which is a tenth of the time since its last row. */
 const pollMs = { min: 2, max: 100 };
 const problemsMax = 5;
 const skipMs = { min: 1_000, max: 30_000 };
 
-/** The codes that blame a record. Other errors are the topic's or the cluster's, and pass without a change to the row. */
+/**
+ * The error codes that mean a record itself is bad. Other errors are the topic's or the cluster's, and end without
+ * a change to the row.
+ */
 const recordCodes: ReadonlySet<ErrorCode> = new Set([
   "MESSAGE_TOO_LARGE",
   "RECORD_LIST_TOO_LARGE",
@@ -56,9 +59,12 @@ export class Sender {
   readonly #settleFailed = Promise.withResolvers<never>();
   /** The number of the last committed batch. */
   #batch: number;
-  /** The committed batch whose rows may still be pending. */
+  /** The committed batch whose rows are being moved to the sent table, and so may still be in the pending table. */
   #settling: { rows: readonly PendingRow[]; readonly done: Promise<void> } = { rows: [], done: Promise.resolve() };
-  /** The rows after those of the batch that is being sent. They may be sent only once that batch has committed. */
+  /**
+   * The early read of the rows that follow the batch being sent. They may be sent only once that batch has
+   * committed.
+   */
   #ahead: Promise<Page> | undefined;
 
   constructor(term: Term, store: RelayStore) {
@@ -67,13 +73,16 @@ export class Sender {
     this.#batch = store.batch;
   }
 
-  /** What holds back the rows of some topics, or null. */
+  /** Describes the errors that hold back the rows of some topics. Null if there are none. */
   get problem(): string | null {
     const problems = [...this.#failing.values()].slice(0, problemsMax).map(({ problem }) => problem);
     return problems.join("; ") || null;
   }
 
-  /** Rejects when the term ends, or after a failure that needs another takeover. */
+  /**
+   * Sends outbox rows until this relay is no longer the active one, or a failure requires it to take over again.
+   * It always rejects.
+   */
   run(): Promise<never> {
     return Promise.race([this.#loop(), this.#settleFailed.promise]);
   }
@@ -95,7 +104,10 @@ export class Sender {
     }
   }
 
-  /** @returns whether there were rows. */
+  /**
+   * Sends one batch of the oldest rows, and one for each topic that has recently rejected a row.
+   * @returns whether there were rows.
+   */
   async #sendRound(skipped: readonly string[]): Promise<boolean> {
     const suspects = [...this.#suspects].filter(([topic]) => !skipped.includes(topic));
     const except = [...skipped, ...this.#suspects.keys()];

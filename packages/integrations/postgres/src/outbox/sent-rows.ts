@@ -6,11 +6,14 @@ import { readState } from "./relay-store.ts";
 import { hasAnchor, type Term } from "./takeover.ts";
 
 const intervalMs = 5_000;
-/** Deleted topics are looked for once an hour. */
+/** How many cleanups of sent rows pass between two searches for deleted topics, which makes one search an hour. */
 const turnsPerTopicCheck = 720;
 const rowsPerStatement = 20_000;
 
-/** Rejects when the term ends or a call fails. */
+/**
+ * Keeps deleting the sent rows that are older than `keepSentMs`. Rejects when this relay is no longer the active
+ * one, or a call fails.
+ */
 export async function dropSentRowsForever(term: Term, keepSentMs: number): Promise<never> {
   for (let turn = 0; ; turn++) {
     // While the cluster is down, the kept rows may be all that is left of its last records.
@@ -21,7 +24,10 @@ export async function dropSentRowsForever(term: Term, keepSentMs: number): Promi
   }
 }
 
-/** Deletes the bare receipts of partitions that no longer exist. */
+/**
+ * Deletes the last sent row, which is otherwise kept to detect lost records, of each partition that no longer
+ * exists.
+ */
 export async function forgetDeletedPartitions(term: Term): Promise<void> {
   const { varve, database, tables, markers, signal } = term;
   // A broker may not know of a young topic yet.
@@ -52,7 +58,8 @@ export async function forgetDeletedPartitions(term: Term): Promise<void> {
 }
 
 /**
- * Each partition's last dropped row stays as a bare receipt, by which a loss of older records is noticed.
+ * Deletes expired sent rows. Each partition's last one stays without its content, so that a loss of older records
+ * is noticed.
  * @returns the number of rows that were dropped.
  */
 async function dropSentRows({ database, tables: { sent }, signal }: Term, keepSentMs: number): Promise<number> {

@@ -10,7 +10,7 @@ export interface OutboxStatus {
   readonly backlog: number;
   /** The age of the oldest waiting row, or 0. Alert on this. */
   readonly oldestAgeMs: number;
-  /** The number of rows that are set aside. */
+  /** The number of rows that are set aside because the cluster has rejected them. */
   readonly failed: number;
   /** Why rows are not being sent, if they are not. */
   readonly problem: string | undefined;
@@ -26,7 +26,7 @@ export interface FailedRow {
   readonly failedAt: Date;
 }
 
-/** The active relay writes its row every 2 s. */
+/** A relay counts as absent after this long without renewing its lease. The active one does so every 2 s. */
 const silentAfterSeconds = 30;
 const failedRowsMax = 1_000;
 
@@ -84,7 +84,10 @@ export async function discardTopic(
   return (await database.queryJson<number>(sql, [topic]))[0]!;
 }
 
-/** Without the anchor's epoch, the next takeover accepts any cluster, and compares the tables with its log. */
+/**
+ * Lets a stopped relay go on. It also clears the stored leader epoch of the marker topic, so that the next
+ * takeover accepts any cluster, and compares the tables with its log.
+ */
 export async function resume(database: Database, { state }: OutboxTables): Promise<void> {
   await database.query(`UPDATE ${state} SET orphans = 0, stop_reason = NULL, problem = NULL, marker_epoch = NULL`, []);
 }

@@ -2,15 +2,21 @@
 
 import { creationSql, tableNamer } from "../database/schema.ts";
 
-/** Quoted names. */
+/** The quoted SQL names of one outbox's tables. */
 export interface OutboxTables {
-  /** The rows that wait to be sent. */
+  /** The table of rows that wait to be sent. */
   readonly pending: string;
-  /** The rows that the cluster has rejected. Each holds back the pending rows of its key. */
+  /** The table of rows that the cluster has rejected. Each holds back the pending rows of its key. */
   readonly failed: string;
-  /** Recently sent rows with their receipts. An older row stays as a bare receipt if it is its partition's last. */
+  /**
+   * The table of recently sent rows, with their offsets. An older row stays without its content if it is its
+   * partition's last.
+   */
   readonly sent: string;
-  /** One row: the version, the lease, and the last marker that the tables reflect. */
+  /**
+   * The table with one row of state: the version, the active relay's lease, and how much of the marker topic the
+   * tables reflect.
+   */
   readonly state: string;
 }
 

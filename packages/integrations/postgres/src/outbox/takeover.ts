@@ -23,7 +23,10 @@ export interface Term {
 const markersExpired =
   "the database has gone back further than the markers that the cluster keeps, so pending rows may have been sent already";
 
-/** @returns the store with which to send. */
+/**
+ * Prepares a newly active relay: fences its predecessor, and brings the tables into agreement with the log.
+ * @returns the store with which to send.
+ */
 export async function takeOver(term: Term): Promise<RelayStore> {
   const { varve, database, tables, markers, signal } = term;
   const fence = await markers.fence(signal);
@@ -75,7 +78,7 @@ export async function hasAnchor(
   return !(await isLost(varve, { topic: markers.topic, partition: 0, offset: markerOffset }, markerEpoch, signal));
 }
 
-/** Why the relay must not send, with the remedy. Undefined if the result is exact. */
+/** Explains why the relay must not send after a loss of data, and the remedy. Undefined if nothing was lost. */
 export function stopMessage({
   orphans,
   stopReason,

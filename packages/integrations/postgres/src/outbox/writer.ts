@@ -28,7 +28,7 @@ export interface OutboxWriter {
   send<T extends TopicRef>(topic: T, records: ProducerRecordOf<T> | readonly ProducerRecordOf<T>[]): Promise<void>;
   /**
    * Adds a job, as `queue.add` does. A delay or an expiry counts from this call.
-   * @throws as `send`.
+   * @throws the same errors as `send`.
    */
   add<Jobs extends JobDefinitions, Name extends keyof Jobs & string>(
     queue: QueueDefinition<Jobs>,
@@ -38,7 +38,7 @@ export interface OutboxWriter {
 }
 
 export interface WriterSettings {
-  /** Begins each error message. */
+  /** The prefix of each error message. */
   readonly label: string;
   readonly tables: OutboxTables;
   readonly recordBytesMax: number;
@@ -66,7 +66,10 @@ export function withoutSizeLimit<T>(write: () => T): T {
   return isUnlimited.run(true, write);
 }
 
-/** @throws {ClusterError} INVALID_CONFIG unless `db` is a transaction. */
+/**
+ * Returns a writer that inserts outbox rows in the application's transaction.
+ * @throws {ClusterError} INVALID_CONFIG unless `db` is a transaction.
+ */
 export function writerOf(given: WriterSettings, db: object): OutboxWriter {
   const settings = isUnlimited.getStore() ? { ...given, recordBytesMax: Number.POSITIVE_INFINITY } : given;
   const { label } = settings;
@@ -148,7 +151,10 @@ function rowOf(
   return { topic, ...fields, time: timestamp, attributes: JSON.stringify(attributes) };
 }
 
-/** Also takes the `{ key, value }` headers of a consumed record. */
+/**
+ * Converts a record's headers to name and value pairs. It also accepts the `{ key, value }` headers of a consumed
+ * record.
+ */
 function pairsOf(label: string, headers: NonNullable<ProducerRecord["headers"]>): (readonly [string, RecordField])[] {
   if (typeof headers !== "object" || headers === null) throw invalid(label, "headers must be an object or pairs");
   return (Array.isArray(headers) ? headers : Object.entries(headers)).map((header) => {

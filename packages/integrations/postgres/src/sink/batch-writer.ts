@@ -12,13 +12,13 @@ import { FailureStreak } from "./failure-streak.ts";
 import type { SinkHandler, SinkSettings } from "./options.ts";
 import { nameOf, type Position, type Positions } from "./positions.ts";
 
-/** A member's view of one of its partitions. */
+/** A sink's state for one of its assigned partitions. */
 export interface Cursor {
-  /** What the member has last read from the database or written to it. */
+  /** The partition's position as this sink last read it from the database, or wrote it. */
   stored: Position | undefined;
   /** Whether a transaction is in progress, so that the database may be ahead of `stored`. */
   isWriting: boolean;
-  /** Set while the last record that the handler was given has failed. */
+  /** The run of consecutive records that the handler has failed. Set until the handler applies a record. */
   streak?: FailureStreak | undefined;
 }
 
@@ -37,14 +37,17 @@ export interface WriterContext {
 /** The waits before a record's second and third attempt. */
 const backoffsMs = [200, 400];
 const conflictsMax = 10;
-/** How long the trial of later records may delay the other partitions. */
+/** The time limit for trying out the records after a failed one, which delays the other partitions. */
 const trialMsMax = 1_000;
 
-/** A record has failed, and so may every record. Its partition must be read again from the stored position. */
+/**
+ * Thrown to pause a partition, because a record's failure may hit every record. The partition must be read again
+ * from the stored position.
+ */
 export class Held extends Error {}
-/** An error of the application's function, or of the commit, at which deferred constraints are checked. */
+/** Wraps an error of the application's function, or of the commit, at which deferred constraints are checked. */
 class Rejected extends Error {}
-/** The transaction has exceeded `timeoutMs`, or a statement the server's `statement_timeout`. */
+/** Thrown if a transaction has exceeded `timeoutMs`, or a statement the server's `statement_timeout`. */
 class TooSlow extends Error {}
 
 export class BatchWriter {
@@ -61,7 +64,8 @@ export class BatchWriter {
   }
 
   /**
-   * @throws {HandlerError} for a record that cannot be applied; {Held}. After any other error the sink starts again.
+   * Applies the fetched batch to the database. After an error other than those below, the sink starts again.
+   * @throws {HandlerError} for a record that cannot be applied; {Held} if the partition must wait.
    */
   async write(): Promise<void> {
     const { settings } = this.#context;
@@ -86,7 +90,10 @@ export class BatchWriter {
     }
   }
 
-  /** @param end the index in the fetched batch after the last of `records`. */
+  /**
+   * Applies records in one transaction, or else in halves.
+   * @param end the index in the fetched batch after the last of `records`.
+   */
   async #apply(records: readonly object[], end: number): Promise<void> {
     if (records.length <= this.#context.batchSize.current && (await this.#applyWhole(records, end))) return;
     const half = Math.ceil(records.length / 2);
@@ -94,7 +101,10 @@ export class BatchWriter {
     await this.#apply(records.slice(half), end);
   }
 
-  /** @returns false if the records must be applied in smaller parts. */
+  /**
+   * Tries to apply records in one transaction. A single record is retried, and then given up.
+   * @returns false if the records must be applied in smaller parts.
+   */
   async #applyWhole(records: readonly object[], end: number): Promise<boolean> {
     const { handler, settings, batchSize, signal, report } = this.#context;
     for (let attempt = 0; ; attempt++) {
@@ -124,7 +134,10 @@ export class BatchWriter {
     }
   }
 
-  /** @throws {Held} unless the handler's failure is the fault of this record. */
+  /**
+   * Decides whether a record that keeps failing may go to deadLetter, by trying the records after it.
+   * @throws {Held} unless the handler's failure is the fault of this record.
+   */
   async #checkBlame(at: number, cause: unknown): Promise<void> {
     const { database, handler, settings } = this.#context;
     const { offset } = this.#records[at]!;

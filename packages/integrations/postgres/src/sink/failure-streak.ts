@@ -10,9 +10,12 @@ const suspiciousLength = 3;
 
 /** The records of one partition that the handler has failed since it last applied one. */
 export class FailureStreak {
-  /** The offset of the last record that was judged, whether it went to deadLetter or not. */
+  /** The offset of the last record that has used all its attempts, whether it went to deadLetter or not. */
   judgedOffset = -1;
-  /** The offset of the last record that was tried. Those between it and the streak's first have failed too. */
+  /**
+   * The offset of the last record that the handler was tried on. All records from the first failed one to just
+   * before it have failed.
+   */
   #triedOffset = -1;
   #length = 0;
   #hasPassed = false;

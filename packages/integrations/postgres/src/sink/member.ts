@@ -13,9 +13,12 @@ import { checkVersion } from "./tables.ts";
 const watchMs = 2_000;
 const turnsPerMemberCheck = 5;
 const sessionTimeoutMs = 10_000;
-/** How often a held partition is tried again. */
+/** How often a partition is tried again after it was paused because its records fail. */
 const holdMs = 1_000;
-/** The group's offsets only show the lag, so a stay does not wait out an outage of the cluster to commit them. */
+/**
+ * How long leaving the group waits for the last offset commit. Those offsets only show the lag, so an outage of
+ * the cluster is not waited out.
+ */
 const leaveMs = 3_000;
 
 export interface MemberContext extends WriterContext {
@@ -23,7 +26,10 @@ export interface MemberContext extends WriterContext {
   markReady(): void;
 }
 
-/** Resolves when `context.signal` aborts or a stored position has moved. */
+/**
+ * Joins the sink's consumer group, and applies records. Resolves when `context.signal` aborts, or a position
+ * stored in the database has changed unexpectedly.
+ */
 export async function runMember(context: MemberContext): Promise<void> {
   const { database, settings, signal } = context;
   await checkVersion(database, settings.tables, signal);
@@ -40,7 +46,7 @@ export async function runMember(context: MemberContext): Promise<void> {
 
 class Member {
   readonly #context: MemberContext;
-  /** Aborting it ends the stay with that reason. */
+  /** Aborting this ends the group membership, with the abort's reason as the error. */
   readonly #scope: Scope;
   readonly #consumer: GroupConsumer;
   readonly #cursors = new Map<string, Cursor>();
@@ -134,7 +140,10 @@ class Member {
     );
   }
 
-  /** Rejects when a stored position is not what this member has left there, or the group has a stranger. */
+  /**
+   * Polls the database and the group. Rejects if a stored position is not what this member has left there, or the
+   * group has a member that writes to another database.
+   */
   async #watch(): Promise<never> {
     const { varve, database, settings, positions, signal } = this.#context;
     for (let turn = 1; ; turn++) {

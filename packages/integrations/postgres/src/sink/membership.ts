@@ -6,14 +6,20 @@ import type { Varve } from "@varve/client";
 import type { Database } from "../database/database.ts";
 import type { SinkSettings } from "./options.ts";
 
-/** Registers a new member. @returns its client id. */
+/**
+ * Registers a new member of the sink's consumer group in the database.
+ * @returns its client id.
+ */
 export async function register(database: Database, { id, tables }: SinkSettings, signal: AbortSignal): Promise<string> {
   const clientId = `sink.${randomUUID()}`;
   await database.query(`INSERT INTO ${tables.members} (sink, client_id) VALUES ($1, $2)`, [id, clientId], signal);
   return clientId;
 }
 
-/** Also forgets the members that have left. @throws if the group has a member that is not registered. */
+/**
+ * Checks that every member of the sink's group is registered in this database, and forgets those that have left.
+ * @throws if one is not registered.
+ */
 export async function checkMembers(
   varve: Varve,
   database: Database,

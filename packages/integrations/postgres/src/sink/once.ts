@@ -26,7 +26,7 @@ export interface OnceOptions {
   readonly schema?: string | undefined;
 }
 
-/** One call in this many deletes expired keys, up to twice as many. */
+/** One call of `once` in this many also deletes expired keys, at most twice this number. */
 const callsPerCleanup = 100;
 let calls = 0;
 

@@ -38,7 +38,7 @@ export type SinkHandler<T extends Topics = Topics, Db = Connection> = (
 
 export interface SinkSettings {
   readonly id: string;
-  /** Begins each error message. */
+  /** The prefix of each error message. */
   readonly label: string;
   /** Each topic's name, with its schema if it is typed. */
   readonly topics: ReadonlyMap<string, Topic | undefined>;
@@ -59,7 +59,10 @@ export const sinkOptionNames: readonly string[] = [
   "onError",
 ];
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Validates a sink's options, and fills in the defaults.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function sinkSettings(call: string, options: SinkOptions, names: readonly string[]): SinkSettings {
   checkNames(call, options, names);
   const { id, schema, batchSize = 1_000, timeoutMs = 30_000, deadLetter } = options;

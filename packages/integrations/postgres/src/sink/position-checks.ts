@@ -40,7 +40,10 @@ export class SinkError extends Error {
   }
 }
 
-/** @returns undefined if the position fits. @throws if the topic does not exist. */
+/**
+ * Checks that a sink's stored position still fits its partition, and returns the reason if not.
+ * @throws if the topic does not exist.
+ */
 export async function findMismatch(
   varve: Varve,
   position: Position,

@@ -13,7 +13,7 @@ export interface Position extends TopicPartition {
   readonly leaderEpoch: number | null;
 }
 
-/** Another member, a rewind or a restore has changed a stored position. The sink reads it again. */
+/** Thrown if another member, a rewind or a restore has changed a sink's stored position. The sink reads it again. */
 export class PositionMoved extends Error {}
 
 export const nameOf = ({ topic, partition }: TopicPartition): string => `${topic}-${partition}`;
@@ -29,7 +29,7 @@ export class Positions {
     this.#sinkId = sinkId;
   }
 
-  /** The stored positions, by `nameOf`. */
+  /** Reads the sink's stored positions, keyed by `nameOf` of their partitions. */
   async read(signal?: AbortSignal): Promise<Map<string, Position>> {
     const sql = `SELECT json_build_object('topic', topic, 'partition', partition, 'topicId', topic_id, 'next', next_offset,
       'leaderEpoch', leader_epoch)::text AS json FROM ${this.#table} WHERE sink = $1`;

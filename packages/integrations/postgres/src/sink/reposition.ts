@@ -76,7 +76,10 @@ export async function resumeSink(
   return moves.map(([{ topic, partition, next }, to]) => ({ topic, partition, from: next, to: to.next }));
 }
 
-/** @returns undefined if the position fits. */
+/**
+ * Returns the position at which a sink can continue after a loss of records. Undefined if the stored position is
+ * still valid.
+ */
 async function nearestFit(varve: Varve, position: Position): Promise<Position | undefined> {
   const mismatch = await findMismatch(varve, position, undefined);
   if (mismatch === undefined) return undefined;

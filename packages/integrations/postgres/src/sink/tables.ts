@@ -4,15 +4,15 @@ import { checkNames } from "../base/options.ts";
 import type { Database } from "../database/database.ts";
 import { creationSql, readVersionRow, tableNamer } from "../database/schema.ts";
 
-/** Quoted names. */
+/** The quoted SQL names of the tables that all sinks and `once` share. */
 export interface SinkTables {
-  /** One row: the version. */
+  /** The table whose single row holds the version of these tables. */
   readonly state: string;
-  /** The client ids of the sinks' members. */
+  /** The table of the client ids of the sinks' group members. */
   readonly members: string;
-  /** Each sink's position in each partition. */
+  /** The table of each sink's position in each partition. */
   readonly offsets: string;
-  /** The idempotency keys that `once` has seen. */
+  /** The table of the idempotency keys that `once` has seen. */
   readonly keys: string;
 }
 

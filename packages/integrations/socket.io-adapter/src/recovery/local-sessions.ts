@@ -6,7 +6,7 @@ import { encode, type QuietRange, type Session } from "../messages.ts";
 import type { Socket } from "../socket-io.ts";
 
 export interface SessionWriter {
-  /** The next offset to be read; undefined while sessions cannot be written yet. */
+  /** Returns the next topic offset that this server will read; undefined while sessions cannot be written yet. */
   position(): number | undefined;
   write(namespace: string, session: Session): void;
 }
@@ -18,7 +18,10 @@ interface Tracked {
   /** The offset of the last packet for the socket. */
   sent: number;
   quiet: QuietRange[];
-  /** Waiting broadcasts that its present rooms would replay wrongly. */
+  /**
+   * The number of waiting broadcasts that recovery would replay wrongly for this socket, because its rooms have
+   * changed since.
+   */
   unsettled: number;
   writtenAtMs: number;
   dataHash: string;
@@ -28,11 +31,11 @@ const quietRangesMax = 6;
 
 export class LocalSessions {
   readonly #writer: SessionWriter;
-  /** By private id, least recently written first. */
+  /** The sessions of this server's sockets, by Socket.IO's private session id, least recently written first. */
   readonly #tracked = new Map<string, Tracked>();
-  /** New, or with other rooms. */
+  /** The sessions that must be written to the topic, because they are new or have changed. */
   readonly #changed = new Set<Tracked>();
-  /** The application may have changed their `socket.data`. */
+  /** The sessions whose `socket.data` the application may have changed. */
   readonly #touched = new Set<Tracked>();
   #isScheduled = false;
 
@@ -48,7 +51,10 @@ export class LocalSessions {
     return this.#tracked.has(pid);
   }
 
-  /** @param sent the offset of the last packet that the client has, or -1. */
+  /**
+   * Starts tracking a connected socket's session.
+   * @param sent the offset of the last packet that the client has, or -1.
+   */
   add(namespace: string, socket: Socket, epoch: number, sent: number): void {
     const tracked: Tracked = {
       namespace,
@@ -74,7 +80,10 @@ export class LocalSessions {
     tracked.sent = offset;
   }
 
-  /** The socket can be recovered again once it has had a later packet. */
+  /**
+   * Notes that a socket's packet at `offset` cannot be replayed. The socket can be recovered again once it has had
+   * a later packet.
+   */
   missed(socket: Socket, offset: number): void {
     const tracked = this.#of(socket);
     if (tracked === undefined) return;
@@ -82,7 +91,10 @@ export class LocalSessions {
     this.roomsChanged(socket);
   }
 
-  /** Packets from before the change went by other rooms, so a client that lacks one is not recovered. */
+  /**
+   * Notes that a socket's rooms have changed. Earlier packets were addressed by its old rooms, so a client that
+   * lacks one is not recovered.
+   */
   roomsChanged(socket: Socket): void {
     const tracked = this.#of(socket);
     if (tracked === undefined) return;
@@ -91,7 +103,10 @@ export class LocalSessions {
     this.#schedule();
   }
 
-  /** While the count is positive, the socket is not recovered. */
+  /**
+   * Changes the number of waiting broadcasts that recovery would replay wrongly for a socket. While it is
+   * positive, the socket is not recovered.
+   */
   countUnsettled(socket: Socket, change: 1 | -1): void {
     const tracked = this.#of(socket);
     if (tracked === undefined) return;
@@ -111,7 +126,10 @@ export class LocalSessions {
     for (const tracked of this.#changed) this.#write(tracked, "connected");
   }
 
-  /** Rewrites up to a share of the sessions, if they were last written before `beforeMs`. */
+  /**
+   * Writes sessions to the topic again if they were last written before `beforeMs`, but at most the fraction
+   * `share` of all.
+   */
   refresh(beforeMs: number, share: number): void {
     if (this.#writer.position() === undefined) return;
     let remaining = Math.ceil(this.#tracked.size * Math.min(1, share));
@@ -130,7 +148,10 @@ export class LocalSessions {
     this.#touched.delete(tracked);
   }
 
-  /** The client has reconnected, and this server has not noticed that its old connection is dead. */
+  /**
+   * Closes a socket whose client has reconnected, in case this server has not noticed that the old connection is
+   * dead.
+   */
   yieldTo(pid: string, namespace: string): void {
     const tracked = this.#tracked.get(pid);
     if (tracked?.namespace !== namespace) return;

@@ -5,16 +5,22 @@ import type { Audience } from "../messages.ts";
 
 export interface StoredPacket extends Audience {
   readonly offset: number;
-  /** Undefined for a gap or a command, which no socket that it concerns is recovered across. */
+  /**
+   * The encoded broadcast. Undefined for a lost broadcast or a command such as a disconnect; a socket that it
+   * concerns cannot be recovered across it.
+   */
   readonly value: Uint8Array | undefined;
-  /** Of a `socketsLeave`, which concerns only the sockets in these rooms. */
+  /** For a `socketsLeave` command, the rooms that were left. It concerns only the sockets in them. */
   readonly left?: readonly Room[] | undefined;
 }
 
 interface Entry extends StoredPacket {
   readonly atMs: number;
   readonly keys: readonly string[];
-  /** For each key, the offset of the packet before this one. */
+  /**
+   * For each of the packet's index keys (its rooms, or its namespace), the offset of the previous packet with that
+   * key.
+   */
   readonly previous: readonly number[];
   newer: Entry | undefined;
 }
@@ -22,11 +28,11 @@ interface Entry extends StoredPacket {
 const entryOverheadBytes = 512;
 
 export class PacketHistory {
-  /** Every packet from this offset on is here. */
+  /** The offset from which the history has every packet. */
   floor = 0;
   readonly #bytesMax: number;
   readonly #entries = new Map<number, Entry>();
-  /** The offset of each key's last packet. */
+  /** The offset of the last packet for each room or whole namespace. */
   readonly #latest = new Map<string, number>();
   #oldest: Entry | undefined;
   #newest: Entry | undefined;
@@ -58,7 +64,10 @@ export class PacketHistory {
     while (this.#oldest !== undefined && this.#oldest.atMs < beforeMs) this.#dropOldest();
   }
 
-  /** @returns the packets for a socket in these rooms, in log order, or undefined if one may be missing. */
+  /**
+   * Returns the packets from offset `from` on for a socket in these rooms, in log order. Undefined if one may be
+   * missing.
+   */
   since(from: number, namespace: string, rooms: readonly Room[]): readonly StoredPacket[] | undefined {
     if (from < this.floor) return undefined;
     const joined = new Set(rooms);

@@ -10,7 +10,7 @@ import { LocalSessions } from "./local-sessions.ts";
 import { addresses, PacketHistory } from "./packet-history.ts";
 import { SessionIndex } from "./session-index.ts";
 
-/** What recovery needs of the hub. */
+/** What connection-state recovery needs from the server's link to the topic. */
 export interface RecoveryHost {
   readonly settings: Settings;
   readonly log: { readonly topicId: string | undefined; readonly position: number; readonly isCaughtUp: boolean };
@@ -25,11 +25,11 @@ interface Claim {
   readonly sequence: number;
   readonly done: (offset: number | undefined) => void;
   timer: NodeJS.Timeout;
-  /** Set once the claim is read back. */
+  /** The offset of the record that claims the session. Set once that record has been read back. */
   offset: number | undefined;
 }
 
-/** A session between `restore` and the end of the middlewares. */
+/** A recovered session whose socket has yet to pass Socket.IO's middlewares. */
 interface Restored {
   readonly epoch: number;
   readonly sent: number;
@@ -41,7 +41,7 @@ interface Restored {
 /** Stands in for the offset of a client that has had no packet. */
 export const beforeFirstPacket = "none";
 
-/** How long a claim waits for the last server, which may be dead, to write the session. */
+/** How long a session's new server waits for its previous one, which may be dead, to write the session. */
 const takeoverMs = 1_000;
 /** Socket.IO's default time to notice a dead connection. */
 const deadConnectionMs = 45_000;
@@ -51,7 +51,7 @@ function refreshMsOf(disconnectionMsMax: number): number {
   return Math.min(60_000, Math.max(1_000, disconnectionMsMax / 2));
 }
 
-/** How long packets and sessions are of use. */
+/** How long packets and sessions must be kept for clients to recover. 0 if recovery is off. */
 export function recoveryWindowMs(disconnectionMsMax: number | undefined): number {
   if (disconnectionMsMax === undefined) return 0;
   return Math.min(disconnectionMsMax, 7 * 86_400_000) + refreshMsOf(disconnectionMsMax) + deadConnectionMs;
@@ -63,12 +63,12 @@ export class Recovery {
   readonly #disconnectionMsMax: number;
   readonly #history: PacketHistory;
   readonly #index: SessionIndex;
-  /** By private id. */
+  /** The pending takeovers of sessions from other servers, by Socket.IO's private session id. */
   readonly #claims = new Map<string, Claim>();
-  /** By socket id. */
+  /** The recovered sessions whose sockets have yet to connect, by socket id. */
   readonly #restored = new Map<string, Restored>();
   readonly #lastHeardMs = new Map<string, number>();
-  /** Sessions and gaps that must reach the log: the latest of each, until it is stored. */
+  /** The session and gap records that must reach the log: the latest for each key, until it is stored. */
   readonly #unstored = new Map<string, Outgoing>();
   readonly #failed = new Set<string>();
 
@@ -83,7 +83,10 @@ export class Recovery {
     });
   }
 
-  /** An offset as clients hold it. No argument of an event, and no offset of another topic, passes for one. */
+  /**
+   * Formats an offset as the token that clients hold for recovery. No argument of an event, and no offset of
+   * another topic, can be mistaken for one.
+   */
   tokenOf(offset: number): string {
     return `${this.#tokenPrefix}${offset}`;
   }
@@ -93,7 +96,11 @@ export class Recovery {
     this.#index.expire(Infinity);
   }
 
-  /** Takes every message in log order. @param value is a view, and `ageMs` is 0 for a live one. */
+  /**
+   * Updates the recovery state from a message; call it for each, in log order.
+   * @param value is a view, and is not kept.
+   * @param ageMs is 0 for a message written since this server started.
+   */
   record(message: Message, value: Uint8Array, offset: number, ageMs: number): void {
     const atMs = Date.now() - ageMs;
     this.#lastHeardMs.set(message.server, atMs);
@@ -120,7 +127,10 @@ export class Recovery {
     }
   }
 
-  /** @returns undefined unless the client can get every packet that it lacks. */
+  /**
+   * Takes over a reconnecting client's session.
+   * @returns undefined unless the client can get every packet that it lacks.
+   */
   async restore(namespace: string, pid: string, token: string): Promise<RestoredSession | undefined> {
     if (this.#host.isStalled || !/^[\w-]{1,64}$/.test(pid)) return undefined;
     const epoch = await this.#claim(namespace, pid);
@@ -141,7 +151,10 @@ export class Recovery {
     return { sid, pid, rooms: [...rooms], data, missedPackets: [] };
   }
 
-  /** The socket gets live packets from now on. */
+  /**
+   * Starts tracking a newly connected socket, and sends a recovered one its missed packets. It gets live packets
+   * from now on.
+   */
   connected(namespace: string, socket: Socket): void {
     const restored = this.#restored.get(socket.id);
     this.#restored.delete(socket.id);
@@ -167,7 +180,10 @@ export class Recovery {
     if ([...socket.rooms].some((room) => !before.has(room))) this.sessions.roomsChanged(socket);
   }
 
-  /** The socket has left all rooms. If it had a recoverable reason, its session is already closed. */
+  /**
+   * Ends the session of a socket that has left all rooms. If its disconnect was recoverable, the session is
+   * already closed, and stays recoverable.
+   */
   removed(id: string, socket: Socket | undefined): void {
     this.#restored.delete(id);
     if (socket !== undefined) this.sessions.close(socket, "ended");
@@ -207,7 +223,7 @@ export class Recovery {
     return `${this.#host.log.topicId?.slice(0, 8)}:`;
   }
 
-  /** NaN for a token that is not from this log. */
+  /** Parses a client's recovery token into an offset. NaN if the token is not from this log. */
   #offsetOf(token: string): number {
     if (token === beforeFirstPacket) return -1;
     const digits = token.startsWith(this.#tokenPrefix) ? token.slice(this.#tokenPrefix.length) : "";
@@ -215,8 +231,8 @@ export class Recovery {
   }
 
   /**
-   * Asks the session's server to close its socket and write the session. Reading the claim back also
-   * brings this server level with the log.
+   * Asks a session's previous server, through a claim record, to close its socket and write the session. Reading
+   * that record back also shows that this server has caught up with the log.
    * @returns the claim's offset, or undefined if it failed or the client has tried again.
    */
   #claim(namespace: string, pid: string): Promise<number | undefined> {

@@ -12,7 +12,7 @@ const entryOverheadBytes = 384;
 
 export class SessionIndex {
   readonly #bytesMax: number;
-  /** By private id, least recently written first. */
+  /** The latest record of each session, by Socket.IO's private session id, least recently written first. */
   readonly #sessions = new Map<string, IndexedSession>();
   #bytes = 0;
 
