@@ -16,13 +16,13 @@ import type { Chunk } from "./chunk.ts";
 
 export interface BuiltChunk {
   readonly chunk: Chunk;
-  /** The chunk's bytes in order. The owner releases each part. */
+  /** The bytes of the backup object, in order. The owner releases each buffer. */
   readonly parts: readonly Uint8Array[];
-  /** The CRC-32C of each part. */
+  /** The CRC-32C of each buffer in `parts`. */
   readonly checksums: readonly number[];
 }
 
-/** Adjacent batches of one response: the bytes [start, end) of `source`. */
+/** Adjacent record batches within one read response: the bytes [start, end) of `source`. */
 interface Run {
   readonly source: Uint8Array;
   readonly start: number;
@@ -34,13 +34,13 @@ interface Run {
 const joinCostBytes = 16_384;
 
 export class ChunkBuilder {
-  /** The size of the batches that have been added. */
+  /** The total size of the record batches that have been added to this backup object. */
   bytes = 0;
   readonly #runs: Run[] = [];
-  /** The position of the last batch in the last run's source. */
+  /** The byte position of the most recently added batch in its source buffer. */
   #lastAt = 0;
 
-  /** The first batch's offset. The builder must have a batch. */
+  /** The offset of the first batch that was added. The builder must not be empty. */
   get baseOffset(): Offset {
     const { source, start } = this.#runs[0]!;
     return baseOffsetOf(source, start) as Offset;
@@ -61,7 +61,10 @@ export class ChunkBuilder {
     this.#lastAt = at;
   }
 
-  /** Describes the chunk, which must have a batch. @param previous see `Chunk.previous`. */
+  /**
+   * Completes the backup object, which must have a batch.
+   * @param previous the checksum of the object that precedes it; see `Chunk.previous`.
+   */
   finish(previous: number | undefined, compression: Compression): BuiltChunk {
     const parts = this.#runs.map(({ source, start, end }) => source.subarray(start, end));
     const checksums = this.#runs.map((run) => checksumOf(run, compression));

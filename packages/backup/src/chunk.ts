@@ -12,7 +12,7 @@ export interface Chunk {
   readonly baseOffset: Offset;
   readonly endOffset: Offset;
   readonly bytes: number;
-  /** The CRC-32C of the object. */
+  /** The CRC-32C of this object in the backup store. */
   readonly checksum: number;
   /**
    * The leader epoch of the last record batch in this backup object. A later backup reuses the object

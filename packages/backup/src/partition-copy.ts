@@ -13,7 +13,7 @@ import { chunkKey, type Repository } from "./repository.ts";
 import type { StoredChunks } from "./stored-chunks.ts";
 import type { Transfer } from "./transfer.ts";
 
-/** What the partitions of one backup share. */
+/** The connections and options that all partitions of one running backup share. */
 export interface CopyContext {
   readonly view: ClusterView;
   readonly repository: Repository;
@@ -34,7 +34,7 @@ export interface CopyContext {
 }
 
 /**
- * The uploads in flight for one partition. A killed backup may leave all but the first without their
+ * The most uploads in flight for one partition. A killed backup may leave all but the first without their
  * predecessor, so `StoredChunks.chains` must try at least this many candidates.
  */
 const uploadsMax = 2;

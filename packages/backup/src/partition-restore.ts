@@ -46,7 +46,7 @@ export interface PartitionRestore extends BackedUpPartition {
   hasStarted: boolean;
 }
 
-/** A larger batch is sent in two halves. */
+/** The largest record batch that a restore sends in one request. A larger one is sent in two halves. */
 const wholeBytesMax = 8_388_608;
 const gapOffsetsMax = 2 ** 31;
 const noBatches = new Uint8Array(0);

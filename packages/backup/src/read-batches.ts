@@ -51,7 +51,7 @@ export async function* readBatches(
   }
 }
 
-/** Reads the batch that holds the offset before `end`. Returns undefined if the extent has none. */
+/** Reads the record batch that holds the offset just before `end`. Undefined if the log's range has no such batch. */
 export async function readBatchBefore(
   view: ClusterView,
   id: PartitionId,
@@ -75,8 +75,8 @@ function read(
 }
 
 /**
- * Verifies a response that was read from `start`.
- * @returns the position after its batches, or undefined if the leader must check them.
+ * Verifies the batches of a read response that began at `start`.
+ * @returns the position after them, or undefined if they must be read again with the leader's own checks.
  * @throws {ClusterError} NETWORK_EXCEPTION if a batch that the leader has checked is corrupt.
  */
 function verifiedEnd(bytes: Uint8Array, start: Position, compression: Compression): Position | undefined {
@@ -92,7 +92,10 @@ function verifiedEnd(bytes: Uint8Array, start: Position, compression: Compressio
   return { offset, epoch };
 }
 
-/** Shortens a leading gap batch into which compaction has joined offsets before `from`. */
+/**
+ * Makes the first batch start at `from`, if it is an empty batch that compaction has extended back over earlier
+ * offsets.
+ */
 function withoutOverlap(bytes: Uint8Array, from: number, compression: Compression): Uint8Array[] {
   if (baseOffsetOf(bytes, 0) >= from || batchSize(bytes, 0) > batchHeaderBytes) return [bytes];
   const gap = buildGapBatch({ ...readBatchHeader(bytes), baseOffset: from }, compression);

@@ -157,7 +157,10 @@ function fingerprintOf({ topic, name, replicationFactor, config = {} }: PlanOpti
   return (murmur2(new TextEncoder().encode(text)) >>> 0).toString(16);
 }
 
-/** Under its old name, a topic finds its old readers, but their progress has gone with the old id. */
+/**
+ * Warns of topics that are restored under their old name but with a new id. Their old readers find them, but have
+ * lost their progress with the old id.
+ */
 function readerWarnings(topics: readonly PlannedTopic[]): string[] {
   return topics
     .filter(({ source, spec }) => spec.name === source.name)

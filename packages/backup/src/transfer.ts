@@ -22,12 +22,21 @@ export interface TransferOptions {
   readonly onWait?: ((cause: string) => void) | undefined;
 }
 
-/** What one partition's copy holds at most: the chunk that it writes, and the one that it reads. */
+/**
+ * The most memory that the transfer of one partition holds: the backup object that it writes, and the one that it
+ * reads.
+ */
 const copyBytesMax = 2 * chunkBytes;
-/** Four large copies run at once. Small ones mostly wait for fsyncs and round trips, so more of them do. */
+/**
+ * The memory for all partitions being transferred at once: enough for four large ones. Small ones mostly wait for
+ * fsyncs and round trips, so more of them run.
+ */
 const runningBytesMax = 4 * copyBytesMax;
 const copiesMax = 32;
-/** With its other fields, a message still fits a slab of 4 MiB and one flow control window. */
+/**
+ * The most bytes of records in one backup or restore request. With its other fields, the message still fits a 4
+ * MiB buffer and one flow control window.
+ */
 const requestBytesMax = 4_100_000;
 
 export class Transfer {
@@ -52,7 +61,7 @@ export class Transfer {
     return Math.min(requestBytesMax, Math.max(16_384, Math.floor((this.#options.bytesPerSecond ?? Infinity) / 16)));
   }
 
-  /** Counts bytes, and waits until the rate allows more. */
+  /** Counts transferred bytes, and waits until the rate limit allows more. */
   async add(bytes: number): Promise<void> {
     const { bytesPerSecond, onProgress, signal } = this.#options;
     this.bytes += bytes;
