@@ -60,12 +60,18 @@ export class PrefixCheck {
     return logStart === logEnd ? undefined : latestEpoch?.epoch;
   }
 
-  /** The epoch whose end in the source `verify` needs. For an empty log, the last before the source's promotion. */
+  /**
+   * The leader epoch whose end offset `verify` needs from the source: that of the local log's last batch or, for
+   * an empty log, the last before the source's promotion.
+   */
   get comparedEpoch(): number {
     return this.lastEpoch ?? Math.max(0, this.#partition.config["mirror.promoted.epoch"] - 1);
   }
 
-  /** Whether this log may have been returning when its promotion began, which has raised `mirror.promoted.epoch`. */
+  /**
+   * Whether this may have been a former primary's log, still to be compared with the source's, when its own
+   * promotion began and raised `mirror.promoted.epoch`.
+   */
   get wasReturning(): boolean {
     const { host, mirror } = this.#context;
     // Early in a return the mirror is not staged, and a promotion then does not record the earlier epoch.
@@ -143,7 +149,7 @@ export class PrefixCheck {
     await this.truncate({ kind: "reset", start: baseOffset as Offset });
   }
 
-  /** Plans a truncation for the next leader epoch, starts that epoch, and throws. */
+  /** Plans a truncation of the mirrored log for the next leader epoch, starts that epoch, and throws. */
   truncate(truncation: Truncation, message = "discarding offsets that the mirror's source lacks"): Promise<never> {
     const { id, topicName, log } = this.#partition;
     const { clock, logger } = this.#context.ports;

@@ -37,7 +37,8 @@ export async function rewindGroups(context: MirrorContext, log: LogCopy): Promis
 }
 
 /**
- * Sends a rewind to every group coordinator, and returns the ids of the groups that redrive the partition's records.
+ * Asks every group coordinator to rewind offsets for a truncated partition, and returns the ids of the groups that
+ * redrive its records.
  * @throws {ClusterError} if a coordinator fails, but only after the others have responded.
  */
 export async function askCoordinators(

@@ -28,7 +28,10 @@ export class SourceLog {
     return unwrap((await source.describeBounds(this.#leader, [this.#partition], signal))[0]);
   }
 
-  /** Fetches once. @returns at least one verified batch, which the caller owns. The last may pass `below`. */
+  /**
+   * Fetches once from the source partition.
+   * @returns at least one verified batch, which the caller owns. The last may extend past `below`.
+   */
   async read(from: Offset, below: Offset, maxBytes: number): Promise<Uint8Array[]> {
     const { source, ports, signal } = this.#context;
     const read = { ...this.#partition, from, below: this.#isInternal ? below : undefined };

@@ -8,9 +8,15 @@ import { sleep, TimeSlicer } from "@varve/runtime";
 import type { MirrorContext } from "../context.ts";
 
 export interface TailWriters {
-  /** Whether the tail may hold part of a transaction. A tail that cannot be read in full may. */
+  /**
+   * Whether the end of the log, which is about to be discarded, may hold part of a transaction. Also true if it
+   * cannot be read in full.
+   */
   readonly hasTransactions: boolean;
-  /** The last transaction of each producer in the tail. Its offsets may not be committed yet. */
+  /**
+   * Each producer's last transaction in the part of the log to be discarded. The group offsets that it carries may
+   * not be committed yet.
+   */
   readonly lastTransactions: readonly OpenTransaction[];
 }
 
@@ -19,7 +25,8 @@ const readAttemptsMax = 3;
 const readBackoffMs = 100;
 
 /**
- * Reads a log from `from` to its end. Open transactions count too, since the source's markers will end them.
+ * Finds the transactions that wrote a log's records from `from` to its end. Open transactions count too, since the
+ * source's markers will end them.
  * @throws {ClusterError}
  */
 export async function findTailWriters({ ports }: MirrorContext, copy: LogCopy, from: Offset): Promise<TailWriters> {
@@ -36,7 +43,10 @@ export async function findTailWriters({ ports }: MirrorContext, copy: LogCopy, f
     if (isTransactional(attributes) && !isControl(attributes)) epochs.set(producerId, producerEpoch);
   }
 
-  /** Returns no chunks if the disk keeps failing, since an unreadable tail must not block its own discard. */
+  /**
+   * Reads the next batches of the log's tail. Returns none if the disk keeps failing, since an unreadable tail
+   * must not block its own discard.
+   */
   async function readNext(): Promise<readonly Uint8Array[]> {
     for (let attempts = 0; attempts < readAttemptsMax; attempts += 1) {
       try {

@@ -12,15 +12,16 @@ const requestItemsMax = 1_000;
 const abortWaitMsMax = 15_000;
 
 /**
- * The rewinds of one partition's writers. Each is safe to repeat, and throws `ClusterError` if it must be.
- * Call them before the log changes, since after a crash only the log tells that a group must go back.
+ * Rewinds the offsets of groups whose output in one partition a mirror is about to discard or abort. Each method
+ * is safe to repeat, and throws `ClusterError` if it must be. Call them before the log changes, since after a
+ * crash only the log tells that a group must go back.
  */
 export class WriterRewinds {
   readonly #context: MirrorContext;
   readonly #copy: LogCopy;
-  /** The writers of the tail that is about to be discarded, kept so that a retry need not read it again. */
+  /** The transactions that wrote the records about to be discarded, kept so that a retry need not read them again. */
   #tail: { readonly from: Offset; readonly writers: TailWriters } | undefined;
-  /** The monotonic time from which `beforeAbort` tolerates failures. */
+  /** The monotonic time from which `beforeAbort` stops waiting for groups that it cannot rewind. */
   #abortDeadlineMs: number | undefined;
 
   constructor(context: MirrorContext, copy: LogCopy) {
@@ -39,7 +40,10 @@ export class WriterRewinds {
     this.#copy.check();
   }
 
-  /** Takes back every redrive to the partition, for when nothing tells which of its offsets the source has had. */
+  /**
+   * Rewinds the progress of every redrive of dead letters into this partition. It is used when nothing tells which
+   * of its offsets the source has had.
+   */
   async takeBackRedrives(): Promise<void> {
     await askCoordinators(this.#context, this.#copy, { discardedOffset: offsetZero });
     this.#copy.check();

@@ -135,7 +135,10 @@ export class GroupOffsets {
     });
   }
 
-  /** A history with the ids of the copies. Only on a standby do the other names mean the source's topics. */
+  /**
+   * Rewrites a source group's history of topics with the ids of their local copies. Topics without a copy are kept
+   * only on a standby, since only there do their names mean the source's topics.
+   */
   #localHistory({ topics, topicPattern }: GroupHistory, topicIds: ReadonlyMap<string, TopicId>): GroupHistory {
     const kept = topics.filter(({ topicName }) => this.#context.mirror.isStandby || topicIds.has(topicName));
     return {
