@@ -2,26 +2,36 @@
 
 import type { Clock } from "./clock.ts";
 
-/** A lookup that takes longer goes on in the background, and its callers get the last known addresses. */
+/**
+ * How long callers wait for a DNS lookup before they get the host's last known addresses. The lookup goes on in
+ * the background.
+ */
 const lookupWaitMs = 250;
-/** Beyond this, the least recently resolved name is forgotten. */
+/** The most host names that are cached. Beyond this, the least recently resolved one is forgotten. */
 const namesMax = 1_000;
 
 export class AddressCache<Addresses> {
   readonly #clock: Clock;
   readonly #lookUp: (host: string) => Promise<Addresses>;
   readonly #known = new Map<string, Addresses>();
-  /** One lookup per name, since each holds a thread of the pool that also runs the fsyncs. */
+  /**
+   * The DNS lookups in progress, at most one per name, since each holds a thread of the pool that also runs the
+   * fsyncs.
+   */
   readonly #pending = new Map<string, Promise<Addresses>>();
 
-  /** @param lookUp rejects with the code ENOTFOUND if the name does not exist. */
+  /**
+   * Creates a cache in front of a DNS lookup.
+   * @param lookUp rejects with the code ENOTFOUND if the name does not exist.
+   */
   constructor(clock: Clock, lookUp: (host: string) => Promise<Addresses>) {
     this.#clock = clock;
     this.#lookUp = lookUp;
   }
 
   /**
-   * Always asks DNS first, so that a host is followed to a new address.
+   * Resolves a host name, and falls back on its last known addresses if DNS fails or is slow. Always asks DNS
+   * first, so that a host is followed to a new address.
    * @throws the lookup's error, if the name has never resolved or no longer exists.
    */
   resolve(host: string): Promise<Addresses> {

@@ -1,6 +1,6 @@
 // Network addresses as `host:port`, with an IPv6 host in brackets.
 
-/** Removes the brackets, and validates nothing. */
+/** Splits `host:port`, and removes an IPv6 host's brackets. It validates nothing. */
 export function splitAddress(address: string): { readonly host: string; readonly port: number } {
   const colon = address.lastIndexOf(":");
   return { host: address.slice(0, colon).replace(/^\[|\]$/g, ""), port: Number(address.slice(colon + 1)) };

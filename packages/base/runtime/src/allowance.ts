@@ -1,6 +1,9 @@
 // A limit that can shrink while the node is short of memory. See request-memory.ts.
 
-/** A limit with its use. The owner keeps `held` up to date, and compares it with `max` each time. */
+/**
+ * A limit that can shrink while the node is short of memory, and how much of it is in use. The owner keeps `held`
+ * up to date, and compares it with `max` each time.
+ */
 export class Allowance {
   held = 0;
   /** How many streams or loops divide the limit between them, if the owner uses `share`. */
@@ -8,7 +11,10 @@ export class Allowance {
   readonly #max: number;
   readonly #available: (() => number) | undefined;
 
-  /** @param available lowers `max` while memory is short. */
+  /**
+   * Creates a limit of `max`.
+   * @param available returns a lower limit while memory is short.
+   */
   constructor(max: number, available?: () => number) {
     this.#max = max;
     this.#available = available;

@@ -8,11 +8,11 @@ export interface Jitter {
   readonly spread: number;
 }
 
-/** ±20%, as in Kafka's clients. */
+/** A jitter of ±20%, as in Kafka's clients. */
 const centeredJitter: Jitter = { min: 0.8, spread: 0.4 };
-/** 50-100%, so that no delay exceeds the cap. */
+/** A jitter that shortens a delay to 50-100%, so that none exceeds the cap. */
 export const shorteningJitter: Jitter = { min: 0.5, spread: 0.5 };
-/** Enough to reach any cap. */
+/** The most times that a backoff is doubled, which is enough to reach any cap. */
 const doublingsMax = 20;
 
 export class Backoff {
@@ -28,13 +28,16 @@ export class Backoff {
     this.#jitter = jitter;
   }
 
-  /** @param failures consecutive failures, at least 1. */
+  /**
+   * Returns the delay before the next retry.
+   * @param failures consecutive failures, at least 1.
+   */
   delayMs(failures: number): number {
     return withJitter(this.#entropy, doubledMs(this.#firstMs, this.#maxMs, failures), this.#jitter);
   }
 }
 
-/** As `Backoff`, without jitter. */
+/** Creates a capped exponential backoff without jitter. */
 export function exactBackoff(firstMs: number, maxMs: number): Pick<Backoff, "delayMs"> {
   return { delayMs: (failures) => doubledMs(firstMs, maxMs, failures) };
 }

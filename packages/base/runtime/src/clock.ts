@@ -14,11 +14,20 @@ export interface Clock {
   setTimer(delayMs: number, callback: () => void): Timer;
   /** Runs `callback` after ready I/O has been handled, like `setImmediate`. */
   defer(callback: () => void): void;
-  /** Only a server's clock has this and the next two, since it checks its machine's. See `machineTimeMs`. */
+  /**
+   * Reads the machine's uncorrected wall time. Only a server's clock has this method, since only it corrects its
+   * machine's.
+   */
   machineMs?(): number;
-  /** See `deletionTimeMs`. */
+  /**
+   * Returns the wall time by which to delete data for its age. Only a server's clock has this method; see
+   * `deletionTimeMs`.
+   */
   deletionMs?(): number;
-  /** Whether the machine's clock has just leapt, and `wallMs` ignores that until other nodes have been asked. */
+  /**
+   * Whether the machine's clock has just jumped, and `wallMs` ignores that until other nodes have been asked. Only
+   * a server's clock has this.
+   */
   readonly hasPendingLeap?: boolean;
 }
 

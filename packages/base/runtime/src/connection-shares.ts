@@ -3,14 +3,18 @@
 import { ClusterError } from "@varve/model";
 import type { MemoryGate } from "./state-memory.ts";
 
-/** A user with this much of something is stopped first, so that the others can go on. */
+/**
+ * Whether a user holds a quarter or more of the total. Under memory pressure such a user is stopped first, so that
+ * the others can go on.
+ */
 export function isLargeShare(held: number, total: number): boolean {
   return 4 * held >= total;
 }
 
 /**
- * A connection may belong to existing work, such as a consumer whose node has failed. So a listener accepts it as
- * essential. It counts as growth if its login then shows a user who already has a large share of the connections.
+ * Counts connections per user, so that a full memory budget rejects the heaviest users first. A listener accepts
+ * any connection as essential, since it may belong to existing work, such as a consumer whose node has failed. The
+ * connection counts as growth if its login then shows a user who already has a large share.
  */
 export class ConnectionShares<Connection> {
   readonly #gate: MemoryGate;
@@ -21,7 +25,7 @@ export class ConnectionShares<Connection> {
     this.#gate = gate;
   }
 
-  /** By user. */
+  /** The number of connections of each user. */
   get counts(): ReadonlyMap<string, number> {
     return this.#counts;
   }
@@ -41,7 +45,7 @@ export class ConnectionShares<Connection> {
     this.#counts.set(user, (this.#counts.get(user) ?? 0) + 1);
   }
 
-  /** Idempotent. */
+  /** Stops counting a connection. Idempotent. */
   remove(connection: Connection): void {
     const user = this.#users.get(connection);
     if (user === undefined) return;

@@ -4,16 +4,19 @@ import { anySignal } from "./any-signal.ts";
 import type { Clock } from "./clock.ts";
 import type { TcpNetwork } from "./tcp.ts";
 
-/** Long enough for TCP to repeat one lost SYN. */
+/** The time limit for a test connection. It is long enough for TCP to repeat one lost SYN. */
 const dialMsMax = 2_000;
 
 export interface DialFailure {
-  /** The attempt timed out, as when packets are dropped. Otherwise it was rejected, or the name is unknown. */
+  /** True if the attempt timed out, as when packets are dropped. False if it was rejected, or the name is unknown. */
   readonly isSilent: boolean;
   readonly message: string;
 }
 
-/** @returns undefined if the address accepts the connection. @throws the signal's reason. */
+/**
+ * Tries a TCP connection to an address, and returns why it failed; undefined if it succeeds.
+ * @throws the signal's reason.
+ */
 export async function dialFailure(
   { clock, tcp }: { readonly clock: Clock; readonly tcp: TcpNetwork },
   address: string,

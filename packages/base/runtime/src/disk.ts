@@ -19,9 +19,12 @@ export class DiskError extends Error {
   override readonly name = "DiskError";
   readonly kind: DiskErrorKind;
   readonly path: string;
-  /** An fsync ran out of space. This file's content is unknown; other files are unaffected. */
+  /**
+   * Whether the error is an fsync that ran out of space. This file's content is then unknown; other files are
+   * unaffected.
+   */
   readonly wantsRoom: boolean;
-  /** The data directory itself could not be created or locked. */
+  /** Whether the error is that the data directory itself could not be created or locked. */
   readonly isOfDirectory: boolean;
   constructor(
     kind: DiskErrorKind,
@@ -42,17 +45,21 @@ export const syncWriteBytesMax = 1_048_576;
 
 /** The pages of an open file in the page cache. No call waits for the disk. */
 export interface CachedPages {
-  /** Shorter ranges are cheaper to copy. It exceeds every chunk that an encoder copies into its message. */
+  /**
+   * The shortest range that is worth mapping; shorter ones are cheaper to copy. It exceeds every chunk that an
+   * encoder copies into its message.
+   */
   readonly mappedBytesMin: number;
   /** When any process last wrote to the file, as wall-clock milliseconds; NaN if unknown. */
   modifiedMs(): number;
-  /** Whether the whole range is cached. */
+  /** Whether the whole byte range is in the page cache. */
   has(position: number, length: number): boolean;
   /**
-   * A leased view that stands for a range that `has` just confirmed; see `loadMapped`. The range must not be
-   * written or truncated afterwards, even once the view is released: a socket may still refer to its pages.
-   * @param verify called if the range is read again, because the view is held for long or the file
-   * closes. If it returns false, the view is filled with zeros and a TCP socket that sends it closes.
+   * Maps a range that `has` just confirmed, and returns a reference-counted view that stands for it; see
+   * `loadMapped`. The range must not be written or truncated afterwards, even once the view is released: a socket
+   * may still refer to its pages.
+   * @param verify called if the range is read again, because the view is held for long or the file closes. If it
+   * returns false, the view is filled with zeros and a TCP socket that sends it closes.
    * @returns undefined if the caller has to read the range instead.
    */
   map(position: number, length: number, verify: (bytes: Uint8Array) => boolean): Uint8Array | undefined;
@@ -61,11 +68,17 @@ export interface CachedPages {
 /** An open file. Positions and lengths are bytes. It must not be used after `close`. */
 export interface DiskFile {
   readonly path: string;
-  /** The length as tracked by this handle, without a system call. */
+  /** The file's length as tracked by this handle, without a system call. */
   readonly size: number;
-  /** Present if the file was opened for reading on a disk that `canMap`. */
+  /**
+   * Gives access to the file's pages in the page cache. Present if the file was opened for reading on a disk that
+   * `canMap`.
+   */
   readonly pages?: CachedPages;
-  /** As `CachedPages.modifiedMs`. Absent where no other process can write. */
+  /**
+   * When any process last wrote to the file, as wall-clock milliseconds; NaN if unknown. Absent where no other
+   * process can write.
+   */
   modifiedMs?(): number;
   /**
    * Writes all of `bytes`, at most `syncWriteBytesMax`, to the page cache, extending the file if
@@ -75,7 +88,10 @@ export interface DiskFile {
   writeSync(bytes: Uint8Array, position: number): void;
   /** An asynchronous write of any length. `bytes` must not change until it resolves. */
   write(bytes: Uint8Array, position: number): Promise<void>;
-  /** @returns the bytes read, which is short only at the end of the file. */
+  /**
+   * Reads from `position` into the buffer.
+   * @returns the number of bytes read, which is short only at the end of the file.
+   */
   read(into: Uint8Array, position: number): Promise<number>;
   /**
    * Extends the file with zeros that take disk space, without writing them.
@@ -103,30 +119,32 @@ export interface DiskLock {
 }
 
 export interface Disk {
-  /** Whether the native data path is in use. */
+  /** Whether files can be memory-mapped and sent with sendfile, which needs the native data path. */
   readonly canMap?: boolean;
-  /** Files and sockets that the process may hold open (`ulimit -n`), if known. */
+  /** How many files and sockets the process may hold open (`ulimit -n`), if known. */
   descriptorLimit?(): number | undefined;
   /** A buffer to read into, whose initial content is arbitrary. Cheaper than a zeroed one. */
   readBuffer?(length: number): Uint8Array;
   /**
-   * - "read": an existing file, read-only.
-   * - "write": an existing file, read-write.
-   * - "create": a new file, read-write. Its name is durable once its directory is synced.
+   * Opens a file. The mode "read" opens an existing file read-only, and "write" read-write. "create" makes a new
+   * file, read-write, whose name is durable once its directory is synced.
    * @throws {DiskError} not-found, exists, too-many-files, no-space, io.
    */
   open(path: string, mode: "read" | "write" | "create"): Promise<DiskFile>;
-  /** Replaces `to` if it exists. Durable once both directories are synced. */
+  /** Renames a file or directory, replacing `to` if it exists. Durable once both directories are synced. */
   rename(from: string, to: string): Promise<void>;
   unlink(path: string): Promise<void>;
   /** Names in a directory ("" is the data directory), sorted by code unit. @throws {DiskError} not-found. */
   list(directory: string): Promise<readonly string[]>;
   /**
-   * Not recursive.
+   * Creates a directory, but not its parents.
    * @throws {DiskError} exists, not-found (the parent).
    */
   makeDirectory(path: string): Promise<void>;
-  /** @throws {DiskError} not-empty, not-found. */
+  /**
+   * Removes an empty directory.
+   * @throws {DiskError} not-empty, not-found.
+   */
   removeDirectory(path: string): Promise<void>;
   /** Makes the creations, renames and removals in this directory durable. */
   syncDirectory(path: string): Promise<void>;

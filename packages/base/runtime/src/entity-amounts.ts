@@ -5,7 +5,7 @@ import { type LimitUse, type PerEntityLimitName, stateLimits } from "./state-lim
 import type { Holder } from "./state-memory.ts";
 
 export class EntityAmounts {
-  /** Without the entities whose amount is 0. */
+  /** How much of the limit each entity uses. Entities whose amount is 0 are left out. */
   readonly #amounts = new Map<string, number>();
   /** How many entities have each amount. */
   readonly #counts = new Map<number, number>();
@@ -16,7 +16,7 @@ export class EntityAmounts {
     return this.#amounts.size;
   }
 
-  /** An amount of 0 forgets the entity. */
+  /** Sets how much of the limit an entity uses. An amount of 0 forgets the entity. */
   set(entity: string, amount: number): void {
     const before = this.#amounts.get(entity) ?? 0;
     if (amount === before) return;
@@ -30,7 +30,10 @@ export class EntityAmounts {
     this.set(entity, (this.#amounts.get(entity) ?? 0) + amount);
   }
 
-  /** The use of the fullest entity. Only the holders name it, since a caller may lack the right to see that name. */
+  /**
+   * Reports the limit's use by the entity that is closest to it. Only the result's `holders` names that entity,
+   * since a caller may lack the right to see the name.
+   */
   limitUse(limit: PerEntityLimitName, max: number, holderOf: (entity: string, amount: number) => Holder): LimitUse {
     const holders = () => this.#holders(holderOf);
     return { place: `the fullest ${stateLimits[limit].per}`, used: this.#distinct.first ?? 0, max, holders };

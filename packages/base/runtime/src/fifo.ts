@@ -3,7 +3,7 @@
 const slotsMin = 8;
 
 export class Fifo<Item> {
-  /** Its length is a power of two. */
+  /** The ring buffer of items, whose length is a power of two. */
   #slots = new Array<Item | undefined>(slotsMin);
   #head = 0;
   #size = 0;
@@ -12,7 +12,7 @@ export class Fifo<Item> {
     return this.#size;
   }
 
-  /** @param index from the oldest item, or from the end if it is negative. */
+  /** Returns the item at `index`, counted from the oldest, or from the end if it is negative. */
   at(index: number): Item | undefined {
     const place = index < 0 ? this.#size + index : index;
     return place >= 0 && place < this.#size ? this.#slots[(this.#head + place) & (this.#slots.length - 1)] : undefined;

@@ -1,7 +1,7 @@
 // The port for HTTP requests that a node makes to its users' servers.
 
 export interface HttpPostRequest {
-  /** With the scheme http or https. The caller has checked that the operator allows its host. */
+  /** The http or https URL to post to. The caller has checked that the operator allows its host. */
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
@@ -12,7 +12,8 @@ export interface HttpPostRequest {
 }
 
 /**
- * Follows no redirect, and reads a bounded part of the response's body. Only `signal` limits the time.
+ * Sends an HTTP POST. It follows no redirect, and reads a bounded part of the response's body. Only `signal`
+ * limits the time.
  * @returns the response's status. An interim 102 counts as one.
  * @throws {Error} with the cause, if there is no response.
  */

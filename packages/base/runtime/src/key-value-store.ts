@@ -7,9 +7,12 @@ export type StoreOperation =
 
 export interface KeyValueStore {
   get(key: string): Promise<Uint8Array | undefined>;
-  /** Atomic, applied in call order, and durable when it resolves. Values must not change until then. */
+  /**
+   * Writes a batch of operations atomically, in call order. It is durable when the call resolves, and values must
+   * not change until then.
+   */
   write(operations: readonly StoreOperation[]): Promise<void>;
-  /** Pairs with `from` ≤ key < `to`, by code unit. */
+  /** Iterates over the entries with `from` ≤ key < `to`, ordered by code unit. */
   entries(from: string, to: string): AsyncIterable<readonly [key: string, value: Uint8Array]>;
   close(): Promise<void>;
 }

@@ -7,7 +7,10 @@ export class KeyedMutex {
     return this.runAll([key], task);
   }
 
-  /** Takes its place behind all `keys` at once, so tasks with overlapping keys cannot deadlock. */
+  /**
+   * Runs `task` once the earlier tasks of all `keys` have ended. It queues for all of them at once, so tasks with
+   * overlapping keys cannot deadlock.
+   */
   runAll<Result>(keys: readonly string[], task: () => Promise<Result>): Promise<Result> {
     const result = Promise.all(keys.map((key) => this.#last.get(key))).then(task);
     const forget = () => {

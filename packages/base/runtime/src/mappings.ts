@@ -3,7 +3,10 @@
 
 const loaders = new WeakMap<ArrayBufferLike, () => boolean>();
 
-/** For implementations of `CachedPages.map`. @param load see `loadMapped`. */
+/**
+ * Marks a buffer as standing for a range of a file, for implementations of `CachedPages.map`.
+ * @param load gives the buffer its content when `loadMapped` is called.
+ */
 export function markMapped(buffer: ArrayBufferLike, load: () => boolean): void {
   loaders.set(buffer, load);
 }

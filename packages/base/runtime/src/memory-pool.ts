@@ -1,16 +1,16 @@
 // The memory that requests in flight may hold across all transports, and each client's fair share.
 
 /**
- * Clients within their share may overdraw the pool by this factor, since one request can exceed a
- * share.
+ * Clients within their share may take the memory pool up to this multiple of its size, since one request can
+ * exceed a share.
  */
 export const overdraftFactor = 2;
 
 export interface MemoryPoolLimits {
   readonly poolBytesMax: number;
-  /** The largest share, however idle the other clients are. */
+  /** The largest share of request memory for one client, however idle the others are. */
   readonly windowBytesMax: number;
-  /** The smallest share, however many clients there are. */
+  /** The smallest share of request memory for one client, however many there are. */
   readonly windowBytesMin: number;
 }
 
@@ -29,7 +29,7 @@ export class MemoryPool {
     return this.#heldBytes;
   }
 
-  /** The current size of a share, including the bytes it holds. */
+  /** The current size of each client's share of the pool, including the bytes that it holds. */
   get windowBytes(): number {
     const { poolBytesMax, windowBytesMax, windowBytesMin } = this.limits;
     const fair = Math.floor(poolBytesMax / Math.max(1, this.#activeShares));
@@ -66,7 +66,7 @@ interface Account {
   reclaim(): void;
 }
 
-/** The share of one stream or connection. It is active from its first `take` until `rest`. */
+/** One stream's or connection's share of the memory for requests. It is active from its first `take` until `rest`. */
 export class MemoryShare {
   readonly #pool: MemoryPool;
   readonly #account: Account;
@@ -87,7 +87,10 @@ export class MemoryShare {
     return this.#pool.windowBytes;
   }
 
-  /** @returns false, taking nothing, if the pool is full and the client is over its share. */
+  /**
+   * Reserves memory for a request.
+   * @returns false, reserving nothing, if the pool is full and the client is over its share.
+   */
   take(bytes: number): boolean {
     this.#setActive(true);
     if (!this.#fits(bytes)) {
@@ -104,7 +107,7 @@ export class MemoryShare {
     this.#account.hold(bytes);
   }
 
-  /** Gives back what `take` took. */
+  /** Returns memory that `take` has reserved to the pool. */
   give(bytes: number): void {
     this.#heldBytes -= bytes;
     this.#account.hold(-bytes);

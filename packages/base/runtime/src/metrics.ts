@@ -23,21 +23,24 @@ export interface GaugeSeries<Label extends string> {
 }
 
 export interface GaugeOptions<Label extends string> extends MetricOptions<Label> {
-  /** Exports totals that the caller keeps. Unlike those of `Metrics.counter`, their series can go away. */
+  /**
+   * Exports the values as a counter, for totals that the caller keeps. Unlike those of `Metrics.counter`, their
+   * series can go away.
+   */
   readonly type?: "counter";
 }
 
-/** Series exported per gauge; further ones are dropped. */
+/** The most series that one gauge exports; further ones are dropped. */
 export const gaugeSeriesMax = 10_000;
 
 export interface Metrics {
   counter<Label extends string = never>(options: MetricOptions<Label>): Counter<Label>;
-  /** `read` runs at each scrape. A labelled gauge returns its series, most important first. */
+  /** Registers a gauge. `read` runs at each scrape. A labelled gauge returns its series, most important first. */
   gauge<Label extends string = never>(
     options: GaugeOptions<Label>,
     read: () => number | readonly GaugeSeries<Label>[],
   ): void;
-  /** `buckets` holds ascending upper bounds. */
+  /** Registers a histogram. `buckets` holds ascending upper bounds. */
   histogram<Label extends string = never>(
     options: MetricOptions<Label> & { readonly buckets: readonly number[] },
   ): Histogram<Label>;

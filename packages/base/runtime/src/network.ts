@@ -35,7 +35,7 @@ export interface StreamStatus {
   readonly message: string;
   /** The Varve error name from the `varve-error` trailer, if any. */
   readonly error?: string;
-  /** From the `varve-reason` trailer, or from the local end if that failed the stream. */
+  /** The error's detailed reason, from the `varve-reason` trailer, or from the local end if that failed the stream. */
   readonly reason?: ErrorReason;
   /** An encoded `google.rpc.Status`, for the `grpc-status-details-bin` trailer. Only servers set it. */
   readonly details?: Uint8Array;
@@ -52,13 +52,16 @@ export interface StreamEvents {
   readonly borrowsMessages?: boolean | undefined;
   /** Whether the stream awaits nothing until its next write, so that its connection need not be watched. */
   awaitsNothing?(): boolean;
-  /** The receiver may modify the bytes, and owns them unless it has set `borrowsMessages`. */
+  /**
+   * Called with each received message. The receiver may modify the bytes, and owns them unless it has set
+   * `borrowsMessages`.
+   */
   message(bytes: Uint8Array): void;
   /** The stream is writable again after `write` returned false, like Node's "drain". */
   room(): void;
   /** The peer half-closed the stream. */
   ended(): void;
-  /** Always the last event, and fired exactly once. */
+  /** Called when the stream has closed. It is always the last event, and fires exactly once. */
   closed(status: StreamStatus): void;
 }
 
@@ -78,7 +81,7 @@ interface StreamEnd {
   resume(): void;
 }
 
-/** The client's end. */
+/** The client's end of a gRPC stream. */
 export interface OutgoingStream extends StreamEnd {
   /** Half-closes the stream. */
   end(): void;
@@ -96,7 +99,10 @@ export interface IncomingConnection extends ConnectionSecurity {
 
 /** The state that a listener's owner keeps for a connection. */
 export interface ConnectionOwner {
-  /** Read when a stream opens, resumes, writes or finishes. The first true lifts `unauthenticatedBytesMax` for good. */
+  /**
+   * Whether the connection has logged in. It is read when a stream opens, resumes, writes or finishes. The first
+   * true lifts `unauthenticatedBytesMax` for good.
+   */
   readonly isAuthenticated: boolean;
   /**
    * The connection has cancelled calls faster than `limit` allows. It takes no new streams, and its
@@ -104,21 +110,22 @@ export interface ConnectionOwner {
    */
   exceededResetLimit?(limit: string): void;
   /**
-   * A request has gone to `onHttp1`, which has its own login and deadlines.
+   * Suspends the connection's login deadline while a request is with `onHttp1`, which has its own login and
+   * deadlines.
    * @returns a function to call when that request has ended.
    */
   suspendLoginDeadline?(): () => void;
-  /** Called once, and never from inside a call to the connection. */
+  /** Called once when the connection has closed, and never from inside a call to it. */
   closed(): void;
 }
 
-/** The server's end. */
+/** The server's end of a gRPC stream. */
 export interface IncomingStream extends StreamEnd {
-  /** `/package.Service/Method`. */
+  /** The gRPC method that is called, as `/package.Service/Method`. */
   readonly method: string;
   /** Identifies the stream's connection, for limits and logs. */
   readonly peer: string;
-  /** The same object for all streams of a connection. */
+  /** The stream's connection, which is the same object for all of its streams. */
   readonly connection: IncomingConnection;
   /** The request's `authorization` header. */
   readonly authorization: string | undefined;
@@ -136,21 +143,21 @@ export interface IncomingStream extends StreamEnd {
 }
 
 export interface MessageListener {
-  /** `host:port` with the bound port. */
+  /** The listener's `host:port`, with the port that was actually bound. */
   readonly address: string;
   /** Stops accepting streams and waits for open ones, aborting them after `graceMs`. */
   close(graceMs: number): Promise<void>;
 }
 
 export interface ListenOptions {
-  /** `host:port`; port 0 takes a free one. */
+  /** The `host:port` to listen on; port 0 takes a free one. */
   readonly address: string;
   /** Shares the port with other processes that set this too. */
   readonly reusePort?: boolean;
-  /** A longer message ends its stream with RESOURCE_EXHAUSTED. */
+  /** The largest message that is accepted. A longer one ends its stream with RESOURCE_EXHAUSTED. */
   readonly messageBytesMax: number;
   readonly streamsPerConnectionMax: number;
-  /** As `/package.Service/Method`. Other methods fail with UNIMPLEMENTED without reaching `accept`. */
+  /** The methods to serve, as `/package.Service/Method`. Others fail with UNIMPLEMENTED without reaching `accept`. */
   readonly methods: readonly string[];
   /** The methods that receive bulk data. Their connections get a large receive window. */
   readonly bulkMethods: readonly string[];
@@ -194,7 +201,8 @@ export interface MessageConnection {
   /** Bytes read on the current connection, including parts of messages. A change shows that the peer is alive. */
   readonly receivedBytes?: number;
   /**
-   * @param method `/package.Service/Method`. When the peer cannot be reached the stream closes with UNAVAILABLE.
+   * Opens a stream. If the peer cannot be reached, the stream closes with UNAVAILABLE.
+   * @param method `/package.Service/Method`.
    * @param authorization the request's `authorization` header, in printable ASCII.
    */
   open(method: string, events: StreamEvents, authorization?: string): OutgoingStream;
@@ -203,12 +211,13 @@ export interface MessageConnection {
    * @returns false if no input is due, because the connection is neither open nor being dialled.
    */
   ping?(): boolean;
-  /** Cancels its streams. */
+  /** Closes the connection, and cancels its streams. */
   close(): Promise<void>;
 }
 
 export interface MessageNetwork {
   /**
+   * Listens for gRPC streams.
    * @param accept returns each new stream's event handlers, or a status to reject it.
    * @throws if the address is in use.
    */

@@ -3,7 +3,10 @@
 // Providers disagree on how the secret is sent, and their discovery documents list the methods of all their clients, not
 // of one. So a request that is rejected for its client is repeated with the other methods, and the one that works is kept.
 
-/** `basic` percent-encodes the id and the secret, as the RFC says. `unencoded-basic` does not, as Kafka by default. */
+/**
+ * How a client sends its secret to an OAuth token endpoint. `basic` percent-encodes the id and the secret in the
+ * header, as the RFC says. `unencoded-basic` does not, like Kafka by default. `form` puts them in the body.
+ */
 export type SecretMethod = "basic" | "form" | "unencoded-basic";
 
 export interface TokenRequest {
@@ -11,7 +14,7 @@ export interface TokenRequest {
   readonly secret: string;
   /** The request's parameters, without the client's credentials. */
   readonly form: URLSearchParams;
-  /** The method to try first, until one has worked. */
+  /** The way of sending the client's secret to try first, until one has worked. */
   readonly firstMethod: SecretMethod;
 }
 
@@ -30,7 +33,10 @@ const clientErrors = /"error"\s*:\s*"(?:invalid_client|unauthorized_client|inval
 export class OAuthClient {
   #workingMethod: SecretMethod | undefined;
 
-  /** @returns the first response that does not reject the client, or else the first response. */
+  /**
+   * Requests a token, trying each way of sending the client's secret.
+   * @returns the first response that does not reject the client, or else the first response.
+   */
   async requestToken<Response extends TokenResponse>(
     request: TokenRequest,
     post: PostForm<Response>,

@@ -4,7 +4,10 @@
 
 import { byteLengthOf, type OutgoingMessage, partsOf } from "./outgoing-message.ts";
 
-/** `not-found` is the store's definite response. Every other failure is `unavailable`. */
+/**
+ * The kind of an object store's failure. `not-found` is the store's definite response; every other failure is
+ * `unavailable`.
+ */
 export type ObjectStoreErrorKind = "not-found" | "unavailable";
 
 export class ObjectStoreError extends Error {
@@ -22,9 +25,9 @@ export class ObjectStoreError extends Error {
 
 export interface ObjectBody {
   readonly length: number;
-  /** Exactly `length` bytes in all. The store may keep a chunk until `put` settles. */
+  /** The object's content, exactly `length` bytes in all. The store may keep a chunk until `put` settles. */
   readonly chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
-  /** A store that buffers chunks calls this while it sends them. */
+  /** Reports that the upload is progressing. A store that buffers chunks calls this while it sends them. */
   readonly onProgress?: (() => void) | undefined;
 }
 
@@ -42,7 +45,7 @@ export interface ListedObject {
 
 export interface ObjectPage {
   readonly objects: readonly ListedObject[];
-  /** Requests the next page. Absent on the last one. */
+  /** The token that requests the next page. Absent on the last one. */
   readonly next?: string | undefined;
 }
 
@@ -70,33 +73,42 @@ export interface ObjectStore {
    */
   list(prefix: string, page?: string, signal?: AbortSignal): Promise<ObjectPage>;
   /**
-   * The distinct parts that follow `prefix` and precede a "/": "b" for "a/" and "a/b/c". A part may
-   * outlast its objects.
+   * Lists the "directories" under a prefix: the distinct parts that follow it and precede a "/", such as "b" for
+   * "a/" and "a/b/c". A part may outlast its objects.
    * @throws {ObjectStoreError} unavailable.
    */
   listDirectories(prefix: string, signal?: AbortSignal): Promise<readonly string[]>;
   /**
-   * Succeeds if the object does not exist. Like a put, a failed delete may still take effect.
+   * Deletes an object, and succeeds if it does not exist. Like a put, a failed delete may still take effect.
    * @throws {ObjectStoreError} unavailable.
    */
   delete(key: string, signal?: AbortSignal): Promise<void>;
 }
 
-/** S3 allows 1,024 bytes, including the configured prefix. */
+/** The longest object key. S3 allows 1,024 bytes, including the configured prefix. */
 const keyLengthMax = 512;
 const keyPattern = /^[\w-][\w.-]*(\/[\w-][\w.-]*)*$/;
 
-/** Keys are paths of letters, digits, `_`, `-` and `.`. No part starts with a dot, so none escapes the prefix. */
+/**
+ * Whether the text is a valid object key: a path of letters, digits, `_`, `-` and `.`. No part starts with a dot,
+ * so none escapes the prefix.
+ */
 export function isObjectKey(key: string): boolean {
   return key.length <= keyLengthMax && keyPattern.test(key);
 }
 
-/** @throws {RangeError} unless `isObjectKey`. */
+/**
+ * Validates an object key.
+ * @throws {RangeError} if it is invalid.
+ */
 export function checkObjectKey(key: string): void {
   if (!isObjectKey(key)) throw new RangeError(`invalid object key ${JSON.stringify(key)}`);
 }
 
-/** @throws {RangeError} unless `list` accepts the prefix. */
+/**
+ * Validates a prefix for listing objects.
+ * @throws {RangeError} unless it is "", or a key followed by "/".
+ */
 export function checkObjectPrefix(prefix: string): void {
   if (prefix === "" || (prefix.endsWith("/") && isObjectKey(prefix.slice(0, -1)))) return;
   throw new RangeError(`invalid object prefix ${JSON.stringify(prefix)}`);
@@ -106,7 +118,10 @@ export function bodyOf(bytes: OutgoingMessage): ObjectBody {
   return { length: byteLengthOf(bytes), chunks: partsOf(bytes) };
 }
 
-/** The chunks of a body. @throws {RangeError} if they do not add up to its length. */
+/**
+ * Yields the chunks of an object's body.
+ * @throws {RangeError} if they do not add up to its length.
+ */
 export async function* checkedChunks(key: string, body: ObjectBody): AsyncGenerator<Uint8Array> {
   let length = 0;
   for await (const chunk of body.chunks) {

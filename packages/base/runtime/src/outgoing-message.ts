@@ -46,7 +46,10 @@ export function partsAfter(parts: readonly Uint8Array[], count: number): readonl
   return rest;
 }
 
-/** For a queue that cannot tell when its messages are no longer needed: copies one with leased parts. */
+/**
+ * Copies a message if any of its parts is in a reference-counted buffer. It is for a queue that cannot tell when
+ * its messages are no longer needed.
+ */
 export function withoutLeases(message: OutgoingMessage): OutgoingMessage {
   return partsOf(message).some(isLeased) ? copyParts(message) : message;
 }

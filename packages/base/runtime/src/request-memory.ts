@@ -5,15 +5,21 @@ import type { MemoryCapacity } from "./state-memory.ts";
 
 const mebibyte = 1_048_576;
 
-/** State takes half of a container, and up to 115% of that. This is the rest, per byte of the budget. */
+/**
+ * The memory for caches and requests, per byte of the budget for long-lived state. State takes half of a
+ * container, and up to 115% of that; this is the rest.
+ */
 const outsideShare = 0.85;
-/** The caches and fixed buffers take `fixed`, and `scaled` times `cacheScale`. A test adds them up. */
+/** The memory of all caches and fixed buffers: `fixed`, plus `scaled` times `cacheScale`. A test adds them up. */
 const cacheBytes = { fixed: 96 * mebibyte, scaled: 380 * mebibyte };
-/** The heap's budget with a heap of 1 GiB, rounded down. Below it, limits shrink in proportion. */
+/**
+ * The heap budget for state in a process with a heap of 1 GiB, rounded down. With less, limits shrink in
+ * proportion.
+ */
 const largeHeapBytes = 640 * mebibyte;
-/** The largest message fits into this. */
+/** A size into which the largest message fits. */
 const messageBytes = 16 * mebibyte;
-/** An allowance keeps this much however much the others hold, so that small requests go on. */
+/** The bytes that each limit on requests keeps, however much the others hold, so that small requests go on. */
 const assuredBytes = mebibyte;
 
 /** The factor for the size of a cache: 1 in a container of 2 GiB or more, and 1/5 in one of 768 MiB. */
@@ -22,9 +28,9 @@ export function cacheScale({ totalBytes }: MemoryCapacity): number {
 }
 
 /**
- * The limits on bytes in progress add up to several GiB, but few are ever reached at once. So they share one
- * space, of which each may hold half of what the others leave. That also covers the owners that
- * go up to twice their limit before they stop a client.
+ * Divides a node's memory between its limits on bytes in progress. They add up to several GiB, but few are ever
+ * reached at once. So they share one space, of which each may hold half of what the others leave. That also covers
+ * the owners that go up to twice their limit before they stop a client.
  */
 export class RequestMemory {
   readonly #capacity: MemoryCapacity;
@@ -36,7 +42,10 @@ export class RequestMemory {
     this.#spaceBytes = outsideShare * capacity.totalBytes - cacheBytes.fixed - cacheScale(capacity) * cacheBytes.scaled;
   }
 
-  /** See `StateMemory.allowance`. */
+  /**
+   * Creates a limit on bytes in progress, between `bytesMin` and `bytesMax` by the node's size. It shrinks while
+   * other limits hold the memory.
+   */
   allowance(bytesMax: number, bytesMin: number = messageBytes): Allowance {
     const scaledBytes = Math.floor((bytesMax * this.#capacity.heapBytes) / largeHeapBytes);
     const allowance = new Allowance(Math.min(bytesMax, Math.max(bytesMin, scaledBytes)), () => {
@@ -49,12 +58,15 @@ export class RequestMemory {
     return allowance;
   }
 
-  /** See `StateMemory.cacheBytes`. */
+  /** Scales the size of a cache, which is `bytesMax` on a large node, to this node's memory. */
   cacheBytes(bytesMax: number): number {
     return Math.floor(cacheScale(this.#capacity) * bytesMax);
   }
 
-  /** See `StateMemory.sheddableBytes`. */
+  /**
+   * Scales a bound on state that can be dropped and reloaded, which is `bytesMax` on a large node, to this node's
+   * memory.
+   */
   sheddableBytes(bytesMax: number): number {
     const scale = Math.min(cacheScale(this.#capacity), this.#capacity.heapBytes / largeHeapBytes);
     return Math.floor(scale * bytesMax);

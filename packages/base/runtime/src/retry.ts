@@ -5,13 +5,14 @@ import { type Clock, sleep } from "./clock.ts";
 
 export interface RetryPolicy {
   readonly clock: Clock;
-  /** Ends a backoff. An attempt must watch the signal itself. */
+  /** Aborting this signal ends a backoff. An attempt must watch it itself. */
   readonly signal?: AbortSignal | undefined;
-  /** A number is a fixed delay in milliseconds. */
+  /** The backoff between attempts. A number is a fixed delay in milliseconds. */
   readonly backoff: number | Pick<Backoff, "delayMs">;
   /**
-   * Called after each failure, also once the signal has aborted. It may throw an error to use instead.
-   * @param failures counts this one.
+   * Decides whether to retry. It is called after each failure, also once the signal has aborted, and may throw an
+   * error to use instead.
+   * @param failures the number so far, including this one.
    */
   shouldRetry(error: unknown, failures: number): boolean;
 }
@@ -33,7 +34,10 @@ export async function retry<Value>(attempt: (failures: number) => Promise<Value>
   }
 }
 
-/** As `retry`, for background work: an abort is no error, and no attempt starts after it. */
+/**
+ * Retries background work until it succeeds or the signal aborts. An abort is no error, and no attempt starts
+ * after it.
+ */
 export async function retryUntilAborted(
   attempt: () => Promise<unknown>,
   policy: RetryPolicy & { readonly signal: AbortSignal },

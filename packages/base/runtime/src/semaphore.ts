@@ -31,7 +31,10 @@ export class Semaphore {
     }
   }
 
-  /** @returns a permit, to be disposed exactly once. @throws the signal's reason if it aborts first. */
+  /**
+   * Waits for a permit, which the caller must dispose exactly once.
+   * @throws the signal's reason if it aborts first.
+   */
   async acquire(signal?: AbortSignal): Promise<Disposable> {
     if (!this.#tryAcquire(signal)) await this.#wait(signal);
     return { [Symbol.dispose]: () => this.#release() };

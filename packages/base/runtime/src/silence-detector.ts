@@ -4,15 +4,15 @@
 import type { Clock, Timer } from "./clock.ts";
 
 const ticksPerTimeout = 10;
-/** A tick that comes after more than this many intervals shows that this process was stalled. */
+/** A timer tick that comes after more than this many intervals shows that this process was stalled. */
 const stalledTicks = 2.5;
-/** A probe is overdue after this many ticks. */
+/** A probe of a peer is overdue after this many timer ticks. */
 const overdueTicks = 2;
-/** The interval between probes of an idle peer. */
+/** The number of timer ticks between probes of an idle peer. */
 const idleTicks = 8;
-/** A silence that ends within this many timeouts was only a pause. */
+/** A peer's silence that ends within this many timeouts counts as only a pause. */
 const pauseTimeouts = 3;
-/** Earlier pauses are forgotten after this many timeouts without one. */
+/** A node's earlier pauses are forgotten after this many timeouts without one. */
 const calmTimeouts = 60;
 
 /**
@@ -41,7 +41,10 @@ export function tickWhileAwake(clock: Clock, timeoutMs: number, onTick: (awakeMs
 export class PauseHistory {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
-  /** By peer; the key undefined stands for the observer. */
+  /**
+   * For each peer that has paused lately: twice its longest pause, and when it last paused. The key is the node
+   * id, or undefined for the observing node.
+   */
   readonly #pauses = new Map<number | undefined, { readonly backoffMs: number; readonly atMs: number }>();
 
   constructor(clock: Clock, timeoutMs: number) {
@@ -84,13 +87,13 @@ export interface SilenceOptions {
 }
 
 /**
- * - `awaited`: something waits for the peer, so it is probed as soon as it is quiet.
- * - `watched`: it is probed at a low rate.
- * - `none`: only a silence that has begun is followed to its end.
+ * How closely a peer is watched for hangs. An "awaited" peer has something waiting for it, and is probed as soon
+ * as it is quiet. A "watched" one is probed at a low rate. With "none", only a silence that has begun is followed
+ * to its end.
  */
 export type PeerInterest = "awaited" | "watched" | "none";
 
-/** `overdue` is an early warning; `silent` has lasted for the timeout. */
+/** Whether a peer responds. "overdue" is an early warning; a "silent" peer has not responded for the whole timeout. */
 export type PeerSilence = "responsive" | "overdue" | "silent";
 
 export class SilenceDetector {
@@ -98,9 +101,9 @@ export class SilenceDetector {
   readonly #tickMs: number;
   #isHeard = false;
   #isProbing = false;
-  /** Since the peer was last heard. */
+  /** The time since the peer was last heard from. */
   #quietMs = 0;
-  /** Since the first probe after that; undefined before it. */
+  /** The time since the first probe that the peer has not answered; undefined if there is none. */
   #silentMs: number | undefined;
   /** The duration of the last probe, if it was overdue; otherwise 0. */
   #latencyMs = 0;
@@ -116,7 +119,7 @@ export class SilenceDetector {
     return this.#silentMs >= overdueTicks * this.#tickMs ? "overdue" : "responsive";
   }
 
-  /** The timeout in effect. */
+  /** How long the peer may currently be silent, including extensions for recent pauses and a slow link. */
   get timeoutMs(): number {
     const { timeoutMs, timeoutMsMax, pauses, peer } = this.#options;
     const extendedMs = Math.max(timeoutMs + 2 * this.#latencyMs, pauses.backoffMs(peer));
@@ -128,7 +131,10 @@ export class SilenceDetector {
     this.#isHeard = true;
   }
 
-  /** @param awakeMs from `tickWhileAwake`. */
+  /**
+   * Advances the detector's time, and probes the peer if that is due.
+   * @param awakeMs from `tickWhileAwake`.
+   */
   tick(awakeMs: number, interest: PeerInterest): void {
     if (awakeMs < 0) this.#options.pauses.record(-awakeMs);
     if (this.#isHeard) {

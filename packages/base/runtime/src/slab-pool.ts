@@ -4,42 +4,48 @@
 import { isLeased, lease, releaseAll, retain } from "./leases.ts";
 import { byteLengthOf, copyParts } from "./outgoing-message.ts";
 
-/** Shorter messages are not worth a slab, and longer ones are too rare. Both get ordinary memory. */
+/**
+ * The range of lengths that get a pooled buffer (a slab). Shorter messages are not worth one, and longer ones are
+ * too rare; both get ordinary memory.
+ */
 export const slabBytesMin = 16_384;
 export const slabBytesMax = 8_388_608;
-/** The unused slabs of one size. */
+/** The most bytes of unused pooled buffers of one size. */
 const spareBytesMax = 16_777_216;
-/** Above this many unused bytes, a new slab replaces unused ones of other sizes. */
+/** Above this many unused bytes in the pool, a new buffer replaces unused ones of other sizes. */
 const idleBytesMax = 4_194_304;
-/** Invalid as a batch length, a magic byte and a protobuf tag. */
+/**
+ * The byte with which tests overwrite a released buffer. It is invalid as a batch length, a magic byte and a
+ * protobuf tag.
+ */
 const poisonByte = 0xdf;
 /** The most memory that a kept view may pin, as a multiple of its length. */
 const pinFactorMax = 16;
 
-/** An unused slab, which may have been freed. */
+/** An unused buffer in the pool, which the garbage collector may have freed. */
 export interface SpareSlab {
   deref(): ArrayBuffer | undefined;
-  /** Frees it now. */
+  /** Frees the buffer now. */
   free(): void;
 }
 
 export class SlabPool {
-  /** By size. Sizes and slabs are both listed with the most recently used last. */
+  /** The unused buffers, by size. Sizes and buffers are both listed with the most recently used last. */
   readonly #spares = new Map<number, SpareSlab[]>();
   #hold: ((slab: ArrayBuffer) => SpareSlab) | undefined;
   #isPoisoning = false;
   #hasFewSizes = false;
-  /** The bytes of slabs to allocate together with the first large one. */
+  /** The bytes of further buffers to allocate together with the first large one. */
   #reserveBytes = 0;
   #spareBytesMax = spareBytesMax;
   #idleBytesMax = idleBytesMax;
-  /** The bytes of new slabs for which no unused ones have been freed yet. */
+  /** The bytes of newly allocated buffers for which no unused ones have been freed yet. */
   #bytesToFree = 0;
 
   /**
-   * A leased view with arbitrary content, possibly another client's: fill it before passing it on.
-   * If it is never released, the garbage collector frees it.
-   * @param onReleased called by the last release, if the length is one that gets a slab.
+   * Takes a reference-counted view from the pool. Its content is arbitrary, possibly another client's: fill it
+   * before passing it on. If it is never released, the garbage collector frees it.
+   * @param onReleased called by the last release, if the length is one that gets a pooled buffer.
    */
   take(length: number, onReleased?: () => void): Uint8Array {
     if (length < slabBytesMin || length > slabBytesMax) return new Uint8Array(length);
@@ -60,14 +66,14 @@ export class SlabPool {
     return new Uint8Array(buffer, 0, length);
   }
 
-  /** Until the platform says how to hold released slabs, they are dropped. */
+  /** Turns on the reuse of released buffers, which `hold` keeps in the platform's way. Until then they are dropped. */
   reuse(hold: (slab: ArrayBuffer) => SpareSlab): void {
     this.#hold = hold;
   }
 
   /**
-   * For a program that only copies large messages of several sizes: raises both limits on unused slabs,
-   * and rounds sizes to powers of two, so that more messages fit each slab.
+   * Tunes the pool for a program that only copies large messages of several sizes. It raises both limits on unused
+   * buffers, and rounds sizes to powers of two, so that more messages fit each.
    */
   keepUnused(bytesMax: number): void {
     this.#hasFewSizes = true;
@@ -76,14 +82,14 @@ export class SlabPool {
     this.#idleBytesMax = bytesMax;
   }
 
-  /** For tests: from now on a released slab is overwritten and never reused, so any later use fails. */
+  /** For tests: from now on a released buffer is overwritten and never reused, so any later use fails. */
   poison(): void {
     this.#isPoisoning = true;
   }
 
   /**
-   * Allocates a copy's slabs in one step, since V8 marks a small heap whenever its buffers have grown by a
-   * few of them. A slab is not resident until it is used.
+   * Allocates a bulk copy's buffers in one step, since V8 marks a small heap whenever its buffers have grown by a
+   * few of them. A buffer is not resident until it is used.
    */
   #reserve(spares: SpareSlab[], size: number): void {
     while (this.#hold !== undefined && spares.length * size < this.#reserveBytes)
@@ -92,8 +98,8 @@ export class SlabPool {
   }
 
   /**
-   * When the load's message size changes, the memory of the old size must serve the new one. No more is freed than was
-   * allocated, or each small new slab would cost a large one that the load still needs.
+   * Frees unused buffers of other sizes, since the memory of an old message size must serve the new one. No more
+   * is freed than was allocated, or each small new buffer would cost a large one that the load still needs.
    */
   #freeIdle(wantedBytes: number): void {
     let excessBytes = -this.#idleBytesMax;
@@ -108,7 +114,7 @@ export class SlabPool {
   }
 }
 
-/** The pool of this process. */
+/** This process's pool of reusable buffers for bulk data. */
 export const slabs: SlabPool = new SlabPool();
 
 /** Whether retaining these bytes would pin a much larger buffer. */
@@ -117,7 +123,8 @@ export function isSliver(bytes: Uint8Array): boolean {
 }
 
 /**
- * Holds borrowed bytes for a queue that limits only their length: retains them, or copies a sliver.
+ * Holds borrowed bytes for a queue that limits only their length. They are retained, or copied if they would pin a
+ * much larger buffer.
  * @returns the bytes to use, and to release afterwards.
  */
 export function keep(bytes: Uint8Array): Uint8Array {
@@ -138,7 +145,10 @@ export function joinAndRelease(parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
-/** Sizes normally rise in quarters of a power of two, so a slab wastes less than a fifth. */
+/**
+ * Rounds a length up to the size of a pooled buffer. Sizes normally rise in quarters of a power of two, so a
+ * buffer wastes less than a fifth.
+ */
 function slabSizeFor(length: number, isPowerOfTwo: boolean): number {
   const step = 1 << ((isPowerOfTwo ? 32 : 29) - Math.clz32(length - 1));
   return Math.ceil(length / step) * step;

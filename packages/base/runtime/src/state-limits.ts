@@ -3,7 +3,7 @@
 import type { AclResource } from "@varve/model";
 import type { Holder } from "./state-memory.ts";
 
-/** The fill ratio from which health warns, for every limit and for the memory budget. */
+/** The fraction of any limit, or of the memory budget, from which health checks warn. */
 export const limitWarningRatio = 0.8;
 
 export interface StateLimit {
@@ -14,11 +14,14 @@ export interface StateLimit {
   /** What happens at the limit. */
   readonly effect: string;
   readonly remedy: string;
-  /** Set if the owner reports a finding of its own kind, from `limitWarningRatio` on. */
+  /** Set if the limit's owner reports its own kind of health finding, from `limitWarningRatio` on. */
   readonly hasOwnFinding?: true;
 }
 
-/** The keys are the values of the label `limit`. Each belongs to a row of the limits page. */
+/**
+ * Describes each fixed limit on accumulating state. The keys are the values of the metric label `limit`, and each
+ * belongs to a row of the limits page.
+ */
 export const stateLimits = {
   producers: {
     counts: "entries of idempotent producers",
@@ -285,18 +288,24 @@ export type PerEntityLimitName = {
 
 /** The use of a limit in one of the places to which it applies, such as a shard. */
 export interface LimitUse {
-  /** As health prints it: "__consumer_offsets-3", "the cluster". */
+  /** Where the limit applies, as health reports print it: "__consumer_offsets-3", "the cluster". */
   readonly place: string;
   readonly used: number;
   readonly max: number;
   /** What a caller must be allowed to describe to see `place`. */
   readonly resources?: readonly AclResource[];
-  /** As `MemorySource.holders`. */
+  /**
+   * Lists the entities that use the limit, in any order. Health checks iterate in steps, between which the state
+   * may change.
+   */
   holders?(): Iterable<Holder>;
 }
 
 export interface LimitWatcher {
-  /** `read` runs at each scrape and health check, so it must only read counters. */
+  /**
+   * Registers a limit for metrics and health checks. `read` runs at each scrape and health check, so it must only
+   * read counters.
+   */
   watch(limit: StateLimitName, read: () => Iterable<LimitUse>): void;
 }
 

@@ -16,7 +16,10 @@ export const memoryOwners = [
 ] as const;
 export type MemoryOwner = (typeof memoryOwners)[number];
 
-/** A broker that leads less state than both of these does not report it to its successors. Tests scale them down. */
+/**
+ * The thresholds for telling other brokers how much state they may inherit. A broker that leads less than both
+ * does not report it. Tests scale them down.
+ */
 export const memoryReporting = { ledBytesMin: 4_194_304, ledShareMin: 0.02 } as const;
 
 /** An estimate of the memory that some state retains. */
@@ -29,20 +32,26 @@ export interface MemoryUse {
 
 /** An entity that holds part of a budget or a limit. */
 export interface Holder {
-  /** As health prints it: `group "billing"`. */
+  /** The entity's name as health reports print it: `group "billing"`. */
   readonly name: string;
-  /** In the unit of the limit, which for memory is bytes. */
+  /** How much the entity holds, in the unit of the limit, which for memory is bytes. */
   readonly amount: number;
   /** What a caller must be allowed to describe to see the name. */
   readonly resource?: AclResource | undefined;
 }
 
 export interface MemorySource {
-  /** All of the source's state. Every gate check calls this, so it must only read counters. */
+  /**
+   * Returns the memory of all of this source's state. Every check before growth calls this, so it must only read
+   * counters.
+   */
   use(): MemoryUse;
-  /** The parts of `use` that move to a partition's next leader. Read about once a second. */
+  /** The memory that moves to the next leader of each partition that this broker leads. Read about once a second. */
   led?(): Iterable<readonly [PartitionId, MemoryUse]>;
-  /** In any order. Health iterates in steps, between which the state may change. */
+  /**
+   * Lists the entities that hold the memory, in any order. Health checks iterate in steps, between which the state
+   * may change.
+   */
   holders?(): Iterable<Holder>;
   /** Drops state that can be loaded again. Called once a second while the budget is nearly full. */
   shed?(): void;
@@ -53,29 +62,40 @@ export interface MemorySource {
  * `what` names the addition in the error: `group "billing"`. A failure has the code POLICY_VIOLATION.
  */
 export interface MemoryGate {
-  /** Why a new entity is rejected, if it is. @param use of the entity, if it can take megabytes. */
+  /**
+   * Returns a failure if the memory budget has no space for a new entity.
+   * @param use the entity's memory, if it can take megabytes.
+   */
   rejectionOfNew(what: string, use?: MemoryUse): Failure | undefined;
-  /** Why an existing entity may not grow, if so. This starts only well after new ones are rejected. */
+  /**
+   * Returns a failure if the memory budget does not let an existing entity grow. This starts only well after new
+   * ones are rejected.
+   */
   rejectionOfGrowth(what: string): Failure | undefined;
   /**
-   * Why an addition is rejected without which existing work would stall or repeat, if so. The owner must have
-   * grown by a good part of a full budget first, so this stops only a flood of such additions.
+   * Returns a failure if the memory budget rejects even an addition without which existing work would stall or
+   * repeat. The owner must have grown by a good part of a full budget first, so this stops only a flood of such
+   * additions.
    */
   rejectionOfEssential(what: string): Failure | undefined;
   /**
-   * Why a new entity is rejected that existing work may depend on, if so. Nothing tells it from a flood of such
-   * names. So it counts as growth, and where that is rejected, as essential until the user has added a small share.
+   * Returns a failure if the memory budget rejects a new entity that existing work may depend on. Nothing tells it
+   * from a flood of such names. So it counts as growth, and where that is rejected, as essential until the user
+   * has added a small share.
    * @param user may be any name under which such additions are counted together.
    */
   rejectionOfDependency(what: string, user: string, use: MemoryUse): Failure | undefined;
   /** Whether the `rejectionOf…` call of that kind would fail. It does not count as a rejection, so it may be polled. */
   wouldReject(kind: "new" | "growth" | "essential"): boolean;
-  /** Whether the reserve for existing work is used up too, here or on a broker that may inherit the state. */
+  /** Whether even the memory reserve for existing work is used up, here or on a broker that may inherit the state. */
   isExhausted(): boolean;
 }
 
 export interface StateMemory {
-  /** Counts the source for the rest of the node's lifetime. An owner may have several. */
+  /**
+   * Counts a source of state in the node's memory budget, for the rest of the node's lifetime. An owner may have
+   * several.
+   */
   add(owner: MemoryOwner, source: MemorySource): void;
   gate(owner: MemoryOwner): MemoryGate;
   /**
@@ -86,11 +106,16 @@ export interface StateMemory {
   allowance(bytesMax: number, bytesMin?: number): Allowance;
   /** The size on this node of a cache that takes `bytesMax` on a large one. */
   cacheBytes(bytesMax: number): number;
-  /** The bound on this node for state that the budget counts and can shed, and that has `bytesMax` on a large one. */
+  /**
+   * Scales to this node a bound on state that the memory budget counts and can drop, which is `bytesMax` on a
+   * large node.
+   */
   sheddableBytes(bytesMax: number): number;
   /**
-   * The heap that such state may still take on this node, which is negative in a full budget.
-   * @param use "lasting" stops where the budget starts to shed; "brief" may take half of the reserve for existing work.
+   * The heap that state which can be dropped and reloaded may still take on this node. It is negative in a full
+   * budget.
+   * @param use "lasting" stops where the budget starts to drop state; "brief" may take half of the reserve for
+   * existing work.
    */
   spareBytes(use: "lasting" | "brief"): number;
 }
@@ -98,11 +123,14 @@ export interface StateMemory {
 /** How much long-lived state a node may hold. */
 export interface MemoryCapacity {
   readonly heapBytes: number;
-  /** For the heap and buffers together. */
+  /** The limit for the heap and buffers together. */
   readonly totalBytes: number;
 }
 
-/** The port that sizes a node's budget. The node passes its own use, which other nodes in its process then lack. */
+/**
+ * Returns how much memory a node may use for long-lived state. The node passes its own use, which other nodes in
+ * its process then lack.
+ */
 export type MeasureCapacity = (use: Required<MemoryUse>) => MemoryCapacity;
 
 export function totalUse<Item>(items: Iterable<Item>, useOf: (item: Item) => MemoryUse): Required<MemoryUse> {
@@ -115,7 +143,7 @@ export function totalUse<Item>(items: Iterable<Item>, useOf: (item: Item) => Mem
   return sum;
 }
 
-/** The source for the connections of one listener. */
+/** Estimates the memory of one listener's connections, for the node's memory budget. */
 export function connectionMemory(
   protocol: string,
   count: () => number,

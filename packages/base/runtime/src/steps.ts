@@ -4,7 +4,7 @@ import type { Steps } from "@varve/model";
 import type { Clock } from "./clock.ts";
 import { TimeSlicer } from "./time-slicer.ts";
 
-/** Computations that may be past their first step at once. */
+/** The most stepwise computations that may be past their first step at once. */
 export const steppedTasksMax = 4;
 
 interface Lanes {
@@ -12,11 +12,15 @@ interface Lanes {
   readonly waiting: (() => void)[];
 }
 
-/** A clock stands for an event loop: a simulation runs many nodes in one process. */
+/**
+ * The running and waiting stepwise computations of each event loop. A clock stands for a loop, since a simulation
+ * runs many nodes in one process.
+ */
 const lanesByClock = new WeakMap<Clock, Lanes>();
 
 /**
- * Runs the first step at once, and returns the result synchronously if that was the only one.
+ * Runs a stepwise computation, yielding to the event loop between steps. The result is synchronous if it takes
+ * only one.
  * @param steps should allocate little before it first yields, since it may then wait for its turn.
  */
 export function runInSteps<Result>(clock: Clock, steps: Steps<Result>): Result | Promise<Result> {

@@ -1,10 +1,13 @@
 // Async code for hot paths that seldom have to wait. A task yields the promises that it awaits, and
 // costs no promise of its own as long as it yields none.
 
-/** A yield resumes with the promise's value, or throws its error. */
+/**
+ * Async code as a generator that yields the promises which it awaits. A yield resumes with the promise's value, or
+ * throws its error.
+ */
 export type Task<Result> = Generator<Promise<unknown>, Result, unknown>;
 
-/** Returns or throws synchronously if the task never waits. */
+/** Runs a generator-based task. It returns or throws synchronously if the task never waits. */
 export function runTask<Result>(task: Task<Result>): Result | Promise<Result> {
   const first = task.next();
   return first.done === true ? first.value : finishTask(task, first.value);

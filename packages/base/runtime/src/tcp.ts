@@ -4,8 +4,8 @@ import type { ClientTls, ConnectionSecurity, ServerTls } from "./tls.ts";
 
 export interface TcpEvents {
   /**
-   * The chunk belongs to the receiver, unless it lies in a leased buffer from `nextBuffer`: then it
-   * is borrowed. Chunk boundaries are unrelated to those of the writes.
+   * Called with each chunk of input. It belongs to the receiver, unless it lies in a leased buffer from
+   * `nextBuffer`: then it is borrowed. Chunk boundaries are unrelated to those of the writes.
    */
   data(chunk: Uint8Array): void;
   /**
@@ -14,17 +14,21 @@ export interface TcpEvents {
    */
   nextBuffer?(): Uint8Array | undefined;
   /**
-   * The peer's FIN, after its data. A socket that calls this stays open for writing; any other just closes.
+   * Called at the peer's FIN, after its data. A socket that calls this stays open for writing; any other just
+   * closes.
    */
   ended?(): void;
   /** `startTls` has finished, and `security` is final. */
   secured?(): void;
-  /** Called once, for any cause. Without `ended`, a peer's FIN closes the socket after its data has been delivered. */
+  /**
+   * Called once when the socket has closed, for any cause. Without `ended`, a peer's FIN closes the socket after
+   * its data has been delivered.
+   */
   closed(): void;
 }
 
 export interface TcpSocket {
-  /** Both are `host:port`, with an IPv6 host in brackets. */
+  /** This end's `host:port`, with an IPv6 host in brackets. `remoteAddress` has the same form. */
   readonly localAddress: string;
   readonly remoteAddress: string;
   readonly security: ConnectionSecurity;
@@ -42,8 +46,9 @@ export interface TcpSocket {
   pause(): void;
   resume(): void;
   /**
-   * Only on a listener with `ServerTls.isUpgrade`, where no input arrives before it. Pending writes leave
-   * in plaintext; write no more until `secured`. A failed handshake closes the socket.
+   * Starts the TLS handshake on a plaintext connection. It exists only on a listener with `ServerTls.isUpgrade`,
+   * where no input arrives before it. Pending writes leave in plaintext; write no more until `secured`. A failed
+   * handshake closes the socket.
    */
   startTls?(): void;
   /**
@@ -54,24 +59,25 @@ export interface TcpSocket {
   end(options?: { readonly waitsForPeer: boolean }): void;
   /** Closes now and drops pending writes. */
   destroy(): void;
-  /** `destroy` with a TCP reset, so that the peer sees a connection error and not a normal close. */
+  /** Closes now with a TCP reset, so that the peer sees a connection error and not a normal close. */
   reset(): void;
 }
 
 export interface TcpListener {
-  /** `host:port` with the bound port. */
+  /** The listener's `host:port`, with the port that was actually bound. */
   readonly address: string;
   /** Stops accepting. Open sockets stay open. */
   close(): void;
 }
 
-/** Events are never delivered from inside a call to the socket. */
+/** Opens TCP listeners and connections. A socket's events are never delivered from inside a call to it. */
 export interface TcpNetwork {
   /**
+   * Listens for TCP connections.
    * @param address `host:port`; port 0 picks a free one.
    * @param accept with `tls`, called after the handshake.
-   * @param rejectPlaintext gets a connection that lacks required TLS, until the handshake deadline,
-   * to tell the client why.
+   * @param rejectPlaintext gets a connection that lacks required TLS, until the handshake deadline, to tell the
+   * client why.
    * @param options `reusePort` shares the port with other processes that set it too.
    * @throws if the address cannot be bound.
    */
@@ -83,8 +89,8 @@ export interface TcpNetwork {
     options?: { readonly reusePort: boolean },
   ): Promise<TcpListener>;
   /**
-   * No event precedes the result. The signal cancels only the attempt.
-   * @param tls resolves after the handshake, once the server's certificate has been verified.
+   * Opens a TCP connection. No event precedes the result, and the signal cancels only the attempt.
+   * @param tls if given, the call resolves after the handshake, once the server's certificate has been verified.
    */
   connect(
     address: string,

@@ -4,9 +4,9 @@ import type { Clock } from "./clock.ts";
 import type { LogFields, Logger } from "./logger.ts";
 
 export interface LogThrottle {
-  /** A key's interval starts with its first line. */
+  /** The period within which repeated log lines are limited. A key's interval starts with its first line. */
   readonly intervalMs: number;
-  /** For each key in an interval. Default 1. */
+  /** The most lines that each key may log in an interval. Default 1. */
   readonly linesMax?: number;
   /**
    * How many keys may log in an interval, which all keys then share. Set it if clients choose the keys: without it,
@@ -22,7 +22,10 @@ interface ThrottlePorts {
   readonly logger: Logger;
 }
 
-/** Drops the lines beyond a budget. Lines with the same `key` share one, whatever their level and message. */
+/**
+ * A logger that drops the lines beyond a budget. Lines with the same `key` share one, whatever their level and
+ * message.
+ */
 export class ThrottledLogger {
   readonly #ports: ThrottlePorts;
   readonly #throttle: LogThrottle;

@@ -6,7 +6,10 @@ import { type Clock, stepBudgetMs, turn } from "./clock.ts";
 
 const itemsPerClockCheck = 64;
 
-/** Tasks that share an instance share its time budget and yield together. */
+/**
+ * Tells long tasks when to yield to the event loop. Tasks that share an instance share its time budget and yield
+ * together.
+ */
 export class TimeSlicer {
   readonly #clock: Clock;
   #endMs: number;
@@ -22,7 +25,7 @@ export class TimeSlicer {
     return this.#clock.monotonicMs() >= this.#endMs;
   }
 
-  /** As `shouldYield`, for a caller that has just read the monotonic clock. */
+  /** Whether the time budget is spent, for a caller that has just read the monotonic clock. */
   shouldYieldAt(nowMs: number): boolean {
     return nowMs >= this.#endMs;
   }

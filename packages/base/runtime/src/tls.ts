@@ -1,6 +1,6 @@
 // TLS options and results, shared by the TCP and message network ports.
 
-/** PEM text. */
+/** The certificates and key for TLS, as PEM text. */
 export interface TlsMaterial {
   /**
    * The CAs that the peer's certificate must lead to, roots or intermediates. A client without it
@@ -15,11 +15,11 @@ export interface TlsMaterial {
 
 /** A certificate that has been verified against a trusted CA. */
 export interface PeerCertificate {
-  /** Undefined unless the subject has exactly one. */
+  /** The certificate's common name. Undefined unless its subject has exactly one. */
   readonly commonName: string | undefined;
   /** The subject alternative names of type URI. */
   readonly uris: readonly string[];
-  /** Unix time. */
+  /** When the certificate expires, in Unix milliseconds. */
   readonly expiresMs: number;
 }
 
@@ -34,9 +34,12 @@ export interface ConnectionSecurity {
 export const plaintextConnection: ConnectionSecurity = { isTls: false, certificate: undefined };
 
 export interface ServerTls {
-  /** Called for each connection. Returns the same object until the files change. */
+  /**
+   * Returns the server's certificates and key. It is called for each connection, and returns the same object until
+   * the files change.
+   */
   material(): TlsMaterial;
-  /** A certificate that is presented must be valid, even if it is optional. */
+  /** Whether clients must present a certificate. One that is presented must be valid, even if it is optional. */
   readonly clientCertificate: "none" | "optional" | "required";
   /** Returns why a trusted client certificate may not connect, or undefined. */
   readonly checkIdentity?: ((certificate: PeerCertificate) => string | undefined) | undefined;
@@ -51,7 +54,10 @@ export interface ServerTls {
 }
 
 export interface ClientTls {
-  /** Called for each connection, as in `ServerTls`. */
+  /**
+   * Returns the client's certificates and key. It is called for each connection, and returns the same object until
+   * they change.
+   */
   material(): TlsMaterial;
   /** The name that the server's certificate must have. Defaults to the host being dialled. */
   readonly serverName?: string | undefined;

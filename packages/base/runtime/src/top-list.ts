@@ -4,10 +4,13 @@ export class TopList<Item> {
   readonly #sizeMax: number;
   readonly #compare: (one: Item, other: Item) => number;
   readonly #items: Item[] = [];
-  /** The last item that survived a trim. No item that sorts after it can be among the first. */
+  /** The last item that was kept when the list was trimmed. No item that sorts after it can be among the first. */
   #cutoff: Item | undefined;
 
-  /** @param compare as for `Array.sort`. Of equal items, those added first win. */
+  /**
+   * Creates a list that keeps the first `sizeMax` items in sort order.
+   * @param compare as for `Array.sort`. Of equal items, those added first win.
+   */
   constructor(sizeMax: number, compare: (one: Item, other: Item) => number) {
     this.#sizeMax = sizeMax;
     this.#compare = compare;

@@ -1,6 +1,9 @@
 // Makes a wait abortable.
 
-/** Stops waiting for `promise`, whose work goes on. @throws the signal's reason, also if it has aborted before. */
+/**
+ * Waits for `promise` until the signal aborts. The promise's work goes on.
+ * @throws the signal's reason, also if it has aborted before.
+ */
 export function untilAborted<Value>(promise: Promise<Value>, signal: AbortSignal | undefined): Promise<Value> {
   if (signal === undefined) return promise;
   return new Promise((resolve, reject) => {

@@ -8,7 +8,10 @@ interface AsyncScope<T> {
   getStore(): T | undefined;
 }
 
-/** Undefined before Node 24, where the first use of an `AsyncLocalStorage` slows down every promise of the process. */
+/**
+ * Creates a scope that carries a value through asynchronous calls. Undefined before Node 24, where the first use
+ * of an `AsyncLocalStorage` slows down every promise of the process.
+ */
 export function nodeAsyncScope<T>(): AsyncScope<T> | undefined {
   return isNode() && Number.parseInt(process.versions.node, 10) >= 24 ? new AsyncLocalStorage<T>() : undefined;
 }

@@ -2,7 +2,7 @@
 
 import type { Clock, Timer } from "../clock.ts";
 
-/** `setTimeout` takes an int32. Longer delays chain several timers. */
+/** The longest delay of `setTimeout`, which takes an int32. Longer delays chain several timers. */
 const timerMsMax = 2_147_483_647;
 
 class NodeTimer implements Timer {

@@ -24,7 +24,7 @@ import { compressXerial, snappyBytesBound, snappyPieces } from "./snappy-blocks.
 import { hasZlibPieces, zlibPieces } from "./unsupported/zlib-pieces.ts";
 import { zstdBytesBound, zstdWindowLogMax } from "./zstd-size.ts";
 
-/** A snappy block cannot be decompressed in parts. */
+/** The largest output of one snappy block, which cannot be decompressed in parts. */
 const snappyBlockBytesMax = 67_108_864;
 /** The limit on gzip and zstd data where Node cannot decompress it in pieces. Produce accepts a quarter of it. */
 const wholeBytesMax = 268_435_456;
@@ -102,7 +102,10 @@ function exceedsBound(codec: string, bound: number): DecompressionError {
   return new DecompressionError("damaged", `${codec}: it holds more than the ${bound} bytes that it declares`);
 }
 
-/** @param bound the most output that the data declares. */
+/**
+ * Decompresses gzip or zstd data in pieces.
+ * @param bound the most output that the data declares.
+ */
 function* streamPieces(codec: "gzip" | "zstd", bytes: Uint8Array, bound: number): Iterable<Uint8Array> {
   const createStream = () => (codec === "gzip" ? createGunzip() : createZstdDecompress(zstdOptions()));
   if (hasZlibPieces()) return yield* zlibPieces(codec, createStream, bytes);
@@ -117,7 +120,10 @@ function* streamPieces(codec: "gzip" | "zstd", bytes: Uint8Array, bound: number)
   for (let at = 0; at < whole.length; at += wholePieceBytes) yield whole.slice(at, at + wholePieceBytes);
 }
 
-/** The library is loaded outside the callback, whose errors count as corruption. */
+/**
+ * Decompresses snappy or LZ4 data block by block. The library is loaded outside the callback, whose errors count
+ * as corruption.
+ */
 function blockPieces(codec: "snappy" | "lz4", bytes: Uint8Array, blockBytesMax: number): Iterable<Uint8Array> {
   if (codec === "lz4") {
     const { uncompressSync } = lz4();
@@ -184,7 +190,10 @@ let loadedFold: Fold | undefined;
 let loadedSnappy: Snappy | undefined;
 let loadedLz4: Lz4 | undefined;
 
-/** Native code is missing in a bundle without node_modules, and on platforms without a prebuilt binary. */
+/**
+ * Loads the native CRC-32C, or falls back on a portable one. Native code is missing in a bundle without
+ * node_modules, and on platforms without a prebuilt binary.
+ */
 function loadCrc32c(): Compression["crc32c"] {
   try {
     return (createRequire(import.meta.url)("@node-rs/crc32") as typeof import("@node-rs/crc32")).crc32c;
@@ -193,7 +202,10 @@ function loadCrc32c(): Compression["crc32c"] {
   }
 }
 
-/** WebAssembly fails under `--jitless` or a tight limit on address space. */
+/**
+ * Loads the WebAssembly routine that speeds up CRC-32C, or a no-op if that fails, as under `--jitless` or a tight
+ * limit on address space.
+ */
 function loadFoldIfAvailable(): Fold {
   try {
     return loadFold();
@@ -220,7 +232,7 @@ function loadCodec<Library>(codec: string, name: string, load: (require: NodeJS.
   throw new ClusterError("UNSUPPORTED_COMPRESSION_TYPE", message, { cause });
 }
 
-/** In the CommonJS packages, an import that this Node lacks is undefined. */
+/** Throws if this version of Node has no zstd. In the CommonJS packages, the missing import is then undefined. */
 function assertZstd(): void {
   if (typeof zstdCompressSync === "function") return;
   throw new ClusterError(

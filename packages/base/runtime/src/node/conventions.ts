@@ -21,7 +21,7 @@ export function userConfigDirectory(variable: (name: string) => string | undefin
   return home && join(home, ".config");
 }
 
-/** The name itself, or with a leading "+" if this system would take it for a device. */
+/** Returns a file name unchanged, or with a leading "+" if this system would take it for a device. */
 export function usableFileName(name: string): string {
   return process.platform === "win32" && isWindowsDeviceName(name) ? `+${name}` : name;
 }

@@ -5,21 +5,27 @@
 // stands for 16 bytes. So a word of 16 bytes can be cleared by XORing it into five later words.
 // The method is Sam Russell's, and known as Chorba.
 
-/** Below this, folding saves less than it costs. */
+/**
+ * The shortest input that is worth shortening before its CRC-32C is computed. Below this, that saves less than it
+ * costs.
+ */
 export const foldedBytesMin = 49_152;
 
 const wordBytes = 16;
 const lowerExponents = [0, 14, 39, 54, 144];
-/** The words that can still affect later ones. The memory holds them first, and then a block of input. */
+/**
+ * The size of the last 209 words, which can still affect later ones. The WebAssembly memory holds them first, and
+ * then a block of input.
+ */
 const historyBytes = 209 * wordBytes;
-/** With the history, it fits a first-level cache. */
+/** How much input is processed at a time. With the history, it fits a first-level cache. */
 const blockBytes = 24_576;
-/** Per turn of the loop. */
+/** The bytes that one iteration of the WebAssembly loop processes. */
 const stepBytes = 4 * wordBytes;
 
 /**
- * @param bytes at least `foldedBytesMin`.
- * @returns bytes with the same checksum, valid until the next call.
+ * Shortens an input of at least `foldedBytesMin` to about 3 KB with the same CRC-32C. The result is valid until
+ * the next call.
  */
 export type Fold = (bytes: Uint8Array) => Uint8Array;
 
@@ -29,17 +35,20 @@ interface FoldExports {
   readonly memory: { readonly buffer: ArrayBuffer };
 }
 
-/** Node's types lack it. */
+/** The parts of the WebAssembly global that this file uses, since Node's types lack it. */
 declare const WebAssembly: {
   readonly Module: new (binary: Uint8Array) => object;
   readonly Instance: new (module: object) => { readonly exports: FoldExports };
 };
 
-/** @throws if WebAssembly or its SIMD instructions are unavailable. */
+/**
+ * Builds the WebAssembly routine that shortens an input without changing its CRC-32C.
+ * @throws if WebAssembly or its SIMD instructions are unavailable.
+ */
 export function loadFold(): Fold {
   const { xor, memory: pages } = instantiate();
   const memory = new Uint8Array(pages.buffer);
-  /** A CRC starts with all bits set, which is the same as inverting the first four bytes. */
+  /** Inverts the first four bytes, which has the same effect as a CRC's starting with all bits set. */
   const invertStart = (start: number): void => {
     for (let at = start; at < start + 4; at++) memory[at]! ^= 0xff;
   };
@@ -63,7 +72,7 @@ export function loadFold(): Fold {
   };
 }
 
-/** Assembles the module. Source: WebAssembly 2.0, 5 "Binary Format". */
+/** Assembles and instantiates the WebAssembly module. Source: WebAssembly 2.0, 5 "Binary Format". */
 function instantiate(): FoldExports {
   const unsigned = (value: number): number[] =>
     value < 128 ? [value] : [128 | (value & 127), ...unsigned(value >> 7)];

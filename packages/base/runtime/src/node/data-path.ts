@@ -10,6 +10,7 @@ export class DataPath {
   #portableReason: string | undefined;
 
   /**
+   * Chooses between native I/O, with mapped files and sendfile, and portable I/O.
    * @param choice with `auto`, the system calls load on first use.
    * @throws if `choice` is `native` and a system call is missing or forbidden.
    */
@@ -33,8 +34,8 @@ export class DataPath {
   }
 
   /**
-   * Runs `work` on the native path. If it throws, the portable path is used from then on.
-   * @returns undefined on the portable path.
+   * Runs `work` with the native system calls. If it throws, portable I/O is used from then on.
+   * @returns undefined if portable I/O is in use.
    */
   attempt<Value>(work: (calls: SystemCalls) => Value): Value | undefined {
     if (this.#portableReason !== undefined) return undefined;

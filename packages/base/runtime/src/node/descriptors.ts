@@ -6,7 +6,10 @@ interface Report {
   readonly userLimits?: { readonly open_files?: { readonly soft: number | "unlimited" } };
 }
 
-/** The soft limit, which Node raises to the hard limit at startup. Undefined when unlimited or unknown. */
+/**
+ * Returns the process's soft limit on file descriptors, which Node raises to the hard limit at startup. Undefined
+ * when unlimited or unknown.
+ */
 export function descriptorLimit(): number | undefined {
   const limit = Number(softLimit());
   return Number.isFinite(limit) ? limit : undefined;
@@ -22,7 +25,10 @@ function softLimit(): number | string | undefined {
   }
 }
 
-/** Undefined where the platform does not list descriptors. @param limit the result when none is left. */
+/**
+ * Counts the process's open file descriptors; undefined where the platform does not list them.
+ * @param limit the result if none is left for the listing.
+ */
 export function openDescriptors(limit: number | undefined): number | undefined {
   try {
     // The listing itself holds one.

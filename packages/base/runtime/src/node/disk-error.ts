@@ -14,8 +14,8 @@ const kinds: Readonly<Record<string, DiskErrorKind>> = {
 };
 
 /**
- * Every fsync failure is `io`, even ENOSPC, which some file systems detect only at writeback. The
- * kernel then marks the pages clean, so a successful retry proves nothing.
+ * Converts a failed fsync to a `DiskError`. Its kind is always `io`, even for ENOSPC, which some file systems
+ * detect only at writeback. The kernel then marks the pages clean, so a successful retry proves nothing.
  */
 export function syncError(error: unknown, path: string): DiskError {
   return new DiskError("io", path, `cannot sync: ${error instanceof Error ? error.message : String(error)}`, {
@@ -24,7 +24,7 @@ export function syncError(error: unknown, path: string): DiskError {
   });
 }
 
-/** A failed read, usually a bad sector. */
+/** Converts a failed read, usually of a bad sector, to a `DiskError`. */
 export function readError(error: unknown, path: string, position: number): DiskError {
   return new DiskError(
     "unreadable",
@@ -37,6 +37,7 @@ export function readError(error: unknown, path: string, position: number): DiskE
 }
 
 /**
+ * Converts an error of node:fs to a `DiskError`.
  * @param action completes "cannot <action>".
  * @param path as passed by the caller.
  */

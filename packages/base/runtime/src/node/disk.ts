@@ -27,7 +27,7 @@ const openFlags = {
   create: constants.O_RDWR | constants.O_CREAT | constants.O_EXCL,
 } as const;
 
-/** Matches a NUL, and a name that is empty, "." or "..". */
+/** Matches what a relative path must not contain: a NUL, or a name that is empty, "." or "..". */
 const forbiddenInPath = /\0|(?:^|\/)\.{0,2}(?:\/|$)/;
 
 /**
@@ -148,7 +148,10 @@ function createDurableDirectory(path: string): void {
   }
 }
 
-/** @returns false on ENOENT. */
+/**
+ * Creates a directory unless it exists.
+ * @returns false on ENOENT, as when its parent is missing.
+ */
 function tryCreateDirectory(path: string): boolean {
   try {
     mkdirSync(path, { mode: directoryMode });
@@ -167,9 +170,9 @@ function isDirectory(path: string): boolean {
 }
 
 /**
- * Creates the data directory if it is missing.
- * @param dataPath portable if omitted.
- * @throws {DiskError} if that fails.
+ * Opens a data directory as a `Disk`, creating it if it is missing.
+ * @param dataPath selects native or portable I/O; portable if omitted.
+ * @throws {DiskError} if the directory cannot be created.
  */
 export function nodeDisk(dataFolder: string, dataPath?: DataPath): Disk {
   const root = resolve(dataFolder);

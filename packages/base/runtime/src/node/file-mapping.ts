@@ -14,9 +14,9 @@ import type { DataPath } from "./data-path.ts";
 import { SystemCallError, type SystemCalls } from "./unsupported/system-calls.ts";
 
 const mappedMsMax = 500;
-/** The page cache is checked again before an older mapping is used. */
+/** The age after which a file mapping's range is looked up in the page cache again before it is used. */
 const cachedMsMax = 5;
-/** Of each size. */
+/** The most reserved address ranges of each size that are kept for reuse. */
 const spareBuffersMax = 32;
 /** How sendfile reports that the kernel, a filter or the file system does not support it. */
 const unsupportedCodes = new Set(["EINVAL", "ENOSYS", "ENOTSUP", "EPERM", "EACCES"]);
@@ -37,10 +37,9 @@ export interface MappingSource {
 }
 
 /**
- * - a number: the bytes that were taken from the file, possibly none.
- * - `evicted`: call `detach` first.
- * - `detached`: the view is ordinary memory now.
- * - `failed`: the connection is lost, or the bytes are.
+ * The result of sending or copying a mapped range. A number counts the bytes that were taken from the file,
+ * possibly none. "evicted" means that `detach` must be called first, "detached" that the view is ordinary memory
+ * now, and "failed" that the connection or the bytes are lost.
  */
 export type TransferResult = number | "evicted" | "detached" | "failed";
 
@@ -62,7 +61,7 @@ export class FileMapping {
   #detaching: Promise<void> | undefined;
   readonly #mappedAtMs = performance.now();
 
-  /** The caller has just found the range in the page cache. See `CachedPages.map`. */
+  /** Reserves a view for a file range that the caller has just found in the page cache. See `CachedPages.map`. */
   constructor(
     calls: SystemCalls,
     source: MappingSource,
@@ -158,7 +157,10 @@ export class FileMapping {
     this.#source.attached.delete(this);
   }
 
-  /** @returns false if the address range is no longer usable. */
+  /**
+   * Runs a system call that remaps the buffer.
+   * @returns false if its address range is no longer usable.
+   */
   #remap(map: () => void): boolean {
     this.#hasContent = true;
     try {

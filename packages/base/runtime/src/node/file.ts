@@ -14,9 +14,9 @@ const readAt = promisify(read);
 const writeAt = promisify(write);
 
 /**
- * Bytes per system call. Larger writes make ext4 allocate larger page cache blocks, which is slow on
- * some kernels. Appending on Linux 6.18, in CPU seconds per GB: 0.36 at 16 KiB, 0.23 at 64 KiB, and 1.4
- * to 2.5 at 128 KiB and 1 MiB.
+ * The most bytes per write system call. Larger writes make ext4 allocate larger page cache blocks, which is slow
+ * on some kernels. Appending on Linux 6.18, in CPU seconds per GB: 0.36 at 16 KiB, 0.23 at 64 KiB, and 1.4 to 2.5
+ * at 128 KiB and 1 MiB.
  */
 const writePieceBytes = 65_536;
 
@@ -44,7 +44,7 @@ export class NodeFile implements DiskFile {
   #nextSync: PromiseWithResolvers<void> | undefined;
   #syncFailure: DiskError | undefined;
 
-  /** Takes ownership of `descriptor`. */
+  /** Wraps an open file, and takes ownership of `descriptor`. */
   constructor(path: string, descriptor: number, size: number, dataPath?: DataPath) {
     this.#dataPath = dataPath;
     this.path = path;
@@ -124,8 +124,8 @@ export class NodeFile implements DiskFile {
   }
 
   /**
-   * Fsyncs are serialized. The kernel reports a writeback error only once per descriptor, so a
-   * concurrent fsync could report success before the failing one returns.
+   * Makes the file's content durable. Fsyncs are serialized: the kernel reports a writeback error only once per
+   * descriptor, so a concurrent fsync could report success before the failing one returns.
    */
   sync(): Promise<void> {
     if (this.#state !== "open") return Promise.reject(this.#closedError());

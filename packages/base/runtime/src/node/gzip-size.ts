@@ -2,18 +2,18 @@
 
 import { DecompressionError } from "@varve/model";
 
-/** ID1, ID2 and the deflate method. */
+/** The first bytes of a gzip member: ID1, ID2 and the deflate method. */
 const memberMagic = Buffer.of(0x1f, 0x8b, 0x08);
 const reservedFlagBits = 0xe0;
 const memberBytesMin = 20;
-/** Header, trailer and the start of a block, generously. */
+/** A generous bound on a gzip member's header, trailer and start of a block. */
 const overheadBytes = 64;
-/** Deflate encodes at most 258 bytes in two bits. */
+/** The highest possible compression ratio of deflate, which encodes at most 258 bytes in two bits. */
 const expansionMax = 1_032;
 
 /**
- * The trailer's size counts only the last member, modulo 2^32, so it is used only where neither
- * matters. Decompression checks it.
+ * Returns an upper bound on the decompressed size of gzip data. The trailer's size counts only the last member,
+ * modulo 2^32, so it is used only where neither matters. Decompression checks it.
  * @returns infinity if the data does not end in a plausible trailer.
  * @throws {DecompressionError} if `bytes` does not start as gzip does.
  */

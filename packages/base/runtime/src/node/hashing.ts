@@ -17,7 +17,7 @@ export const nodeHashing: Hashing = {
   equal: (one, other) => one.length === other.length && timingSafeEqual(one, other),
 };
 
-/** Blocks during PBKDF2. For simulations, where a thread's timing would break determinism. */
+/** A `Hashing` that blocks during PBKDF2. It is for simulations, where a thread's timing would break determinism. */
 export const blockingHashing: Hashing = {
   ...nodeHashing,
   pbkdf2: async (name, password, salt, iterations) =>

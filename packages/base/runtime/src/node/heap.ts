@@ -6,7 +6,10 @@ import { reportConsumed } from "./unsupported/young-padding.ts";
 let markAsUntransferable: ((buffer: object) => void) | undefined;
 
 export const nodeHeap = {
-  /** See `YoungPadding.consumed`. */
+  /**
+   * Reports the bytes of fetched records that a client has consumed, to pace garbage collection. See
+   * `YoungPadding.consumed`.
+   */
   consumed(bytes: number, aliveBytes: number): void {
     reportConsumed(bytes, aliveBytes);
   },

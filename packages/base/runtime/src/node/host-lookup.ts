@@ -14,7 +14,7 @@ export const hostAddresses: AddressCache<LookupAddress[]> = new AddressCache(
     }),
 );
 
-/** For the `lookup` option of `net.connect`. */
+/** Resolves a host name through the process's address cache, for the `lookup` option of `net.connect`. */
 export const lookUpHost: LookupFunction = (host, { all }, done) => {
   hostAddresses.resolve(host).then(
     (found) => (all ? done(null, found) : done(null, found[0]!.address, found[0]!.family)),

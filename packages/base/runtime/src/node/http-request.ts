@@ -4,21 +4,24 @@
 import type { HttpPost } from "../http-post.ts";
 
 export interface HttpRequest {
-  /** With the scheme http or https. */
+  /** The http or https URL to request. */
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
-  /** A body makes the request a POST. */
+  /** The request's body. With one the request is a POST, and otherwise a GET. */
   readonly body?: Uint8Array | undefined;
   /** PEM text of the CAs to trust instead of Node's. */
   readonly ca?: string | undefined;
-  /** A longer response body closes the connection, which is otherwise used again. */
+  /**
+   * The most bytes of the response's body to read. A longer body closes the connection, which is otherwise used
+   * again.
+   */
   readonly bodyBytesMax: number;
   /** How long the response's body may take after its headers. Default: no limit. */
   readonly bodyMsMax?: number;
 }
 
 export interface HttpResponse {
-  /** An interim 102 counts as a status, and has no body. */
+  /** The HTTP status. An interim 102 counts as one, and has no body. */
   readonly status: number;
   readonly contentType: string;
   /** The part of the body that was read. */
@@ -74,7 +77,10 @@ export async function nodeHttpRequest(options: HttpRequest, signal: AbortSignal)
   });
 }
 
-/** The callers of `HttpPost` mostly need only the status, so little of a body is awaited. */
+/**
+ * The limits on reading a POST's response body. They are tight, since the callers of `HttpPost` mostly need only
+ * the status.
+ */
 const postLimits = { bodyBytesMax: 65_536, bodyMsMax: 1_000 };
 
 export const nodeHttpPost: HttpPost = async ({ onBody, ...request }, signal) => {

@@ -9,7 +9,10 @@ import { hasNativeHttpServer } from "./engine.ts";
 export interface HttpSockets {
   /** Starts HTTP on a connection. */
   serve(socket: Socket): void;
-  /** @returns the server that holds the port. @throws if the address is in use. */
+  /**
+   * Binds the address, and returns the server that holds the port.
+   * @throws if the address is in use.
+   */
   listen(address: { readonly host: string | undefined; readonly port: number }): Promise<Server>;
 }
 

@@ -3,7 +3,10 @@
 import type { Level } from "level";
 import { nativeCodeHint } from "./engine.ts";
 
-/** @throws an error of one line that says what to do, if the native code is missing or does not load. */
+/**
+ * Loads LevelDB.
+ * @throws an error of one line that says what to do, if the native code is missing or does not load.
+ */
 export async function loadLevel(): Promise<typeof Level> {
   try {
     return (await import("level")).Level;

@@ -7,10 +7,16 @@ import { join } from "node:path";
 import type { DiskLock } from "../disk.ts";
 import { loadLevel } from "./level.ts";
 
-/** By real path. fcntl does not exclude the holder's own process, and a collected database unlocks. */
+/**
+ * The locks that this thread holds, by real path. They are tracked since fcntl does not exclude the holder's own
+ * process, and a garbage-collected database unlocks.
+ */
 const held = new Map<string, object | undefined>();
 
-/** @returns undefined if this thread or another process holds the lock. */
+/**
+ * Locks a file by way of LevelDB's lock.
+ * @returns undefined if this thread or another process holds the lock.
+ */
 export async function lockWithLevelDb(directory: string, fileName: string): Promise<DiskLock | undefined> {
   const Level = await loadLevel();
   const path = join(await realpath(directory), fileName);

@@ -9,18 +9,27 @@ import { DiskError, type DiskLock } from "../disk.ts";
 import { lockWithLevelDb } from "./leveldb-lock.ts";
 import { lockByExclusiveOpen } from "./unsupported/windows-lock.ts";
 
-/** Hidden from `list`. No other code may open it: closing any descriptor for it releases the lock. */
+/**
+ * The name of the data directory's lock file, which `list` hides. No other code may open it: closing any
+ * descriptor for it releases the lock.
+ */
 export const lockFileName = ".lock";
 
-/** SQLITE_BUSY. Source: sqlite.org/rescode.html. */
+/** SQLite's result code SQLITE_BUSY. Source: sqlite.org/rescode.html. */
 const busy = 5;
-/** The byte that a RESERVED lock holds. Source: sqlite.org/fileformat2.html, 1.1 (the lock-byte page). */
+/**
+ * The position of the byte that SQLite's RESERVED lock holds. Source: sqlite.org/fileformat2.html, 1.1 (the
+ * lock-byte page).
+ */
 const reservedByte = 0x4000_0001;
 
 // Prevents garbage collection, which would close the database and release its lock.
 const held = new Set<DatabaseSync>();
 
-/** @throws {DiskError} locked, when this process or another one holds it; io. */
+/**
+ * Takes the exclusive lock on a data directory.
+ * @throws {DiskError} locked, when this process or another one holds it; io.
+ */
 export async function lockDirectory(root: string): Promise<DiskLock> {
   const lock = await tryLock(root);
   if (lock !== undefined) return lock;
@@ -83,8 +92,9 @@ async function lockWithSqlite(root: string): Promise<DiskLock | undefined> {
 }
 
 /**
- * @returns the lock holder's PID; undefined if none is visible (other containers are not); or
- * "hidden" if the platform does not list locks.
+ * Finds the process that holds a data directory's lock.
+ * @returns its PID; undefined if none is visible (other containers are not); or "hidden" if the platform does not
+ * list locks.
  */
 export async function lockHolder(root: string): Promise<number | "hidden" | undefined> {
   if (process.platform !== "linux") return "hidden";

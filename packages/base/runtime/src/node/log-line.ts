@@ -6,12 +6,12 @@ const colours: Readonly<Record<string, string>> = {
   warn: "\x1b[33m",
   error: "\x1b[31m",
 };
-/** Keyed by pino's level numbers. */
+/** The names of the log levels, keyed by pino's level numbers. */
 const levelNames: Readonly<Record<number, string>> = { 20: "debug", 30: "info", 40: "warn", 50: "error" };
 const dim = "\x1b[2m";
 const plain = "\x1b[0m";
 
-/** Converts one line of pino JSON. The result ends in a newline; stacks get their own lines. */
+/** Converts one line of pino JSON to readable text. The result ends in a newline; stacks get their own lines. */
 export function terminalLine(json: string): string {
   const {
     level,

@@ -3,9 +3,9 @@
 
 import { write, writeSync } from "node:fs";
 
-/** The buffer limit for a slow reader. Further lines are dropped. */
+/** The most bytes of log lines that are buffered for a slow reader. Further lines are dropped. */
 export const waitingBytesMax = 1_048_576;
-/** The backoff when the pipe is full. */
+/** How long to wait before writing log lines again to a full pipe. */
 const retryMs = 20;
 /** Retries of a full pipe in `flush` before the remaining lines are dropped. */
 const flushRetriesMax = 50;
@@ -21,7 +21,7 @@ export class LogOutput {
     this.#descriptor = descriptor;
   }
 
-  /** @param line includes its newline. */
+  /** Queues a log line, which includes its newline. It is dropped if the buffer is full. */
   write(line: string): void {
     if (this.#state === "broken" || this.#waiting.length + line.length > waitingBytesMax) return;
     this.#waiting += line;
@@ -78,8 +78,8 @@ export class LogOutput {
 }
 
 /**
- * Only non-blocking pipes return EAGAIN. Node makes stderr one when `process.stderr` is first
- * accessed.
+ * Whether a write failed with EAGAIN. Only non-blocking pipes return it; Node makes stderr one when
+ * `process.stderr` is first accessed.
  */
 function isFull(error: unknown): boolean {
   return error instanceof Error && "code" in error && error.code === "EAGAIN";

@@ -13,7 +13,7 @@ export type LogLevel = (typeof logLevels)[number];
 
 export interface LogOptions {
   readonly level: LogLevel;
-  /** 1 for stdout, 2 for stderr, or that of an open file. */
+  /** The file descriptor to log to: 1 for stdout, 2 for stderr, or that of an open file. */
   readonly descriptor: number;
   /** Human-readable lines instead of JSON. For terminals only. */
   readonly pretty?: boolean;
@@ -30,7 +30,7 @@ export interface NodeLogger extends Logger {
 }
 
 /**
- * pino is loaded by then even if nothing was logged: the first line might report descriptor
+ * The delay after which pino is loaded even if nothing was logged. The first line might report descriptor
  * exhaustion, when loading would fail.
  */
 const loadDelayMsMax = 500;

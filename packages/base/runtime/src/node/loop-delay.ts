@@ -6,10 +6,13 @@ export const loopDelayWindowMs = 60_000;
 export class LoopDelay {
   readonly #intervalMs: number;
   #sampledMs: number;
-  /** Oldest first, each longer than all later ones. */
+  /** The recent event loop stalls, oldest first, each longer than all later ones. */
   readonly #peaks: { readonly endedMs: number; readonly delayMs: number }[] = [];
 
-  /** @param intervalMs how often the caller's timer calls `sample`. All times are monotonic. */
+  /**
+   * Starts tracking event loop stalls.
+   * @param intervalMs how often the caller's timer calls `sample`. All times are monotonic.
+   */
   constructor(intervalMs: number, nowMs: number) {
     this.#intervalMs = intervalMs;
     this.#sampledMs = nowMs;
@@ -24,7 +27,10 @@ export class LoopDelay {
     while (peaks[0]!.endedMs < nowMs - loopDelayWindowMs) peaks.shift();
   }
 
-  /** Includes a stall that has just ended and is not sampled yet. */
+  /**
+   * Returns the longest event loop stall within the last `windowMs`, including one that has just ended and is not
+   * sampled yet.
+   */
   maxMs(nowMs: number, windowMs: number): number {
     return Math.max(
       this.#overdueMs(nowMs),

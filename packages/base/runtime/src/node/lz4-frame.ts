@@ -18,7 +18,7 @@ const contentChecksumBit = 0x04;
 const dictionaryBit = 0x01;
 const reservedFlagBits = 0x02;
 const reservedSizeBits = 0x8f;
-/** Keyed by bits 4-6 of the block size byte. */
+/** An LZ4 frame's largest block size, keyed by bits 4-6 of its block size byte. */
 const blockBytesMaxOf: ReadonlyMap<number, number> = new Map([
   [4, 65_536],
   [5, 262_144],
@@ -30,6 +30,7 @@ const storedBit = 0x8000_0000;
 export const expansionMax = 256;
 
 /**
+ * Decompresses one LZ4 block.
  * @param prefixed the maximum output size (4 bytes, little-endian), then the block.
  * @throws if the block is corrupt.
  */
@@ -42,14 +43,20 @@ interface Block {
   readonly checksum: number | undefined;
 }
 
-/** @throws {DecompressionError} unless `bytes` is laid out as exactly one frame. */
+/**
+ * Returns an upper bound on an LZ4 frame's decompressed size.
+ * @throws {DecompressionError} unless `bytes` is laid out as exactly one frame.
+ */
 export function lz4BytesBound(bytes: Uint8Array): number {
   let bound = 0;
   for (const { outputBytesMax } of blocksOf(bytes)) bound += outputBytesMax;
   return bound;
 }
 
-/** Yields each block's content. @throws {DecompressionError} unless `bytes` is exactly one valid frame. */
+/**
+ * Decompresses an LZ4 frame block by block.
+ * @throws {DecompressionError} unless `bytes` is exactly one valid frame.
+ */
 export function* lz4Pieces(bytes: Uint8Array, decompressBlock: DecompressBlock): Generator<Uint8Array, void> {
   const flags = bytes[4] ?? 0;
   const hash = (flags & contentChecksumBit) === 0 ? undefined : new Xxh32();
@@ -112,7 +119,10 @@ function* blocksOf(bytes: Uint8Array): Generator<Block, void> {
   if (at < bytes.length) throw corrupt(`${bytes.length - at} trailing bytes`);
 }
 
-/** @throws {DecompressionError} */
+/**
+ * Decompresses one block of an LZ4 frame.
+ * @throws {DecompressionError}
+ */
 export function decodeBlock(
   { bytes, outputBytesMax }: Pick<Block, "bytes" | "outputBytesMax">,
   decompressBlock: DecompressBlock,

@@ -6,7 +6,7 @@ import { NodeFile } from "./file.ts";
 import { FileMapping, type MappingSource } from "./file-mapping.ts";
 import { type CacheProbe, cachedReadBytesMax } from "./unsupported/system-calls.ts";
 
-/** Bounds the copies that closing the file has to make. */
+/** The most mapped ranges of one file at a time, which bounds the copies that closing the file has to make. */
 const mappingsPerFileMax = 64;
 
 export class MappableFile extends NodeFile implements CachedPages {
@@ -14,7 +14,10 @@ export class MappableFile extends NodeFile implements CachedPages {
   readonly mappedBytesMin = 65_536;
   readonly #source: MappingSource;
   #probe: CacheProbe | undefined;
-  /** Only the first read may skip the thread pool, so that a loop of reads still yields to the event loop. */
+  /**
+   * Whether the next read may skip the thread pool. Only the first may, so that a loop of reads still yields to
+   * the event loop.
+   */
   #mayReadAtOnce = true;
 
   constructor(path: string, descriptor: number, size: number, dataPath: DataPath) {
@@ -22,7 +25,10 @@ export class MappableFile extends NodeFile implements CachedPages {
     this.#source = { file: this, descriptor, dataPath, attached: new Set() };
   }
 
-  /** Startup reads a few small files per log, and copying one costs less than waking a thread. */
+  /**
+   * Reads from the file. A small first read is copied straight from the page cache: startup reads a few small
+   * files per log, and that costs less than waking a thread.
+   */
   override read(into: Uint8Array, position: number): Promise<number> {
     const { dataPath, descriptor } = this.#source;
     const isRead =
@@ -51,7 +57,10 @@ export class MappableFile extends NodeFile implements CachedPages {
     return source.dataPath.attempt((calls) => new FileMapping(calls, source, position, length, verify).bytes);
   }
 
-  /** Unmaps first, or else the last release would free a deleted file's blocks on the event loop. */
+  /**
+   * Closes the file. It is unmapped first, or else the last release would free a deleted file's blocks on the
+   * event loop.
+   */
   override async close(): Promise<void> {
     this.#mayReadAtOnce = false;
     const { attached } = this.#source;

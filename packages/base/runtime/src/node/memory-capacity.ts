@@ -5,19 +5,28 @@ import type { MeasureCapacity, MemoryCapacity, MemoryUse } from "../state-memory
 import { isNode } from "./engine.ts";
 
 const mebibyte = 1_048_576;
-/** What a node without state needs for its code. */
+/** The heap that a node without any state needs for its code. */
 const baseHeapBytes = 48 * mebibyte;
 export const baseTotalBytes: number = 128 * mebibyte;
-/** State may exceed its budget by a tenth, and V8 gives up on a heap that stays above 80% of its limit. */
+/**
+ * The fraction of the heap that long-lived state may fill. State may exceed its budget by a tenth, and V8 gives up
+ * on a heap that stays above 80% of its limit.
+ */
 const heapShare = 0.7;
-/** The other half is for caches and requests in progress. See request-memory.ts. */
+/**
+ * The fraction of a container's memory that long-lived state may fill. The rest is for caches and requests in
+ * progress; see request-memory.ts.
+ */
 const totalShare = 0.5;
-/** A node that has not measured for this long has stopped. */
+/**
+ * After this long without a measurement, a node counts as stopped, and its memory as free for the process's other
+ * nodes.
+ */
 const nodeIdleMsMax = 10_000;
-/** The share that a node keeps however much the other nodes of its process hold. */
+/** The fraction of the process's memory capacity that a node keeps, however much its other nodes hold. */
 const nodeShareMin = 0.02;
 
-/** The latest use of each node in this process. */
+/** The latest memory use of each node in this process. */
 const nodes = new Map<MeasureCapacity, Required<MemoryUse> & { readonly atMs: number }>();
 
 /** The part of a process's memory limits that state may fill. */
@@ -29,7 +38,10 @@ export function stateCapacity({ heapBytes, totalBytes }: MemoryCapacity): Memory
   };
 }
 
-/** V8 reports only the sum of both generations' limits, and long-lived state cannot use the young one. */
+/**
+ * Derives the limit of V8's old generation. V8 reports only the sum of both generations' limits, and long-lived
+ * state cannot use the young one.
+ */
 export function oldGenerationLimit(heapLimitBytes: number, flags: string): number {
   const mebibytes = Number([...flags.matchAll(/max.old.space.size=(\d+)/g)].at(-1)?.[1]);
   if (mebibytes > 0) return Math.min(heapLimitBytes, mebibytes * mebibyte);
@@ -52,7 +64,10 @@ export function processMemoryLimits(processCount = 1): MemoryCapacity {
   };
 }
 
-/** The port for one node. Nodes in one process share its capacity, first come, first served. */
+/**
+ * Creates the function that measures how much memory one node may use. Nodes in one process share its capacity,
+ * first come, first served.
+ */
 export function nodeMemoryCapacity(limits: MemoryCapacity = processMemoryLimits()): MeasureCapacity {
   const whole = stateCapacity(limits);
   return function measure(use) {

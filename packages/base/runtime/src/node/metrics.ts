@@ -60,12 +60,12 @@ function collector(
   return { name, get: async () => ({ name, help, type, values: read() }) };
 }
 
-/** One value per combination of label values seen. */
+/** A metric's values, one for each combination of label values seen. */
 class Series<Value> {
   readonly #labelNames: readonly string[];
   readonly #initial: () => Value;
   readonly #labelled = new Map<string, { readonly labels: Labels; value: Value }>();
-  /** Used when the instrument has no labels. */
+  /** The metric's only value, if it has no labels. */
   unlabelled: Value;
 
   constructor({ labels = [] }: Description, initial: () => Value) {
@@ -113,7 +113,7 @@ class NodeCounter implements Counter<string> {
 }
 
 interface Distribution {
-  /** Per bucket, not cumulative. The last bucket is +Inf. */
+  /** The number of observations in each histogram bucket, not cumulative. The last bucket is +Inf. */
   readonly counts: number[];
   sum: number;
 }
@@ -222,7 +222,7 @@ class PromMetrics implements NodeMetrics {
     this.#add(collector(description, description.type ?? "gauge", samples));
   }
 
-  /** The standard Prometheus process metrics. */
+  /** Registers the standard Prometheus process metrics. */
   #addProcess(): void {
     const startSeconds = performance.timeOrigin / 1_000;
     const start = { name: "process_start_time_seconds", help: "Start of the process, seconds since the Unix epoch." };

@@ -16,18 +16,21 @@ import { nodeStores } from "./store.ts";
 import { nodeTcp } from "./tcp.ts";
 
 export interface NodePortsOptions {
-  /** Created if missing. */
+  /** The data directory, which is created if it is missing. */
   readonly dataFolder: string;
   readonly compression: Compression;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** Portable if omitted. */
+  /** Selects native or portable I/O. Portable if omitted. */
   readonly dataPath?: DataPath;
-  /** See `nodeStores`. */
+  /** Work to run on this thread while LevelDB opens on another. */
   readonly whileStoreOpens?: () => void;
 }
 
-/** @throws {DiskError} if the data directory cannot be created. */
+/**
+ * Assembles a server's clock, disk and other I/O on Node, except the gRPC network.
+ * @throws {DiskError} if the data directory cannot be created.
+ */
 export function nodePorts(options: NodePortsOptions): Omit<Ports, "network"> & { readonly tcp: TcpNetwork } {
   const { dataFolder, compression, logger, metrics, whileStoreOpens } = options;
   relaySignalsIfNeeded();

@@ -1,6 +1,9 @@
 // The resident memory of this process.
 
-/** Undefined while the process is out of descriptors, since Node reads a file for it. */
+/**
+ * Returns the process's resident memory. Undefined while it is out of file descriptors, since Node reads a file
+ * for that.
+ */
 export function residentBytes(): number | undefined {
   try {
     return process.memoryUsage.rss();

@@ -5,22 +5,25 @@
 import { combineSignalsWith } from "../any-signal.ts";
 
 const firstFixedMajor = 24;
-/** The calls after which a signal, or its relay, is replaced. */
+/** How often an abort signal is passed to `AbortSignal.any` before a new stand-in signal (a relay) replaces it. */
 const usesMax = 256;
 
 interface Source {
   useCount: number;
-  /** Undefined while the signal itself is used. */
+  /** The stand-in that is combined in place of this signal. Undefined while the signal itself is used. */
   relay: AbortController | undefined;
-  /** The current relay, and the earlier ones that may still have followers. */
+  /** The signal's current stand-in, and the earlier ones that combined signals may still follow. */
   relays: WeakRef<AbortController>[];
 }
 
 const sources = new WeakMap<AbortSignal, Source>();
-/** Keeps a combined signal's relays alive, and those of the combined signals that it follows. */
+/** Keeps alive the stand-in signals that a combined signal follows, directly or through other combined signals. */
 const followed = new WeakMap<AbortSignal, readonly (AbortSignal | AbortController)[]>();
 
-/** Makes `anySignal` use relays if this version of Node needs them. */
+/**
+ * Makes `anySignal` combine short-lived stand-ins for long-lived signals, if this version of Node would otherwise
+ * leak.
+ */
 export function relaySignalsIfNeeded(): void {
   if (Number.parseInt(process.versions.node, 10) < firstFixedMajor) combineSignalsWith(combineThroughRelays);
 }

@@ -2,19 +2,22 @@
 
 import { type SlabPool, type SpareSlab, slabs } from "../slab-pool.ts";
 
-/** After this long without a release, a copy has ended or stalled. */
+/** After this long without a released buffer, a bulk copy is taken to have ended or stalled. */
 const idleMs = 5_000;
 /** The pools for which `keepSlabs` overrides later calls of `reuseSlabs`. */
 const keeping = new WeakSet<SlabPool>();
 
-/** Unused slabs are held weakly, so a full garbage collection frees those that the load no longer needs. */
+/**
+ * Makes a pool reuse its released buffers (slabs). They are held weakly, so a full garbage collection frees those
+ * that the load no longer needs.
+ */
 export function reuseSlabs(pool: SlabPool = slabs): void {
   if (!keeping.has(pool)) pool.reuse((slab) => new WeakSlab(slab));
 }
 
 /**
- * Keeps about `bytesMax` of unused slabs from the garbage collector until the pool is idle. In a command
- * with a small heap, each full collection would free them, and their replacements would cause the next.
+ * Keeps about `bytesMax` of a pool's unused buffers from the garbage collector until the pool is idle. In a
+ * command with a small heap, each full collection would free them, and their replacements would cause the next.
  * Only an entry point that copies in bulk may call this. It does not keep the process alive.
  */
 export function keepSlabs(bytesMax: number, pool: SlabPool = slabs): void {
@@ -30,13 +33,13 @@ export function keepSlabs(bytesMax: number, pool: SlabPool = slabs): void {
 }
 
 class WeakSlab extends WeakRef<ArrayBuffer> implements SpareSlab {
-  /** Node 20 lacks `transfer`, and leaves the slab to the garbage collector. */
+  /** Frees the buffer at once. Node 20 lacks `transfer`, and leaves it to the garbage collector. */
   free(): void {
     (this.deref() as { transfer?(length: number): unknown } | undefined)?.transfer?.(0);
   }
 }
 
-/** A slab that a set keeps alive, until the pool takes it for reuse or frees it. */
+/** An unused pooled buffer that a set keeps alive, until the pool takes it for reuse or frees it. */
 class KeptSlab extends WeakSlab {
   readonly #kept: Set<ArrayBuffer | undefined>;
 

@@ -39,7 +39,10 @@ export function compressXerial(bytes: Uint8Array, compressRaw: RawBlock): Uint8A
   return framed;
 }
 
-/** @throws {DecompressionError} when `bytes` is neither framing. */
+/**
+ * Returns the decompressed size that snappy data declares.
+ * @throws {DecompressionError} if `bytes` is neither a raw block nor in xerial framing.
+ */
 export function snappyBytesBound(bytes: Uint8Array): number {
   let bound = 0;
   for (const block of blocksOf(bytes)) bound += rawLength(block);
@@ -47,8 +50,9 @@ export function snappyBytesBound(bytes: Uint8Array): number {
 }
 
 /**
- * Yields each block's content.
- * @throws {DecompressionError} when `bytes` is neither framing, or a block holds more than `blockBytesMax`.
+ * Decompresses snappy data block by block.
+ * @throws {DecompressionError} if `bytes` is neither a raw block nor in xerial framing, or a block holds more than
+ * `blockBytesMax`.
  */
 export function* snappyPieces(
   bytes: Uint8Array,

@@ -17,10 +17,10 @@ export interface SocketLimits {
 const idleSocketsOf = new WeakMap<Socket, Map<Socket, Socket>>();
 
 export class SocketBudget {
-  /** A budget has no limits until the process's owner sets them. */
+  /** The limits on accepted sockets. There are none until the process's owner sets them. */
   limits: SocketLimits = {};
   #count = 0;
-  /** Longest idle first. Maps each TCP socket to the TLS socket on it, or else to itself. */
+  /** The idle sockets, longest idle first. Each TCP socket maps to the TLS socket on it, or else to itself. */
   readonly #idle = new Map<Socket, Socket>();
 
   /**
@@ -57,9 +57,9 @@ export class SocketBudget {
   }
 }
 
-/** The budget of all listeners for clients. */
+/** The limit on sockets that all listeners for clients share. */
 export const clientSockets: SocketBudget = new SocketBudget();
-/** The budget of the cluster listener, which clients therefore cannot lock other nodes out of. */
+/** The limit on sockets of the cluster listener. It is separate, so that clients cannot lock other nodes out. */
 export const peerSockets: SocketBudget = new SocketBudget();
 
 /** Says whether a TCP or TLS socket may be closed for a newcomer. It ignores a socket that no budget counts. */

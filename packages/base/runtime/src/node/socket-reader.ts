@@ -9,11 +9,11 @@ import { directReads } from "./unsupported/socket-handle.ts";
 export interface SocketInput extends Pick<TcpEvents, "data" | "nextBuffer"> {
   /** Whether `data` only borrows each chunk, which saves a copy. */
   readonly borrowsChunks?: boolean;
-  /** The peer's FIN, after its data. The socket stays open for writing. */
+  /** Called at the peer's FIN, after its data. The socket stays open for writing. */
   ended(): void;
 }
 
-/** Takes the reads of all sockets whose receiver offers no buffer. */
+/** The buffer into which all sockets read whose receiver offers none of its own. */
 let scratch: Uint8Array | undefined;
 /** The reader that changed its read buffer last. */
 let switched: SocketReader | undefined;
@@ -23,17 +23,23 @@ const direct = new Set<SocketReader>();
 export class SocketReader {
   readonly #socket: Socket;
   #input: SocketInput | undefined;
-  /** Retained until Node has been given another, since the kernel may write to it until then. */
+  /**
+   * The receiver's buffer that the socket reads into. It is retained until Node has been given another, since the
+   * kernel may write to it until then.
+   */
   #target: Uint8Array | undefined;
-  /** Read while paused. Until one arrives the socket is still read, so that a close is noticed. */
+  /** The chunks that were read while paused. Until one arrives the socket is still read, so that a close is noticed. */
   readonly #waiting: Uint8Array[] = [];
-  /** Undefined with ordinary reads. */
+  /** Sets the buffer for the socket's next read. Undefined if the socket uses Node's ordinary reads. */
   #readInto: ((buffer: Uint8Array) => void) | undefined;
   #isPaused = false;
-  /** TLS, and ordinary reads, can report the end of the input while chunks are waiting. */
+  /** Whether the input has ended while chunks are still waiting, as can happen with TLS and with ordinary reads. */
   #isEndWaiting = false;
 
-  /** @param socket is connected, and has no other reader. What it has buffered is delivered first. */
+  /**
+   * Starts reading a socket.
+   * @param socket is connected, and has no other reader. What it has buffered is delivered first.
+   */
   constructor(socket: Socket) {
     this.#socket = socket;
     socket.on("close", () => {
@@ -96,7 +102,10 @@ export class SocketReader {
     }
   }
 
-  /** @returns false to stop reading. */
+  /**
+   * Delivers a chunk, or keeps it while the socket is paused.
+   * @returns false to stop reading.
+   */
   #read(chunk: Uint8Array): boolean {
     if (this.#isPaused || this.#waiting.length > 0) {
       this.#waiting.push(chunk.slice());
@@ -124,8 +133,9 @@ export class SocketReader {
   }
 
   /**
-   * Node adopts the next read buffer only after the ticks that follow a read, and not if one of them
-   * throws. In a process that survives this, the kernel would go on writing to the previous buffer.
+   * Repeats the last change of a read buffer after an uncaught exception. Node adopts the next buffer only after
+   * the ticks that follow a read, and not if one of them throws. In a process that survives this, the kernel would
+   * go on writing to the previous buffer.
    */
   static #repeatSwitch(): void {
     if (switched !== undefined) switched.#readInto?.(switched.#target ?? scratch!);
@@ -133,7 +143,7 @@ export class SocketReader {
   }
 }
 
-/** Buffer's `slice` does not copy. */
+/** Views a Buffer as a plain Uint8Array, since Buffer's `slice` does not copy. */
 function plainView(chunk: Buffer): Uint8Array {
   return new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
 }

@@ -10,16 +10,22 @@ import { slabs } from "../slab-pool.ts";
 import { type FileMapping, mappingOf } from "./file-mapping.ts";
 import { descriptorOf } from "./unsupported/socket-handle.ts";
 
-/** Node has no event for a writable socket, so an ordinary write of this size waits for one. */
+/**
+ * The size of the ordinary write by which a sender waits for a full socket to become writable. Node has no event
+ * for that.
+ */
 const waitingWriteBytes = 4096;
 /**
- * Node encrypts a whole write before it sends any of it. In pieces, the peer decrypts meanwhile, and
- * the bytes stay in the processor's cache.
+ * The smallest piece into which a large TLS write is split. Node encrypts a whole write before it sends any of it.
+ * In pieces, the peer decrypts meanwhile, and the bytes stay in the processor's cache.
  */
 const pieceBytesMin = 262_144;
 const pieceBytesMax = 4_194_304;
 const pieceMsMax = 2;
-/** Joins the chunks of a `tryWrite`, and limits their size. All sockets share it, since that write is synchronous. */
+/**
+ * The buffer in which the chunks of a `tryWrite` are joined, which also limits their size. All sockets share it,
+ * since that write is synchronous.
+ */
 const joined = new Uint8Array(32_768);
 
 export class SocketWriter {
@@ -39,7 +45,10 @@ export class SocketWriter {
     return this.#raw.writable && !this.#isEnding;
   }
 
-  /** See `TcpSocket.write`. */
+  /**
+   * Sends the chunks, and calls `done` once the kernel has taken them or the socket has closed. Leased chunks are
+   * retained until then.
+   */
   write(chunks: readonly Uint8Array[], done: () => void): void {
     if (!this.isOpen || chunks.length === 0) return queueMicrotask(done);
     retainAll(chunks);
@@ -61,7 +70,10 @@ export class SocketWriter {
     this.#lastQueued = queued;
   }
 
-  /** See `TcpSocket.tryWrite`. It skips Node's stream, with its request object and its callback in the next tick. */
+  /**
+   * Sends a few small chunks if that needs no waiting, and returns how many bytes the kernel took. It skips Node's
+   * stream, with its request object and its callback in the next tick.
+   */
   tryWrite(chunks: readonly Uint8Array[]): number {
     const length = byteLengthOf(chunks);
     if (!this.#isPlaintext || length > joined.length || chunks.some(isMapped)) return 0;
@@ -76,7 +88,10 @@ export class SocketWriter {
     }
   }
 
-  /** See `TcpSocket.end`. */
+  /**
+   * Closes the socket after pending writes. With `waitsForPeer`, it only sends its FIN, and waits for the peer to
+   * close.
+   */
   end(waitsForPeer: boolean): void {
     this.#isEnding = true;
     const end = () => void (waitsForPeer ? this.#raw.end() : this.#raw.destroySoon());
@@ -84,7 +99,7 @@ export class SocketWriter {
     else void this.#lastQueued.then(end);
   }
 
-  /** Whether Node's own write would be wrong or slow. */
+  /** Whether the chunks must bypass Node's own write, because they map a file or are a large TLS write. */
   #needsPieces(chunks: readonly Uint8Array[]): boolean {
     return chunks.some(isMapped) || (!this.#isPlaintext && byteLengthOf(chunks) > pieceBytesMin);
   }
@@ -143,7 +158,10 @@ export class SocketWriter {
     if (piece !== undefined) release(piece);
   }
 
-  /** A piece takes at least a turn of the event loop, so slow turns call for larger ones. */
+  /**
+   * Sends one piece of a large write, and adapts the size of the next. A piece takes at least a turn of the event
+   * loop, so slow turns call for larger ones.
+   */
   async #sendPiece(piece: Uint8Array): Promise<void> {
     const flushing = this.#flush([piece]);
     const startMs = performance.now();
@@ -152,7 +170,11 @@ export class SocketWriter {
     this.#pieceBytes = Math.min(Math.max(wanted, pieceBytesMin), pieceBytesMax);
   }
 
-  /** Saves a packet and a pass through Node's stream for a header. @returns what remains to be written. */
+  /**
+   * Tries to send the header before a mapped range directly, which saves a packet and a pass through Node's
+   * stream.
+   * @returns what remains to be written.
+   */
   #sendPrefix(mapping: FileMapping, prefix: readonly Uint8Array[]): readonly Uint8Array[] {
     const descriptor = this.#descriptor;
     if (prefix.length !== 1 || descriptor === undefined || this.#raw.writableLength > 0) return prefix;

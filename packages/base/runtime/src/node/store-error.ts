@@ -12,11 +12,11 @@ const noSpace = /(?:no space left on device|quota exceeded|not enough space on t
 /** On Windows, an I/O error counts as a full disk below this much free space. LevelDB removes a table that did not fit. */
 const fullBelowBytes = 8_388_608;
 
-/** A store's directory. */
+/** The directory of a LevelDB store. */
 export interface StoreLocation {
   /** The path below the data directory, which errors name. */
   readonly directory: string;
-  /** The absolute path. */
+  /** The absolute path of the store's directory. */
   readonly path: string;
 }
 

@@ -9,12 +9,15 @@ import { constants, copyFile, mkdir, open, readdir, rename, rm, stat } from "nod
 import { dirname, join } from "node:path";
 import { syncDirectory } from "./sync-directory.ts";
 
-/** The files that hold a store's content. Its LOCK file must not be opened, since closing that releases the lock. */
+/**
+ * Matches the files that hold a LevelDB store's content. Its LOCK file must not be opened, since closing that
+ * releases the lock.
+ */
 const contentFile = /^(?:CURRENT|MANIFEST-\d+|\d+\.(?:log|ldb|sst))$/;
 
-/** The directory of a complete, durable copy. */
+/** Returns the directory for a complete, durable copy of a store. */
 const copyOf = (store: string): string => `${store}.undo`;
-/** The directory of a copy that is being made or removed. */
+/** Returns the directory for a copy of a store that is being made or removed. */
 const partialCopyOf = (store: string): string => `${store}.undo.tmp`;
 const removeTree = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
 

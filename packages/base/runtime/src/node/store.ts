@@ -15,9 +15,9 @@ import { type StoreLocation, storeError } from "./store-error.ts";
 import { forgetOpens, undoRewrite, withUndoCopy } from "./store-undo.ts";
 import { syncDirectory } from "./sync-directory.ts";
 
-/** LevelDB's read cache is small because stores are read once, at startup. */
+/** The size of LevelDB's read cache. It is small because stores are read once, at startup. */
 const cacheBytes = 1_048_576;
-/** The iterator's batch size. */
+/** How many entries a store's iterator reads at a time. */
 const pairsPerStepMax = 1_000;
 /** The largest write buffer that LevelDB takes. With it, LevelDB starts no compaction by itself. */
 const writeBufferBytesMax = 1_073_741_824;
@@ -98,7 +98,7 @@ class LevelStore implements KeyValueStore {
   }
 }
 
-/** LevelDB hands out Buffers, whose `slice` does not copy. */
+/** Views a value as a plain Uint8Array. LevelDB hands out Buffers, whose `slice` does not copy. */
 function bytesOf(value: Uint8Array): Uint8Array {
   return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
 }
@@ -121,6 +121,7 @@ async function syncParents(dataFolder: string, path: string): Promise<void> {
 }
 
 /**
+ * Returns a function that opens LevelDB stores in a data directory.
  * @param dataFolder the absolute path of an existing data directory.
  * @param whileOpening work to run on this thread while LevelDB opens on another.
  */

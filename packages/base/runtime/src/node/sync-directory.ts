@@ -16,14 +16,17 @@ const syncDescriptor = promisify(fsync);
  */
 const unflushableCodes: readonly string[] = ["EISDIR", "EINVAL", "ENOTSUP", "EPERM", "EACCES"];
 
-/** Windows flushes only a handle with write access, which POSIX forbids for a directory. */
+/**
+ * The flags with which to open a directory for fsync. Windows flushes only a handle with write access, which POSIX
+ * forbids for a directory.
+ */
 const openFlags = (): string => (process.platform === "win32" ? "r+" : "r");
 
 function isUnflushable(error: unknown): boolean {
   return process.platform === "win32" && unflushableCodes.includes((error as NodeJS.ErrnoException).code ?? "");
 }
 
-/** Starts the name of the empty file that `syncDirectory` may create. A crash can leave one behind. */
+/** The prefix of the name of the empty file that `syncDirectory` may create. A crash can leave one behind. */
 export const flushFilePrefix = ".varve-flush-";
 
 /**
@@ -44,7 +47,10 @@ export async function syncDirectory(path: string, name: string = path, scratch: 
   }
 }
 
-/** Closes without a trip through the thread pool, since only on Windows can closing a directory block. */
+/**
+ * Fsyncs a directory on POSIX. It is closed without a trip through the thread pool, since only on Windows can that
+ * block.
+ */
 async function syncPosixDirectory(path: string, name: string): Promise<void> {
   const descriptor = await openDescriptor(path, "r");
   try {
@@ -56,7 +62,10 @@ async function syncPosixDirectory(path: string, name: string): Promise<void> {
   }
 }
 
-/** @returns false if Windows cannot flush `path`. */
+/**
+ * Opens and fsyncs a file or directory.
+ * @returns false if Windows cannot flush `path`.
+ */
 async function tryFlush(path: string, flags: string, name: string): Promise<boolean> {
   try {
     await using handle = await open(path, flags);

@@ -13,7 +13,7 @@ import { type TlsAcceptor, tlsAcceptor } from "./tls/acceptor.ts";
 import { startTls } from "./tls/client.ts";
 import { tcpSocketOf } from "./unsupported/tls-parent.ts";
 
-/** Absorbs a reconnect storm. The kernel caps it at net.core.somaxconn. */
+/** The listen backlog, which is large enough to absorb a reconnect storm. The kernel caps it at net.core.somaxconn. */
 const backlog = 65_535;
 const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 };
 
@@ -70,7 +70,7 @@ export const nodeTcp: TcpNetwork = {
   },
 };
 
-/** Gives a connected socket that another server has let go of, as after an HTTP upgrade, the port's interface. */
+/** Wraps a connected socket that another server has let go of, as after an HTTP upgrade, as a `TcpSocket`. */
 export function adoptSocket(raw: Socket, security: ConnectionSecurity, accept: (socket: TcpSocket) => TcpEvents): void {
   setSocketIdle(raw, false);
   const socket = new NodeSocket(raw.setKeepAlive(true, socketOptions.keepAliveInitialDelay), security);
@@ -107,8 +107,8 @@ function upgradeAcceptor(tls: ServerTls, accept: (socket: TcpSocket) => TcpEvent
 const badCertificateAlert = Uint8Array.of(21, 3, 3, 0, 2, 2, 42);
 
 /**
- * Node cannot send an alert after the handshake, so this one is unencrypted. Java then fails
- * with an authentication error, whereas it retries after a plain close.
+ * Sends a bad_certificate alert to a rejected TLS client. Node cannot send one after the handshake, so it is
+ * unencrypted. Java then fails with an authentication error, whereas it retries after a plain close.
  */
 function sendAlert(socket: Socket): void {
   tcpSocketOf(socket).write(badCertificateAlert, () => socket.destroy());
@@ -132,7 +132,7 @@ class NodeSocket implements TcpSocket {
     this.remoteAddress = formatAddress(raw.remoteAddress, raw.remotePort);
   }
 
-  /** Call before `start`. */
+  /** Switches this connection to the TLS socket whose handshake has finished. Call it before `start`. */
   upgrade(secured: Socket, security: ConnectionSecurity): void {
     this.security = security;
     this.#raw = secured;

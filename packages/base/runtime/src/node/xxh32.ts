@@ -5,18 +5,18 @@ const prime2 = 0x85ebca77;
 const prime3 = 0xc2b2ae3d;
 const prime4 = 0x27d4eb2f;
 const prime5 = 0x165667b1;
-/** Four lanes of four bytes. */
+/** The bytes that xxHash processes at a time: four lanes of four bytes. */
 const stripeBytes = 16;
 
-/** @returns the hash of `bytes` with the seed 0, unsigned. */
+/** Returns the unsigned 32-bit xxHash of `bytes`, with the seed 0. */
 export function xxh32(bytes: Uint8Array): number {
   return new Xxh32().update(bytes).digest();
 }
 
-/** Hashes data that arrives in parts. */
+/** Computes the 32-bit xxHash of data that arrives in parts. */
 export class Xxh32 {
   #lanes: readonly [number, number, number, number] = [prime1 + prime2, prime2, 0, -prime1];
-  /** The bytes after the last whole stripe. */
+  /** The bytes that follow the last whole stripe of 16, and are not hashed yet. */
   #tail: Uint8Array = new Uint8Array(0);
   #length = 0;
 

@@ -5,7 +5,10 @@
 
 import { DecompressionError } from "@varve/model";
 
-/** The window of zstd's highest level, 22, so that any Kafka client's output is readable. */
+/**
+ * The log2 of the largest zstd window that is accepted. It is that of zstd's highest level, 22, so that any Kafka
+ * client's output is readable.
+ */
 export const zstdWindowLogMax = 27;
 
 const frameMagic = 0xfd2fb528;
@@ -16,7 +19,10 @@ const dictionaryIdBytes = [0, 1, 2, 4];
 const blockTypes = { raw: 0, runLength: 1, compressed: 2, reserved: 3 };
 const blockBytesMax = 131_072;
 
-/** @throws {DecompressionError} unless `bytes` is a sequence of complete frames. */
+/**
+ * Returns an upper bound on the decompressed size of zstd data.
+ * @throws {DecompressionError} unless `bytes` is a sequence of complete frames.
+ */
 export function zstdBytesBound(bytes: Uint8Array): number {
   let at = 0;
   const skip = (length: number) => {

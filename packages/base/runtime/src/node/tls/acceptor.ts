@@ -16,7 +16,7 @@ const tlsHandshakeMsMax = 10_000;
 /** The default of `ServerTls.pendingHandshakesMax`. */
 const pendingHandshakesMax = 1_000;
 
-/** The content type of the record that starts every handshake. Source: RFC 8446, 5.1. */
+/** The content type of the TLS record that starts every handshake. Source: RFC 8446, 5.1. */
 const handshakeRecord = 22;
 const noCertificate = "this listener requires a client certificate";
 
@@ -53,9 +53,9 @@ class Acceptor implements TlsAcceptor {
   readonly #tls: ServerTls;
   readonly #options: TlsAcceptorOptions;
   readonly #accept: Accept;
-  /** By TCP socket, oldest first. */
+  /** The TLS handshakes in progress, by TCP socket, oldest first. */
   readonly #pending = new Map<Socket, Pending>();
-  /** These never listen. Each holds the secure context of its material. */
+  /** A TLS server for each set of certificates. None of them listens; each only holds the secure context. */
   readonly #servers = new WeakMap<TlsMaterial, Server>();
   #isClosed = false;
 

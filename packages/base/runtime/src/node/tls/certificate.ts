@@ -10,7 +10,7 @@ import type { PeerCertificate } from "../../tls.ts";
 const alternativeName = /([^:,"]+):("(?:[^"\\]|\\.)*"|[^,"]*)(?:, |$)/gy;
 
 const untrusted = "is not signed by a trusted CA";
-/** By OpenSSL's X509_V_ERR name. */
+/** Explanations of failed certificate verifications, by OpenSSL's X509_V_ERR name. */
 const verifyErrors: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: "has expired",
   CERT_NOT_YET_VALID: "is not valid yet; check the clocks",
@@ -38,7 +38,10 @@ export function isVerifyError(code: unknown): boolean {
   return Object.hasOwn(verifyErrors, String(code));
 }
 
-/** @param error a socket's `authorizationError`, which is a code despite its declared type. */
+/**
+ * Explains why a peer's certificate failed verification.
+ * @param error a socket's `authorizationError`, which is a code despite its declared type.
+ */
 export function describeVerifyError(owner: "client" | "server", error: unknown): string {
   return `the ${owner}'s certificate ${verifyErrors[String(error)] ?? `is invalid (${String(error)})`}`;
 }

@@ -27,7 +27,7 @@ export interface StartTlsOptions {
   readonly signal: AbortSignal;
 }
 
-/** What OpenSSL makes of a response that is not TLS. */
+/** Matches OpenSSL's error reasons for a response that is not TLS. */
 const plaintextReasons = /wrong version number|packet length too long|unknown protocol/;
 const noTls = "the server does not use TLS on this port";
 const namesShownMax = 200;
@@ -114,7 +114,7 @@ function checkName(name: string, certificate: NodeCertificate): string | undefin
   return `the server's certificate is not for the host name ${name}; it has ${names}`;
 }
 
-/** @returns undefined for a network error. */
+/** Explains a failed TLS handshake. Undefined for a network error. */
 function describeFailure(socket: TLSSocket, error: Error): string | undefined {
   if (socket.authorizationError) return describeVerifyError("server", socket.authorizationError);
   // Deno does not set `authorizationError`.

@@ -23,7 +23,7 @@ export function contextOptions({ ca, cert, key, passphrase }: TlsMaterial): Secu
   };
 }
 
-/** OpenSSL's reason, such as "wrong version number". Undefined for a network error. */
+/** Extracts OpenSSL's reason from an error, such as "wrong version number". Undefined for a network error. */
 export function opensslReason(error: Error): string | undefined {
   // An error from a write has the reason only in its message.
   return (error as { readonly reason?: string }).reason ?? /:SSL routines:[^:]*:([^:]+)/.exec(error.message)?.[1];
