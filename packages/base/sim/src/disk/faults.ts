@@ -26,7 +26,7 @@ export interface DiskFaults {
   /** The probability that an operation takes `stallMs` on average, instead of its usual time. */
   readonly stalls: number;
   readonly stallMs: number;
-  /** The mean latency of a read. The following fields are mean latencies too. */
+  /** The mean latency of a read. */
   readonly readMs: number;
   readonly writeMs: number;
   readonly syncMs: number;
