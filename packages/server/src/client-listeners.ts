@@ -15,11 +15,9 @@ import type { ServerPorts } from "./server-ports.ts";
 import { transportLimits } from "./settings.ts";
 
 export interface ClientListeners {
-  /**
-   * The bound addresses of the gRPC listeners, in the order of their settings. So are those of the Kafka listeners
-   * below.
-   */
+  /** The bound addresses of the gRPC listeners, in the order of their setting. */
   readonly grpcAddresses: readonly string[];
+  /** The bound addresses of the Kafka listeners, in the order of their setting. */
   readonly kafkaAddresses: readonly string[];
   /** Memory for requests in flight, which the protocol gateways share too. */
   readonly pool: MemoryPool;

@@ -51,10 +51,11 @@ export class StopGuard {
   #phase: "waiting" | "leaving" | undefined;
   #shared: { readonly survey: Promise<Survey>; expiresMs: number } | undefined;
   /**
-   * Caches the brokers that share a partition with this node, and below the risk to those partitions, until the
-   * topics or the peers change. The topics are held weakly, since the next use may be months away.
+   * Caches the brokers that share a partition with this node, until the topics change. The topics are held
+   * weakly, since the next use may be months away.
    */
   #peers: { readonly topics: WeakSet<MetadataImage["topics"]>; readonly ids: ReadonlySet<NodeId> } | undefined;
+  /** Caches the risk that stopping poses to local partitions, until the topics or the available peers change. */
   #risk:
     | { readonly topics: WeakSet<MetadataImage["topics"]>; readonly key: string; readonly risk: ReplicaRisk }
     | undefined;
