@@ -13,8 +13,9 @@ const connectMsMax = 1_000;
 export class TcpGateway {
   readonly #outside: TcpNetwork;
   readonly #inside: TcpNetwork;
-  /** The real listeners and, below, their simulated targets, both by real address. */
+  /** The real listeners, by their address. */
   readonly #listeners = new Map<string, TcpListener>();
+  /** The simulated address to which each real address forwards. */
   readonly #targets = new Map<string, string>();
   readonly #clients = new Set<TcpSocket>();
 
