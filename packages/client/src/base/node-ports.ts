@@ -28,7 +28,7 @@ interface LocalPorts<Scoped> extends Pick<Ports, "clock" | "entropy" | "compress
   readonly transactionScope: ReturnType<typeof nodeAsyncScope<Scoped>>;
 }
 
-/** The ports of one client, except its network. They open no socket and start no timer. */
+/** Creates one client's clock and other I/O on Node, except its network. They open no socket and start no timer. */
 export function localNodePorts<Scoped>(): LocalPorts<Scoped> {
   relaySignalsIfNeeded();
   reuseSlabs();

@@ -10,7 +10,7 @@ import type { MetadataCache } from "./metadata/metadata-cache.ts";
 
 /** A client's I/O. If these are supplied, the client uses none of Node's, and does not load gRPC. */
 export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compression"> & {
-  /** Needed for SCRAM logins, and to set passwords. */
+  /** The hash functions, which are needed for SCRAM logins and to set passwords. */
   readonly hashing?: Hashing | undefined;
   readonly heap?: Heap | undefined;
   /** Returns what the application has registered through `@opentelemetry/api`. Needed for tracing. */
@@ -21,22 +21,24 @@ export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compres
    */
   readonly transactionScope?: TransactionScope | undefined;
   /**
-   * For a client inside a broker's process.
-   * @internal
+   * Direct calls to the local broker, for a client inside a broker's process. @internal
    */
   readonly localCalls?: BrokersOptions["localCalls"];
 };
 
 /** Carries a transaction through the asynchronous calls that its function starts. */
 export interface TransactionScope {
-  /** @param forCall is called at the start of each call that may have to wait for a transaction. */
+  /**
+   * Runs a transaction's function, so that the calls which it makes can find the transaction.
+   * @param forCall is called at the start of each call that may have to wait for a transaction.
+   */
   run<Result>(forCall: () => ScopedTransaction, work: () => Result): Result;
   getStore(): (() => ScopedTransaction) | undefined;
 }
 
 /** What a call may ask of the transaction whose function has made it. */
 export interface ScopedTransaction {
-  /** Whether its function is still running, and has sent a record to the partition below this offset. */
+  /** Whether the transaction's function is still running, and has sent a record to the partition below this offset. */
   holdsBack(topic: string, partition: number, offset: number): boolean;
   /** Aborts a pipeline's transaction, so that the pipeline repeats it. Other transactions leave that to their function. */
   abortAndRepeat?(reason: string): void;
@@ -92,7 +94,7 @@ export interface ClientContext {
   readonly coordinators: CoordinatorCalls;
   readonly metadata: MetadataCache;
   readonly unknownOptions: OptionChecker;
-  /** See `ClientLog.warning`. */
+  /** Reports a likely mistake or a long wait to `onWarning` and the logger, or else as a process warning. */
   readonly warn: (message: string, fields?: Partial<LogFields>) => void;
   readonly log: ClientLog;
   readonly tracing: Tracing;

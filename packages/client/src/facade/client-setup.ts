@@ -29,7 +29,10 @@ export interface ClientSetup extends Pick<ClientContext, "log" | "rack" | "traci
   readonly onUnreachable: ConnectOptions["onUnreachable"];
 }
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Validates the arguments of `connect` or `createClient`.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function parseSetup(bootstrap: string | readonly string[], options: ConnectOptions): ClientSetup {
   const addresses = parseBootstrap(bootstrap);
   const { onUnreachable, onWarning, logger, tls: tlsOptions, auth, rack, ...rest } = options;
@@ -54,6 +57,7 @@ export function parseSetup(bootstrap: string | readonly string[], options: Conne
 }
 
 /**
+ * Builds the state that a client's producers, consumers and admin calls share.
  * @param firstContact for a client that has not reached the cluster when the application gets it.
  * @throws {ClusterError} INVALID_CONFIG if an option needs a port that is missing.
  */

@@ -2,7 +2,10 @@
 
 const parallelCallsMax = 16;
 
-/** In the order of `items`, without the undefined results. */
+/**
+ * Runs `work` for each item, a few at a time. Returns the results in the order of `items`, without the undefined
+ * ones.
+ */
 export async function inParallel<Item, Result>(
   items: readonly Item[],
   work: (item: Item) => Promise<Result | undefined>,

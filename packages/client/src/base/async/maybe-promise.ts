@@ -2,7 +2,7 @@
 
 export type MaybePromise<T> = T | Promise<T>;
 
-/** Unlike `instanceof`, also true for a promise of another realm or library. */
+/** Whether a value is a promise. Unlike `instanceof`, this is also true for a promise of another realm or library. */
 export function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as PromiseLike<unknown> | undefined)?.then === "function";
 }

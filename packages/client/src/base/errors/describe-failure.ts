@@ -20,12 +20,18 @@ export function describeFailure(thrown: unknown): string | undefined {
   return parts.join("\n").toWellFormed();
 }
 
-/** Errors from another realm, as under Jest, are not instances of this one's `Error`. */
+/**
+ * Whether a value looks like an error. Errors from another realm, as under Jest, are not instances of this one's
+ * `Error`.
+ */
 function isErrorLike(value: unknown): value is Error {
   return typeof value === "object" && value !== null && typeof (value as Error).message === "string";
 }
 
-/** The first line of `stack` is fixed when an error is created, and can lack a name that was set later. */
+/**
+ * Returns an error's stack with its current name and message. The first line of `stack` is fixed when an error is
+ * created, and can lack a name that was set later.
+ */
 function stackOf(error: unknown, lengthMax: number): string {
   if (!isErrorLike(error)) return typeof error === "object" ? Object.prototype.toString.call(error) : String(error);
   const stack = typeof error.stack === "string" ? error.stack : "";

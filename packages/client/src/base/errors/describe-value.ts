@@ -14,7 +14,10 @@ export interface DateLike {
   getTime(): number;
 }
 
-/** Unlike `instanceof`, also true under Jest and fake timers, which replace the global class. */
+/**
+ * Whether a value is a `Date`. Unlike `instanceof`, this also works under Jest and fake timers, which replace the
+ * global class.
+ */
 export function isDate(value: unknown): value is DateLike {
   return Object.prototype.toString.call(value) === "[object Date]";
 }

@@ -9,7 +9,7 @@ import { brandClass, brandKey, ClusterError, type ErrorCode, type Offset, toFail
  */
 export type DeliveryOutcome = "refused" | "unknown";
 
-/** No bootstrap broker responded. */
+/** Thrown if no bootstrap broker responded. */
 export class ConnectError extends ClusterError {
   static {
     brandClass(ConnectError, "ConnectError");
@@ -22,7 +22,7 @@ export class ConnectError extends ClusterError {
   }
 }
 
-/** A record was not acknowledged. */
+/** The error for a sent record that was not acknowledged. */
 export class DeliveryError extends ClusterError {
   static {
     brandClass(DeliveryError, "DeliveryError");

@@ -4,16 +4,15 @@ import { brandClass, ClusterError } from "@varve/model";
 import { describeValue } from "./describe-value.ts";
 
 /**
- * - partition-count: equal keys are in different partitions, since partition counts or partitioners differ or have changed.
- * - schema: a stored value does not fit its schema.
- * - definition: the state was written by another kind of pipeline, or for other windows.
- * - rewound: the group's offsets are behind records that the state already includes.
- * - changelog: the changelog was deleted, is not compacted, or has an unknown format.
- * - store: the disk store cannot be opened, read or written.
+ * Why a stateful pipeline cannot go on. "partition-count": equal keys are in different partitions, since partition
+ * counts or partitioners differ or have changed. "schema": a stored value does not fit its schema. "definition":
+ * the state was written by another kind of pipeline, or for other windows. "rewound": the group's offsets are
+ * behind records that the state already includes. "changelog": the changelog was deleted, is not compacted, or has
+ * an unknown format. "store": the disk store cannot be opened, read or written.
  */
 export type StateErrorReason = "partition-count" | "schema" | "definition" | "rewound" | "changelog" | "store";
 
-/** Continuing would give wrong results. It ends the pipeline, whatever `retry` and `deadLetter` say. */
+/** Ends a stateful pipeline that would give wrong results if it continued, whatever `retry` and `deadLetter` say. */
 export class StateError extends Error {
   static {
     brandClass(StateError, "StateError");
@@ -41,7 +40,10 @@ export function invalidConfig(message: string): ClusterError {
   return new ClusterError("INVALID_CONFIG", message);
 }
 
-/** @throws {ClusterError} INVALID_CONFIG unless each option is a boolean or undefined. */
+/**
+ * Validates boolean options.
+ * @throws {ClusterError} INVALID_CONFIG unless each option is a boolean or undefined.
+ */
 export function checkBooleans(options: Readonly<Record<string, unknown>>): void {
   for (const [name, value] of Object.entries(options))
     if (value !== undefined && typeof value !== "boolean")

@@ -45,7 +45,7 @@ export const connectBounds = {
 } as const;
 connectBounds satisfies BoundsTable;
 
-/** Leaves space for the rest of a produce request. */
+/** The largest batch that a producer may be configured to send. It leaves space for the rest of a produce request. */
 const batchBytesMax: number = messageBytesMax - 1_024;
 
 export const producerBounds = {
@@ -192,8 +192,8 @@ export const retryBounds = {
 retryBounds satisfies BoundsTable;
 
 /**
- * @throws {ClusterError} INVALID_CONFIG for the first value that is not an integer within its
- * bounds.
+ * Validates numeric options, and fills in their defaults.
+ * @throws {ClusterError} INVALID_CONFIG for the first value that is not an integer within its bounds.
  */
 export function withDefaults<Table extends BoundsTable>(table: Table, given: Given<Table>): Values<Table> {
   const values: Record<string, number> = {};

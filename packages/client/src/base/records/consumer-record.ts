@@ -135,7 +135,7 @@ export class ConsumerRecord {
   }
 }
 
-/** A plain copy, which keeps the fields of a subclass. */
+/** Copies a record to a plain object, converting its bytes with `convert`. The fields of a subclass are kept. */
 function withFields<Field>(record: ConsumerRecord, convert: (bytes: Uint8Array) => Field) {
   const field = (bytes: Uint8Array | null) => bytes && convert(bytes);
   const headers = record.headers.map(({ key, value }) => ({ key, value: field(value) }));

@@ -58,7 +58,10 @@ export function hasJobOptions(options: JobOptions): boolean {
   );
 }
 
-/** Null, as in a database row, counts as absent. An untyped caller may pass anything as the record. */
+/**
+ * Whether a record has `jobOptions`. Null, as in a database row, counts as absent. An untyped caller may pass
+ * anything as the record.
+ */
 export function hasOwnJobOptions(record: { readonly jobOptions?: JobOptions | undefined }): boolean {
   return (record?.jobOptions ?? null) !== null;
 }

@@ -11,7 +11,7 @@ export type HeadersInput =
   | Readonly<Record<string, RecordField>>;
 
 export interface ProducerRecord {
-  /** Records with the same key go to the same partition, in send order. */
+  /** The record's key. Records with the same key go to the same partition, in send order. */
   readonly key?: RecordField | undefined;
   /** The record's value. Text is sent as UTF-8. `null` deletes the key from a compacted topic. */
   readonly value: RecordField;
@@ -30,7 +30,10 @@ export interface ProducerRecord {
   readonly jobOptions?: JobOptions | undefined;
 }
 
-/** @throws {ClusterError} INVALID_RECORD if an untyped caller passed something else, such as the bare value. */
+/**
+ * Checks that a value is a record object.
+ * @throws {ClusterError} INVALID_RECORD if an untyped caller passed something else, such as the bare value.
+ */
 export function checkIsRecord(record: unknown): void {
   if (typeof record === "object" && record !== null && !Array.isArray(record) && !(record instanceof Uint8Array))
     return;
@@ -38,13 +41,19 @@ export function checkIsRecord(record: unknown): void {
   throw new ClusterError("INVALID_RECORD", `the record is ${describeValue(record)}; ${call}`);
 }
 
-/** @throws {ClusterError} INVALID_RECORD unless key and value are each a string, bytes or null. */
+/**
+ * Validates a record's key and value.
+ * @throws {ClusterError} INVALID_RECORD unless key and value are each a string, bytes or null.
+ */
 export function checkFields(key: unknown, value: unknown): void {
   if (!isField(key)) throw badField("key", key);
   if (!isField(value)) throw badField("value", value);
 }
 
-/** @throws {ClusterError} INVALID_REQUEST for a bad partition, INVALID_TIMESTAMP for a bad timestamp. */
+/**
+ * Validates a record's partition and timestamp.
+ * @throws {ClusterError} INVALID_REQUEST for a bad partition, INVALID_TIMESTAMP for a bad timestamp.
+ */
 export function checkNumbers({ partition, timestamp }: ProducerRecord): void {
   if (partition !== undefined && !(Number.isSafeInteger(partition) && partition >= 0)) {
     throw new ClusterError(
@@ -76,7 +85,10 @@ function ownField(field: RecordField): RecordField {
   return field instanceof Uint8Array ? new Uint8Array(field) : field;
 }
 
-/** @throws {ClusterError} as `checkFields`. */
+/**
+ * Converts a record's headers to a list of key and value objects.
+ * @throws {ClusterError} INVALID_RECORD for a value that is not a string, bytes or null.
+ */
 export function headerFields(headers: HeadersInput): readonly HeaderField[] {
   const pairs: Iterable<readonly [string, RecordField]> = isPairs(headers) ? headers : Object.entries(headers);
   const fields: HeaderField[] = [];
@@ -91,7 +103,7 @@ export function headerFields(headers: HeadersInput): readonly HeaderField[] {
   return fields;
 }
 
-/** As `headerFields`, but valid pairs are returned without a copy. */
+/** Validates a record's headers, and returns them as a list. Valid pairs are returned without a copy. */
 export function checkedHeaders(headers: HeadersInput): HeaderList {
   if (!isPairs(headers)) return headerFields(headers);
   for (const pair of headers)
@@ -99,7 +111,10 @@ export function checkedHeaders(headers: HeadersInput): HeaderList {
   return headers;
 }
 
-/** A consumed record may be sent on as it is, also once tracing has given it headers. */
+/**
+ * Whether a header has the `{ key, value }` form of a consumed record, which may be sent on as it is, also once
+ * tracing has given it headers.
+ */
 function isConsumedHeader(header: unknown): header is HeaderField {
   return (header as HeaderField | null | undefined)?.value instanceof Uint8Array;
 }

@@ -2,7 +2,10 @@
 
 import { copyOf, headerFields, type ProducerRecord } from "./producer-record.ts";
 
-/** @returns a deep copy, in which `headers` replace any of the same name. @throws as `copyOf`. */
+/**
+ * Returns a deep copy of a record with `headers` added, replacing any of the same name.
+ * @throws {ClusterError} if the record is invalid.
+ */
 export function withHeaders(record: ProducerRecord, headers: Readonly<Record<string, string>>): ProducerRecord {
   const copy = copyOf(record);
   const kept = headerFields(copy.headers ?? []).filter(({ key }) => !Object.hasOwn(headers, key));

@@ -13,7 +13,7 @@ export class Alarm {
     this.#onFire = onFire;
   }
 
-  /** Fires no later than this monotonic time. */
+  /** Makes the alarm fire no later than this monotonic time. */
   at(timeMs: number): void {
     if (timeMs >= this.#atMs) return;
     this.#timer?.cancel();

@@ -5,6 +5,7 @@ import type { Clock } from "@varve/runtime";
 import { onAbort } from "./on-abort.ts";
 
 /**
+ * Runs `work` with a time limit.
  * @param work must settle promptly after its signal aborts.
  * @throws the signal's reason; REQUEST_TIMED_OUT after `timeoutMs`; any error from `work`.
  */

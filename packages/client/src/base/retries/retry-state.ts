@@ -3,8 +3,8 @@
 import type { Backoff } from "@varve/runtime";
 
 /**
- * A response this late triggers a metadata refresh, in case the leader has died. Well above normal
- * write latency, and well below the broker session timeout.
+ * How long a leader may take to respond before the client refreshes its metadata, in case it has died. It is well
+ * above normal write latency, and well below the broker session timeout.
  */
 export const silentMsMax = 1_000;
 
@@ -28,7 +28,7 @@ export class RetryState {
     return this.#retryAtMs;
   }
 
-  /** The leader is unreachable or denies being the leader, so metadata needs a refresh. */
+  /** Notes that the leader is unreachable or denies being the leader, so that metadata needs a refresh. */
   suspectLeader(nowMs: number): void {
     this.#suspectSinceMs ??= nowMs;
   }
@@ -40,7 +40,7 @@ export class RetryState {
     this.#retryAtMs = nowMs + this.#backoff.delayMs(this.#failures);
   }
 
-  /** Called after a success or a leader change. */
+  /** Clears the backoff and the suspicion of the leader, after a success or a leader change. */
   reset(): void {
     this.#failures = 0;
     this.#suspectSinceMs = undefined;

@@ -3,19 +3,19 @@
 import type { ErrorCode } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
-/** How long one cause must last before it is reported. */
+/** How long the client retries for one cause before it warns. */
 export const waitWarningMs = 5_000;
 /**
- * The same for the errors of an ordinary failover, which can take a controller election and a
- * broker session timeout.
+ * How long the client retries before it warns, if the errors are those of an ordinary failover. That can take a
+ * controller election and a broker session timeout.
  */
 export const failoverWarningMs = 20_000;
 /** An outage is over when no wait has reported its cause for this long. */
 export const outageGapMs = 30_000;
-/** Warnings per cause and outage, each for another subject. */
+/** The most warnings per cause and outage, each about a different waiting operation. */
 export const subjectsPerOutageMax = 3;
 
-/** A failover produces these in any order, so they count as one cause. */
+/** The error codes that a failover produces in any order, and that therefore count as one cause of waiting. */
 const failoverCodes: ReadonlySet<string> = new Set<ErrorCode>([
   "BROKER_NOT_AVAILABLE",
   "COORDINATOR_LOAD_IN_PROGRESS",
@@ -27,7 +27,10 @@ const failoverCodes: ReadonlySet<string> = new Set<ErrorCode>([
   "UNKNOWN_LEADER_EPOCH",
 ]);
 
-/** A `ClusterError` or `Failure`, or a cause that is no error, with a constant `code` of its own. */
+/**
+ * Why the client is retrying: a `ClusterError` or `Failure`, or a cause that is no error, with a constant `code`
+ * of its own.
+ */
 export interface WaitCause {
   readonly code: string;
   readonly message: string;
@@ -35,7 +38,7 @@ export interface WaitCause {
   readonly explain?: () => Promise<string | undefined>;
 }
 
-/** One retry loop. It holds no timer, so it needs no disposal. */
+/** Tracks one retry loop, and warns if it lasts. It holds no timer, so it needs no disposal. */
 export interface Wait {
   /** Reports a failed attempt that will be retried. */
   retrying(cause: WaitCause): void;
@@ -46,7 +49,7 @@ export interface Wait {
 export class WaitWarnings {
   readonly #clock: Clock;
   readonly #warn: (message: string, code: string) => void;
-  /** By cause. */
+  /** The current outages by cause, each with the operations that have been warned about. */
   readonly #outages = new Map<string, { readonly subjects: Set<string>; lastMs: number }>();
 
   constructor(clock: Clock, warn: (message: string, code: string) => void) {
@@ -55,8 +58,9 @@ export class WaitWarnings {
   }
 
   /**
-   * @param subject who waits for what: "a member of group billing is waiting to join". Waits with
-   * equal subjects share their warning.
+   * Starts tracking one retry loop.
+   * @param subject who waits for what: "a member of group billing is waiting to join". Waits with equal subjects
+   * share their warning.
    * @param subjectsMax 1 for a vague subject, which then yields to any other with the same cause.
    */
   track(subject: string, subjectsMax: number = subjectsPerOutageMax): Wait {
@@ -85,7 +89,10 @@ export class WaitWarnings {
     };
   }
 
-  /** @returns whether the subject is new to the outage, and among its first few. */
+  /**
+   * Adds a waiting operation to the outage with this cause.
+   * @returns whether it is new there and among the first few, and so gets a warning.
+   */
   #joinOutage(key: string, subject: string, subjectsMax: number, nowMs: number): boolean {
     const known = this.#outages.get(key);
     const outage =

@@ -45,7 +45,10 @@ const levels: readonly Level[] = ["info", "warn", "error"];
 export class ClientLog {
   readonly #options: ClientLogOptions;
 
-  /** @throws {ClusterError} INVALID_CONFIG unless the logger has a method for each level. */
+  /**
+   * Wraps the application's logger and warning callback.
+   * @throws {ClusterError} INVALID_CONFIG unless the logger has a method for each level.
+   */
   constructor(options: ClientLogOptions) {
     const { logger } = options;
     const missing = levels.filter((level) => logger !== undefined && typeof logger?.[level] !== "function");
@@ -58,7 +61,7 @@ export class ClientLog {
     this.#options = options;
   }
 
-  /** A likely mistake or a long wait. It goes to `onWarning` and the logger, or else is a process warning. */
+  /** Reports a likely mistake or a long wait. It goes to `onWarning` and the logger, or else is a process warning. */
   warning(message: string, fields?: Partial<LogFields>): void {
     const { logger, onWarning, warnProcess, tracing } = this.#options;
     this.write("warn", message, { event: "warning", ...fields });
@@ -67,7 +70,10 @@ export class ClientLog {
     void Promise.resolve().then(() => tracing.within(undefined, () => (onWarning ?? warnProcess)(message)));
   }
 
-  /** An event that only a logger gets. @param record puts the call into that record's trace. */
+  /**
+   * Logs an event, if the application has given a logger.
+   * @param record puts the call into that record's trace.
+   */
   write(level: Level, message: string, fields: LogFields, record?: ConsumerRecord): void {
     const { logger, warnProcess, tracing } = this.#options;
     if (logger === undefined) return;
@@ -80,7 +86,7 @@ export class ClientLog {
   }
 
   /**
-   * A failed attempt that no `onError` reports.
+   * Logs a handler's failed attempt that no `onError` reports.
    * @returns whether that makes a warning needless.
    */
   handlerFailed(record: ConsumerRecord, group: string, attempt: number, error: unknown): boolean {
@@ -91,7 +97,7 @@ export class ClientLog {
     return onWarning === undefined;
   }
 
-  /** @returns a callback for the start of a broker's outage that logs it and calls `onUnreachable`. */
+  /** Returns a callback for the start of a broker's outage, which logs it and calls `onUnreachable`. */
   withOutages(onUnreachable: OutageCallback | undefined): OutageCallback | undefined {
     if (this.#options.logger === undefined) return onUnreachable;
     return (address, error) => {
@@ -100,7 +106,7 @@ export class ClientLog {
     };
   }
 
-  /** A change in the partitions that a group member owns. */
+  /** Logs a change in the partitions that a group member owns. */
   partitions(
     change: "assigned" | "revoked" | "lost",
     group: string,
@@ -142,7 +148,10 @@ function positionFields({ topic, partition, offset }: ConsumerRecord): Partial<L
   return { topic, partition, offset };
 }
 
-/** As text, since an error object can hold anything, such as an HTTP request with its credentials. */
+/**
+ * Converts an error to log fields. They are text, since an error object can hold anything, such as an HTTP request
+ * with its credentials.
+ */
 function errorFields(error: unknown): Partial<LogFields> {
   const code = error instanceof ClusterError ? { code: error.code } : undefined;
   return { ...code, error: describeFailure(error) ?? toFailure(error).message };
@@ -152,7 +161,10 @@ function isAbort(error: unknown): boolean {
   return (error as { readonly name?: unknown } | null | undefined)?.name === "AbortError";
 }
 
-/** pino's loggers have `bindings`, and bunyan's `addSerializers`. */
+/**
+ * Whether a logger takes its fields before the message, as pino (recognized by `bindings`) and bunyan
+ * (`addSerializers`) do.
+ */
 function takesFieldsFirst(logger: ClientLogger): boolean {
   return "bindings" in logger || "addSerializers" in logger;
 }

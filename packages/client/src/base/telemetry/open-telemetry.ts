@@ -3,19 +3,19 @@
 
 import type { Context, ContextManager, Span, TextMapPropagator, TracerProvider } from "@opentelemetry/api";
 
-/** Each member is set once the application registers it. */
+/** OpenTelemetry's global registrations. Each member is set once the application registers it. */
 export interface Registry {
   readonly trace?: TracerProvider;
   readonly context?: ContextManager;
   readonly propagation?: TextMapPropagator;
 }
 
-/** The values of the API's `SpanKind`. */
+/** The values of OpenTelemetry's `SpanKind`. */
 export const spanKinds = { internal: 0, client: 2, producer: 3, consumer: 4 } as const;
-/** The API's `SpanStatusCode.ERROR`. */
+/** OpenTelemetry's `SpanStatusCode.ERROR`. */
 export const errorStatus = 2;
 
-/** All copies of the API keep a context's span under this key. */
+/** The key under which all copies of the OpenTelemetry API keep a context's span. */
 const spanKey = Symbol.for("OpenTelemetry Context Key SPAN");
 
 export function spanOf(context: Context): Span | undefined {
@@ -48,5 +48,5 @@ class ImmutableContext implements Context {
   }
 }
 
-/** No span and no baggage. */
+/** The empty trace context, without a span or baggage. */
 export const rootContext: Context = new ImmutableContext(new Map());

@@ -33,7 +33,7 @@ export function extract(propagator: TextMapPropagator | undefined, headers: read
   return propagator.extract(rootContext, headers, getter);
 }
 
-/** @returns `headers` as pairs, followed by those of `context` that are not among them. */
+/** Returns a record's headers as pairs, followed by those trace headers of `context` that are not among them. */
 export function inject(
   propagator: TextMapPropagator | undefined,
   context: Context,

@@ -41,6 +41,7 @@ export class Tracing {
   #forwarded: ProducerRecord | undefined;
 
   /**
+   * Creates a client's tracing, which is off until `start`.
    * @param onError gets the first error that the application's provider or propagator throws.
    * @throws {ClusterError} INVALID_CONFIG
    */
@@ -51,7 +52,10 @@ export class Tracing {
     this.#onError = onError;
   }
 
-  /** Until this call, tracing is off. @throws {ClusterError} INVALID_CONFIG if it was asked for and has no port. */
+  /**
+   * Turns tracing on, if the option and the OpenTelemetry lookup `port` allow it.
+   * @throws {ClusterError} INVALID_CONFIG if it was asked for and has no port.
+   */
   start(port: (() => object | undefined) | undefined): void {
     if (this.#option === false) return;
     if (port !== undefined) this.#find = port;
@@ -70,14 +74,18 @@ export class Tracing {
   }
 
   /**
-   * Whether a producer must pass `record` to `send` or `post` here, which hand it back.
+   * Whether a producer must route `record` through this object's `send` or `post`, which start its span and hand
+   * it back.
    * @param isFirst whether the producer's buffer is empty.
    */
   wants(record: ProducerRecord, isFirst: boolean): boolean {
     return (this.#isOn || isFirst) && this.refresh() && record !== this.#forwarded;
   }
 
-  /** @param send takes the record with its trace headers. */
+  /**
+   * Sends a record within a producer span.
+   * @param send takes the record with its trace headers.
+   */
   send(topic: string, record: ProducerRecord, send: (traced: ProducerRecord) => Promise<Receipt>): Promise<Receipt> {
     const { span, traced } = this.#startSend(topic, record);
     const sent = this.#forward(span, traced, () => send(traced));
@@ -93,7 +101,10 @@ export class Tracing {
     );
   }
 
-  /** @param onUnreported gets the failure of a record without a callback. */
+  /**
+   * Posts a record within a producer span.
+   * @param onUnreported gets the failure of a record without a callback.
+   */
   post(
     producer: RecordSender,
     topic: string,
@@ -203,7 +214,7 @@ export class Tracing {
     return this.#with(record ? (this.#attempts.get(record) ?? this.#extract(record.headers)) : rootContext, call);
   }
 
-  /** @returns a function that runs `call` in the context that is active now. */
+  /** Binds `call` to the trace context that is active now. */
   bind<Call extends (...args: never[]) => unknown>(call: Call): Call {
     return this.refresh() ? this.#bindTo(this.#active, call) : call;
   }
@@ -289,7 +300,10 @@ export class Tracing {
     return this.#guard(() => extract(this.#find()?.propagation, headers)) ?? rootContext;
   }
 
-  /** A faulty span processor or propagator must not fail a send or a handler. */
+  /**
+   * Runs `call`, and reports an error instead of throwing it. A faulty span processor or propagator must not fail
+   * a send or a handler.
+   */
   #guard<T>(call: () => T): T | undefined {
     try {
       return call();
@@ -314,7 +328,7 @@ function linksTo(context: Context): NonNullable<SpanOptions["links"]> {
   return span === undefined ? [] : [{ context: span.spanContext() }];
 }
 
-/** @returns undefined unless `record` is a record with valid headers. */
+/** Returns a record's headers, or undefined if the record or its headers are invalid. */
 function validHeaders(record: ProducerRecord): readonly HeaderField[] | undefined {
   try {
     checkIsRecord(record);

@@ -4,15 +4,15 @@ import type { ClusterDescription } from "@varve/api";
 import type { Clock } from "@varve/runtime";
 import type { Connection } from "./connections.ts";
 
-/** How long a broker stays at the end of the order, unless it clears itself sooner. */
+/** How long a broker that has failed or is degraded is tried last, unless it recovers sooner. */
 const setbackMs = 30_000;
-/** How long a broker's word that it is not degraded holds. */
+/** How long the client trusts a broker's report that it is not degraded. */
 const statusMs = 2_000;
 
 /**
- * - `unresponsive`: a lookup failed or was slow.
- * - `doubted`: another broker must confirm its response.
- * - `degraded`: it says that it is demoted or has a stale view. It comes last, since it responds at once.
+ * Why a broker is tried after the others. "unresponsive": a lookup failed or was slow. "doubted": another broker
+ * must confirm its response. "degraded": it says that it is demoted or has a stale view; it comes last, since it
+ * responds at once.
  */
 export type Setback = "unresponsive" | "doubted" | "degraded";
 
@@ -75,13 +75,16 @@ export class BrokerOrder {
     if (this.#setbacks.has(this.preferred)) this.preferred = address;
   }
 
-  /** Forgets all other addresses. */
+  /** Forgets what is known about all brokers but those at these addresses. */
   retain(addresses: ReadonlySet<string>): void {
     for (const map of [this.#setbacks, this.#statusAtMs])
       for (const address of map.keys()) if (!addresses.has(address)) map.delete(address);
   }
 
-  /** @param recentlyTried come last among their equals, in this order. */
+  /**
+   * Sorts broker addresses into the order in which to try them.
+   * @param recentlyTried come last among their equals, in this order.
+   */
   sort(known: readonly string[], recentlyTried: ReadonlySet<string>): readonly string[] {
     const rankOf = (address: string) => (this.isDegraded(address) ? 2 : this.#setbackOf(address) ? 1 : 0);
     const untried = [this.preferred, ...known].filter((address) => !recentlyTried.has(address));

@@ -14,7 +14,10 @@ import { type Connection, Connections } from "./connections.ts";
 import { HeartbeatConnections } from "./heartbeat-connections.ts";
 import { type BrokerResponse, type Fallback, hedgedRequest, isBrokerUnavailable } from "./hedged-request.ts";
 
-/** An attempt gets 1/n of the request timeout, so that one that hangs leaves time to retry. */
+/**
+ * The fewest attempts that fit in the request timeout. Each gets only its share, so that one that hangs leaves
+ * time to retry.
+ */
 const attemptsMin = 3;
 /** How long a lookup waits for a better response than a degraded broker's. */
 const degradedWaitMs = 500;
@@ -28,7 +31,7 @@ export interface LocalCalls {
 
 /** The steps of `connect` that a client from `createClient` leaves to its first call. */
 export interface FirstContact {
-  /** Makes `dial` usable. It may be called repeatedly. */
+  /** Loads what the client needs to dial a broker. It may be called repeatedly. */
   readonly prepare?: () => Promise<void>;
   /** Called once, when a broker has first described the cluster. */
   readonly onConnected: () => void;
@@ -37,11 +40,11 @@ export interface FirstContact {
 export interface BrokersOptions {
   readonly clock: Clock;
   readonly entropy: Entropy;
-  /** @param address `host:port` */
+  /** Opens a connection to a broker's `host:port`. */
   readonly dial: (address: string, isData?: boolean) => Connection;
   readonly localCalls?: LocalCalls | undefined;
   readonly firstContact?: FirstContact | undefined;
-  /** Must not be empty. */
+  /** The addresses from which the client starts. Must not be empty. */
   readonly bootstrap: readonly string[];
   readonly requestTimeoutMs: number;
   readonly retryBackoffMs: number;
@@ -65,11 +68,11 @@ export class Brokers {
   readonly #order: BrokerOrder;
   /** When a request to each broker was last found overdue. */
   readonly #silent = new Map<string, number>();
-  /** Reported to `onUnreachable`, and not heard from since. */
+  /** The addresses that were reported to `onUnreachable`, and have not responded since. */
   readonly #unreachable = new Set<string>();
-  /** A bootstrap address responded with another cluster id. */
+  /** Whether a bootstrap address has responded with another cluster id. */
   #sawOtherCluster = false;
-  /** Undefined once a broker has responded. */
+  /** The connection steps that `createClient` has left to the first call. Undefined once a broker has responded. */
   #firstContact: FirstContact | undefined;
 
   constructor(options: BrokersOptions) {
@@ -87,7 +90,7 @@ export class Brokers {
     return this.#closing.signal;
   }
 
-  /** Undefined before the first response, and after the cluster was found to be replaced. */
+  /** The cluster's id. Undefined before the first response, and after the cluster was found to be replaced. */
   get clusterId(): string | undefined {
     return this.#view.clusterId;
   }
@@ -102,24 +105,33 @@ export class Brokers {
     return this.#view.addresses;
   }
 
-  /** Undefined if the broker is unknown. */
+  /** Returns a broker's address, or undefined if the broker is unknown. */
   addressOf(id: NodeId): string | undefined {
     return this.#view.addressOf(id);
   }
 
-  /** @throws {ClusterError} INVALID_REQUEST when closed. */
+  /**
+   * Opens a produce stream to a broker.
+   * @throws {ClusterError} INVALID_REQUEST if the client is closed.
+   */
   openProduce(address: string, events: DataCallEvents): ProduceCall {
     this.#closing.signal.throwIfAborted();
     const local = this.#options.localCalls;
     return address === local?.address ? local.openProduce(events) : this.#connections.openProduce(address, events);
   }
 
-  /** @throws as `openProduce`. */
+  /**
+   * Opens a fetch stream to a broker.
+   * @throws {ClusterError} INVALID_REQUEST if the client is closed.
+   */
   openFetch(address: string, events: DataCallEvents, windowBytes: number): FetchCall {
     return this.#connections.openFetch(address, events, windowBytes);
   }
 
-  /** @throws as `openProduce`. */
+  /**
+   * Opens a stream to a broker for acquiring and acknowledging jobs.
+   * @throws {ClusterError} INVALID_REQUEST if the client is closed.
+   */
   subscribe(address: string, ended: SubscriptionEnded): JobSubscription {
     return this.#connections.subscribe(address, (error) => {
       this.failed(address, error);
@@ -128,7 +140,7 @@ export class Brokers {
     });
   }
 
-  /** A stream to `address` was lost, or could not be opened. */
+  /** Notes that a stream to `address` was lost, or could not be opened. */
   onStreamLost(address: string): void {
     this.#connections.closeIdle(address);
   }
@@ -142,12 +154,12 @@ export class Brokers {
     clock.defer(() => onUnreachable(address, error));
   }
 
-  /** A request to `address` is long overdue, so its other roles may be moving too. */
+  /** Notes that a request to `address` is long overdue, so that the broker's other roles may be moving too. */
   onSilent(address: string): void {
     this.#silent.set(address, this.#options.clock.monotonicMs());
   }
 
-  /** The monotonic time of the last `onSilent`. */
+  /** When a request to `address` was last found long overdue, on the monotonic clock. */
   silentAtMs(address: string): number | undefined {
     return this.#silent.get(address);
   }
@@ -167,7 +179,10 @@ export class Brokers {
     return this.#observe(address, this.#connections.call(address, work));
   }
 
-  /** As `call`, on the connections of queue workers, for a request that the broker may hold. */
+  /**
+   * Calls one broker without retrying, on the connections of queue workers. It is for a request that the broker
+   * may hold.
+   */
   poll<T>(address: string, work: (connection: Connection) => Promise<T>): Promise<T> {
     return this.#observe(address, this.#connections.poll(address, work));
   }
@@ -243,7 +258,10 @@ export class Brokers {
     }
   }
 
-  /** Every other call needs an address from a lookup, so all can rely on the cluster's id and brokers being known. */
+  /**
+   * Describes the cluster before a new client's first lookup. Every other call needs an address from a lookup, so
+   * all can rely on the cluster's id and brokers being known.
+   */
   async #afterFirstContact<T>(connection: Connection, lookUp: BrokerCall<T>, signal: AbortSignal): Promise<T> {
     this.updateCluster(await connection.admin.describeCluster(signal), connection.address);
     return lookUp(connection, signal);
@@ -273,7 +291,10 @@ export class Brokers {
     return this.retry(what, async (within) => (await this.callAny(call, within, noAddresses, fallback)).value, signal);
   }
 
-  /** @throws as `lookUp`. */
+  /**
+   * Asks any broker for the cluster's id and brokers, with retries.
+   * @throws {ClusterError} the last error, or REQUEST_TIMED_OUT; the signal's reason.
+   */
   async describeCluster(what: string, signal?: AbortSignal, wait?: Wait): Promise<ClusterDescription> {
     return (await this.#findLiveBroker(what, signal, wait)).value;
   }
@@ -388,7 +409,7 @@ export class Brokers {
   }
 }
 
-/** A change that fails with one of these may still have taken effect. */
+/** The error codes after which an admin change may still have taken effect. */
 const unknownOutcomeCodes: ReadonlySet<ErrorCode> = new Set([
   "NETWORK_EXCEPTION",
   "REQUEST_TIMED_OUT",

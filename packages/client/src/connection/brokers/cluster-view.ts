@@ -3,24 +3,27 @@
 import type { BrokerDescription, ClusterDescription } from "@varve/api";
 import type { NodeId } from "@varve/model";
 
-/** Beyond this, the oldest registrations are evicted. */
+/** The most brokers that the client remembers. Beyond this, the oldest registrations are evicted. */
 export const brokersMax = 1_000;
 
 export class ClusterView {
   #clusterId: string | undefined;
   readonly #brokers = new Map<NodeId, BrokerDescription>();
 
-  /** Undefined before the first response. */
+  /** The cluster's id. Undefined before the first response. */
   get clusterId(): string | undefined {
     return this.#clusterId;
   }
 
-  /** Any cluster matches until the cluster id is known. */
+  /** Whether a description is of this client's cluster. Any cluster matches until the id is known. */
   isSameCluster({ clusterId }: ClusterDescription): boolean {
     return this.#clusterId === undefined || this.#clusterId === clusterId;
   }
 
-  /** Keeps brokers that `cluster` omits, since the response may predate their registration. */
+  /**
+   * Merges a description's brokers into the list. Brokers that it omits are kept, since the response may predate
+   * their registration.
+   */
   merge(cluster: ClusterDescription): void {
     this.#clusterId = cluster.clusterId;
     for (const broker of cluster.brokers) {
@@ -33,13 +36,13 @@ export class ClusterView {
     for (const { id } of oldestFirst.slice(0, this.#brokers.size - brokersMax)) this.#brokers.delete(id);
   }
 
-  /** Called when another cluster has replaced this one. */
+  /** Forgets the cluster's id and brokers, when another cluster has replaced it. */
   reset(): void {
     this.#clusterId = undefined;
     this.#brokers.clear();
   }
 
-  /** `host:port`; undefined when the broker is not known. */
+  /** Returns a broker's `host:port`, or undefined if the broker is unknown. */
   addressOf(id: NodeId): string | undefined {
     return this.#brokers.get(id)?.address;
   }

@@ -12,7 +12,7 @@ import {
   type ProduceCall,
 } from "@varve/transport-grpc";
 
-/** Produce and fetch streams per connection. Older servers reject more. */
+/** The most produce and fetch streams per connection. Older servers reject more. */
 export const streamsPerConnectionMax: number = 16;
 
 const pollsPerConnectionMax = defaultGrpcLimits.streamsPerConnectionMax - 10;
@@ -40,8 +40,8 @@ export type Connection = Pick<
 >;
 
 /**
- * Bulk data flows only one way on a connection, so that requests and responses do not wait behind
- * the other role's bytes.
+ * What a pooled connection is used for. Bulk data flows only one way on a connection, so that requests and
+ * responses do not wait behind another role's bytes.
  */
 type Role = "control" | "produce" | "fetch" | "poll";
 
@@ -65,7 +65,10 @@ export class Connections {
   readonly #byStream = new Map<object, PooledConnection>();
   readonly #closing: AbortSignal;
 
-  /** @param closing aborts before `close` is called. Later calls throw its reason. */
+  /**
+   * Creates an empty connection pool.
+   * @param closing aborts before `close` is called. Later calls throw its reason.
+   */
   constructor(clock: Clock, dial: (address: string, isData: boolean) => Connection, closing: AbortSignal) {
     this.#clock = clock;
     this.#dial = dial;
@@ -83,13 +86,19 @@ export class Connections {
     return this.#run(pooled, work);
   }
 
-  /** As `call`, for a request that the broker may hold. Its silence is no sign of a stall. */
+  /**
+   * Runs a request that the broker may hold, on the queue workers' connection to `address`. Its silence is no sign
+   * of a stall.
+   */
   async poll<T>(address: string, work: (connection: Connection) => Promise<T>): Promise<T> {
     const pooled = this.#acquire(address, "poll", hasRoomToPoll);
     return this.#run(pooled, work);
   }
 
-  /** On the connections of `poll`. `onResponse` takes the subscription as its stream. */
+  /**
+   * Opens a job stream on the queue workers' connection to `address`. `onResponse` takes the subscription as its
+   * stream.
+   */
   subscribe(address: string, ended: SubscriptionEnded): JobSubscription {
     const pooled = this.#acquire(address, "poll", hasRoomToPoll);
     const forget = () => {
@@ -129,7 +138,7 @@ export class Connections {
     }
   }
 
-  /** One idle connection is enough. */
+  /** Closes an idle connection if its broker has another of the same role, since one is enough. */
   #closeIfSpare(pooled: PooledConnection): void {
     const { address } = pooled.connection;
     if (this.#pools.get(address)?.some((other) => other !== pooled && other.role === pooled.role))
@@ -159,7 +168,7 @@ export class Connections {
     this.#keep(address, isInUse);
   }
 
-  /** Closes idle connections to all other addresses. */
+  /** Closes the idle connections to all addresses but these. */
   retain(addresses: ReadonlySet<string>): void {
     for (const address of [...this.#pools.keys()]) if (!addresses.has(address)) this.closeIdle(address);
   }

@@ -14,20 +14,23 @@ import type { Connection } from "./connections.ts";
 const callsPerCoordinatorMax = 48;
 const lookupsMax = 16;
 const cachedIdsMax = 100_000;
-/** The first lookups for a silent coordinator cover the time in which one that hangs is replaced. */
+/**
+ * How many quick lookups check whether a silent coordinator has moved. They cover the time in which one that hangs
+ * is replaced.
+ */
 const quickLookupsMax = 8;
 const quickLookupDelayMs = 200;
 
-/** One attempt. It may be repeated after an unknown outcome, so it must be idempotent. */
+/** One attempt at a call to a coordinator. It may be repeated after an unknown outcome, so it must be idempotent. */
 export type CoordinatorCall<T> = (groups: GroupApi, signal: AbortSignal) => Promise<T>;
 
 export interface CoordinatorCallOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Is told of each failed attempt. */
+  /** Is told of each failed attempt, so that it can warn of a long wait. */
   readonly wait?: Wait | undefined;
 }
 
-/** What the ids of a `CoordinatorCalls` name. */
+/** How to validate an id and find its coordinator, for either group ids or transactional ids. */
 export interface CoordinatorKind {
   readonly noun: string;
   validate(id: string): void;
@@ -53,9 +56,12 @@ export class CoordinatorCalls {
   readonly #addresses = new Map<string, string>();
   readonly #lookups = new Map<string, Promise<string>>();
   readonly #lookupLimiter = new Semaphore(lookupsMax);
-  /** One per address, so that a stalled coordinator does not hold up the others. */
+  /** Limits the concurrent calls to each coordinator separately, so that a stalled one does not hold up the others. */
   readonly #callLimiters = new Map<string, Semaphore>();
-  /** Least recently asked first. Lookups rotate, since an isolated broker has stale metadata. */
+  /**
+   * The brokers that have been asked for a coordinator, least recently first. Lookups rotate, since an isolated
+   * broker has stale metadata.
+   */
   readonly #asked = new Set<string>();
 
   constructor(clock: Clock, brokers: Brokers, kind: CoordinatorKind = groupCoordinators) {
@@ -83,7 +89,7 @@ export class CoordinatorCalls {
     return this.#brokers.retry(what, (signal) => this.#attempt(id, work, signal), options.signal, 0, options.wait);
   }
 
-  /** `callBroker` for the Groups service. */
+  /** Calls the Groups service at the coordinator of `id`, with retries as in `callBroker`. */
   call<T>(id: string, what: string, work: CoordinatorCall<T>, options: CoordinatorCallOptions = {}): Promise<T> {
     return this.callBroker(id, what, ({ groups }, signal) => work(groups, signal), options);
   }
@@ -131,7 +137,10 @@ export class CoordinatorCalls {
     }
   }
 
-  /** A silent coordinator may only be slow, so the call waits until a broker names another one. */
+  /**
+   * Rejects once a broker names a coordinator other than the one at `address`. Until then a call keeps waiting,
+   * since a silent coordinator may only be slow.
+   */
   async #untilMoved(id: string, address: string, signal: AbortSignal): Promise<never> {
     for (let lookups = 1; (await this.#lookUp(id).catch(() => address)) === address; lookups += 1)
       await sleep(this.#clock, lookups <= quickLookupsMax ? quickLookupDelayMs : silentMsMax, signal);
@@ -139,7 +148,10 @@ export class CoordinatorCalls {
     throw new ClusterError("NOT_COORDINATOR", `${address} no longer coordinates ${this.#kind.noun} ${id}`);
   }
 
-  /** Concurrent lookups of one id share a request, which outlives the abort of any one caller. */
+  /**
+   * Looks up the coordinator of `id`. Concurrent lookups share a request, which outlives the abort of any one
+   * caller.
+   */
   #lookUp(id: string): Promise<string> {
     const lookup = this.#lookups.get(id) ?? this.#findCoordinator(id).finally(() => this.#lookups.delete(id));
     this.#lookups.set(id, lookup);

@@ -4,14 +4,14 @@
 
 import type { Connection } from "./connections.ts";
 
-/** One user's share of a connection, which closes when the last share is released. */
+/** One group member's share of a heartbeat connection, which closes when the last share is released. */
 export interface HeartbeatLease {
   readonly connection: Connection;
-  /** The connection has failed or stalled: the next `acquire` dials a new one. */
+  /** Marks the connection as failed or stalled, so that the next `acquire` dials a new one. */
   retire(): void;
   /** Undoes `retire`: the connection was only slow. */
   reinstate(): void;
-  /** Idempotent. */
+  /** Gives up this share of the connection. Idempotent. */
   release(): void;
 }
 

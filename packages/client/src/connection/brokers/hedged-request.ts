@@ -8,10 +8,13 @@ import { onAbort } from "../../base/retries/on-abort.ts";
 
 /** How long to wait for a response before also trying the next broker. */
 const hedgeDelayMs = 250;
-/** The delay doubles per outstanding request up to this, to avoid flooding a slow network. */
+/**
+ * The longest wait before also trying the next broker. The wait doubles per outstanding request, to avoid flooding
+ * a slow network.
+ */
 const hedgeDelayMsMax = 1_000;
 
-/** The broker is down, shutting down, partitioned or in another cluster. */
+/** The error codes of a broker that is down, shutting down, partitioned or in another cluster. */
 const brokerUnavailableCodes: ReadonlySet<ErrorCode> = new Set([
   "NETWORK_EXCEPTION",
   "BROKER_NOT_AVAILABLE",
@@ -45,13 +48,13 @@ export interface Fallback<T> {
 export interface HedgeOptions<T> {
   readonly fallback?: Fallback<T>;
   readonly clock: Clock;
-  /** Tried in this order. Must not be empty. */
+  /** The brokers' addresses, in the order in which they are tried. Must not be empty. */
   readonly addresses: readonly string[];
-  /** Must be safe to repeat. Its signal aborts when another broker responds. */
+  /** Sends the request to one broker, and must be safe to repeat. Its signal aborts when another broker responds. */
   readonly send: (address: string, signal: AbortSignal) => Promise<T>;
   /**
-   * What to throw if some brokers are unavailable and the others fail TLS. A client that has never
-   * connected is probably misconfigured, while any other should wait for the outage to end.
+   * Whether to throw the TLS error if some brokers are unavailable and the others fail TLS. A client that has
+   * never connected is probably misconfigured, while any other should wait for the outage to end.
    */
   readonly prefersTlsError: boolean;
   /** Called for a broker that failed, or did not respond within the hedge delay. */
@@ -59,8 +62,8 @@ export interface HedgeOptions<T> {
 }
 
 /**
- * @throws at once, an error that any broker would return; the last error if all brokers fail; the
- * signal's reason.
+ * Sends a request to one broker after another without waiting for slow ones, and returns the first good response.
+ * @throws at once, an error that any broker would return; the last error if all brokers fail; the signal's reason.
  */
 export function hedgedRequest<T>(
   { clock, addresses, send, prefersTlsError, onUnresponsive, fallback }: HedgeOptions<T>,

@@ -18,13 +18,13 @@ export interface StreamRouteOptions<Call> {
   readonly open: (address: string, events: StreamEvents) => Call;
   /** For acks "none", where lost requests go unnoticed: check that the broker is up before opening. */
   readonly needsProbe: boolean;
-  /** The stream can take more requests. */
+  /** Called when the stream can take more requests. */
   readonly ready: () => void;
-  /** The stream has closed, and the callbacks of all its requests have run. */
+  /** Called when the stream has closed, and the callbacks of all its requests have run. */
   readonly lost: (error: ClusterError | undefined) => void;
 }
 
-/** A route that has been without a stream this long can be discarded, along with its backoff. */
+/** How long a broker may go without a stream before its reconnect state, including its backoff, can be discarded. */
 const idleMs = 10_000;
 
 export class StreamRoute<Call extends { cancel(): void }> {
@@ -81,7 +81,7 @@ export class StreamRoute<Call extends { cancel(): void }> {
     if (this.#call !== undefined) this.#options.brokers.onResponse(this.#call, this.address);
   }
 
-  /** Called when metadata suggests that the broker is back. */
+  /** Ends the reconnect backoff, when metadata suggests that the broker is back. */
   skipBackoff(): void {
     this.#retryAtMs = Number.NEGATIVE_INFINITY;
   }

@@ -16,7 +16,7 @@ import { type MissingTopic, mergeTopic, type TopicMetadata } from "./topic-metad
 const topicsPerLookUpMax = 500;
 /** The minimum delay between lookups, which avoids a busy loop during an election. */
 const lookupBackoffMs = 100;
-/** The delay grows with the caller's waiting time, up to this. */
+/** The longest delay between metadata lookups. The delay grows with the caller's waiting time. */
 const lookupBackoffMsMax = 1_000;
 const backoffShare = 0.05;
 
@@ -88,7 +88,10 @@ export class MetadataCache {
     for (const listener of this.#invalidateListeners) listener(name);
   }
 
-  /** For holders of a copy of a topic's metadata. @returns a function that removes the listener. */
+  /**
+   * Calls `listener` when a topic's cached metadata is invalidated, for holders of a copy.
+   * @returns a function that removes the listener.
+   */
   onInvalidate(listener: (name: string) => void): () => void {
     this.#invalidateListeners.add(listener);
     return () => this.#invalidateListeners.delete(listener);
@@ -100,7 +103,10 @@ export class MetadataCache {
       this.#ids.created(outcome.value.name, outcome.value.topicId, this.#originOf(outcome, address));
   }
 
-  /** As `created`, for a topic that this client has deleted, or has found to be deleted already. */
+  /**
+   * Records that this client has deleted a topic, or found it deleted, through `address`, so that older responses
+   * are ignored.
+   */
   deleted(topicId: TopicId, outcome: TopicOutcome<DeletedTopic>, address: string): void {
     const name = outcome.kind === "ok" ? outcome.value.name : undefined;
     this.#ids.deleted(name, topicId, this.#originOf(outcome, address));
@@ -111,7 +117,10 @@ export class MetadataCache {
     return this.#lastError;
   }
 
-  /** @returns a function that removes the listener. */
+  /**
+   * Calls `listener` after every metadata lookup.
+   * @returns a function that removes the listener.
+   */
   onLookUp(listener: MetadataListener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -174,7 +183,10 @@ export class MetadataCache {
     return this.resolve(name, signal);
   }
 
-  /** An older broker's response with another topic id may be stale, so lookups continue until one confirms or refutes it. */
+  /**
+   * Refreshes a topic's metadata. An older broker's response with another topic id may be stale, so lookups
+   * continue until one confirms or refutes it.
+   */
   async #refreshAndConfirm(name: string, signal: AbortSignal | undefined): Promise<void> {
     const { clock, requestTimeoutMs } = this.#options;
     const sinceMs = clock.monotonicMs();
@@ -252,7 +264,10 @@ export class MetadataCache {
     if (!anyChanged) this.#possiblyStale.add(address);
   }
 
-  /** @returns whether the topic's entry has changed. */
+  /**
+   * Merges a broker's response about a topic into the cache.
+   * @returns whether the topic's entry has changed.
+   */
   #merge(name: string, response: Outcome<TopicDescription>, origin: Origin): boolean {
     const { brokers, unknownTopicMs } = this.#options;
     const known = this.#topics.get(name);
@@ -269,20 +284,26 @@ export class MetadataCache {
     return hasChanged;
   }
 
-  /** @param sentAtMs by default, the response is taken to be as old as any. */
+  /**
+   * Describes where and when a response came from, and its metadata version.
+   * @param sentAtMs by default, the response is taken to be as old as any.
+   */
   #originOf({ metadataVersion }: TopicOutcome<unknown>, address: string, sentAtMs = Number.NEGATIVE_INFINITY): Origin {
     const { brokers, clock } = this.#options;
     return { address, advertised: brokers.advertised, atMs: clock.monotonicMs(), sentAtMs, version: metadataVersion };
   }
 }
 
-/** Undefined for an error that says nothing about the topic's existence. */
+/**
+ * Extracts what a response says about a topic name: its id, or "missing". Undefined for an error that says nothing
+ * about the topic's existence.
+ */
 function claimOf(response: Outcome<TopicDescription>): Claim | undefined {
   if (response.kind === "ok") return response.value.topicId;
   return response.failure.code === "UNKNOWN_TOPIC_OR_PARTITION" ? "missing" : undefined;
 }
 
-/** Substituted for a stale response that describes a deleted topic. */
+/** The failure that replaces a stale response which describes a deleted topic. */
 const deletedTopic: Outcome<TopicDescription> = {
   kind: "failed",
   failure: { code: "UNKNOWN_TOPIC_OR_PARTITION", message: "the topic was deleted" },

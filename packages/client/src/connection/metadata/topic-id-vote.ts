@@ -5,16 +5,25 @@
 import type { TopicId } from "@varve/model";
 import { setRecent } from "./recent-entries.ts";
 
-/** Retirement expires, so that the client recovers if it retired the newer id by mistake. */
+/**
+ * How long the client remembers a topic id as replaced. This expires, so that the client recovers if it took the
+ * newer id for the older.
+ */
 export const retiredMsMax = 600_000;
-/** After this long, one broker's repeated contradiction is believed, since no other broker may be left. */
+/**
+ * After this long, the client believes a single broker that keeps reporting another topic id, since no other
+ * broker may be left.
+ */
 const loneContradictionMsMin = 15_000;
 const witnessesMax = 8;
 
 /** What a response says about a topic name. */
 export type Claim = TopicId | "missing";
 
-/** A response that contradicts the cache is "unconfirmed", and "doubted" once its broker has repeated it. */
+/**
+ * How far to trust a broker's response about a topic's id. One that contradicts the cache is "unconfirmed", and
+ * "doubted" once its broker has repeated it.
+ */
 export type Judgement = "current" | "stale" | "unconfirmed" | "doubted";
 
 /** Which broker sent a response, and when (monotonic). */
@@ -27,18 +36,18 @@ export interface Voter {
 
 interface Contradiction {
   readonly claim: Claim;
-  /** When the claim was first made (monotonic). */
+  /** When a broker first contradicted the cached topic id (monotonic). */
   readonly sinceMs: number;
-  /** The first advertised address that made the claim. */
+  /** The first advertised address that contradicted the cached topic id. */
   claimant: string | undefined;
 }
 
-/** The last id that was accepted for a name. */
+/** The last topic id that the client accepted for a name. */
 interface Incumbent {
   readonly topicId: TopicId;
   /** The addresses of some brokers that have reported this id. */
   readonly witnesses: readonly string[];
-  /** The last response had another id, or none. */
+  /** Set if the last response had another topic id, or none. */
   contradiction: Contradiction | undefined;
 }
 
@@ -47,7 +56,10 @@ export class TopicIdVote {
   /** For each replaced or deleted id, the response that ended it. */
   readonly #retired = new Map<TopicId, Pick<Voter, "address" | "atMs">>();
 
-  /** @param cachedId the id that the client uses for this name. Without one, only a retired id is rejected. */
+  /**
+   * Decides whether a response about a topic's id is current, if it has no metadata version.
+   * @param cachedId the id that the client uses for this name. Without one, only a retired id is rejected.
+   */
   judge(name: string, cachedId: TopicId | undefined, claim: Claim, voter: Voter): Judgement {
     if (claim !== "missing" && this.#isRetired(claim, voter)) return "stale";
     const incumbent = this.#incumbents.get(name);
@@ -87,7 +99,10 @@ export class TopicIdVote {
     return claim !== undefined && claim !== "missing";
   }
 
-  /** A retired id can return, since a mirror's new copy keeps it. The broker that ended it would know. */
+  /**
+   * Whether a topic id is known to be replaced or deleted. It can return, since a mirror's new copy keeps it, and
+   * the broker that reported its end would know.
+   */
   #isRetired(topicId: TopicId, { address, atMs }: Voter): boolean {
     const retirement = this.#retired.get(topicId);
     if (retirement === undefined) return false;
@@ -97,7 +112,10 @@ export class TopicIdVote {
   }
 }
 
-/** A witness's metadata only gets newer. Any other broker may be stale, so repeating itself proves nothing. */
+/**
+ * Whether this broker's response confirms an earlier contradiction of the cached topic id. A broker that has
+ * reported the cached id only gets newer metadata. Any other may be stale, so repeating itself proves nothing.
+ */
 function confirms({ address, atMs, advertised }: Voter, first: Contradiction, witnesses: readonly string[]): boolean {
   const isAnother = first.claimant !== undefined && first.claimant !== address && advertised.includes(address);
   const isAlone = advertised.length === 1 || atMs - first.sinceMs >= loneContradictionMsMin;

@@ -14,7 +14,7 @@ export interface Origin extends Voter {
   readonly sentAtMs: number;
 }
 
-/** The newest response about a name that had a version. */
+/** The newest response about a topic name that had a metadata version. */
 interface Sighting {
   readonly claim: Claim;
   readonly version: MetadataVersion;
@@ -36,17 +36,20 @@ export class TopicIds {
     return judgement;
   }
 
-  /** Whether the vote still needs a second broker to confirm that the topic has another id. */
+  /** Whether a second broker has yet to confirm that the topic has another id. */
   isUnconfirmed(name: string): boolean {
     return this.#vote.isUnconfirmed(name);
   }
 
-  /** This client has created the topic. */
+  /** Records that this client has created the topic. */
   created(name: string, topicId: TopicId, origin: Origin): void {
     this.#accept(name, topicId, origin);
   }
 
-  /** This client has deleted the topic, or found it deleted. In that case the response has no name. */
+  /**
+   * Records that this client has deleted the topic, or found it deleted. In the second case the response has no
+   * name.
+   */
   deleted(name: string | undefined, topicId: TopicId, origin: Origin): void {
     this.#vote.retire(topicId, origin);
     const knownName = name ?? this.#nameOf(topicId);

@@ -5,7 +5,7 @@ import type { Outcome, TopicDescription } from "@varve/api";
 import type { Failure, NodeId, TopicId } from "@varve/model";
 
 export interface PartitionMetadata {
-  /** Undefined if the partition has no leader. */
+  /** The partition's leader. Undefined if it has none. */
   readonly leader: NodeId | undefined;
   readonly leaderEpoch: number;
 }
@@ -14,13 +14,13 @@ export interface TopicMetadata {
   readonly kind: "known";
   readonly name: string;
   readonly topicId: TopicId;
-  /** Keeps its identity while no partition changes. */
+  /** The metadata of each partition. The array stays the same object while no partition changes. */
   readonly partitions: readonly PartitionMetadata[];
   /** When a broker last confirmed this (monotonic). */
   readonly fetchedAtMs: number;
 }
 
-/** No broker knows the topic, or the client may not see it. */
+/** The cache entry of a topic that no broker knows, or that the client may not see. */
 export interface MissingTopic {
   readonly kind: "missing";
   readonly failure: Failure;
@@ -35,6 +35,7 @@ export interface MergeResult {
 }
 
 /**
+ * Merges a broker's response into a topic's cached metadata.
  * @param response a current one, as judged by `TopicIds`.
  * @param missingResetMs a gap this long between lookups restarts `MissingTopic.sinceMs`.
  */
@@ -59,7 +60,10 @@ export function mergeTopic(
   return { topic: { kind: "known", name, topicId, partitions, fetchedAtMs: nowMs }, hasChanged: partitions !== before };
 }
 
-/** @returns `known` itself if the response has nothing newer. A topic never loses partitions. */
+/**
+ * Merges described partitions with the known ones, keeping the newest leader of each. Returns `known` itself if
+ * nothing is newer. A topic never loses partitions.
+ */
 function newestOf(
   known: readonly PartitionMetadata[],
   described: TopicDescription["partitions"],
@@ -77,7 +81,10 @@ function newestOf(
   return [...kept, ...added];
 }
 
-/** A partition can lose its leader within an epoch, but gains one only in a new epoch. */
+/**
+ * Whether a reported leader state is newer than the known one. A partition can lose its leader within an epoch,
+ * but gains one only in a new epoch.
+ */
 function isNewer(reported: PartitionMetadata, known: PartitionMetadata): boolean {
   if (reported.leaderEpoch !== known.leaderEpoch) return reported.leaderEpoch > known.leaderEpoch;
   return reported.leader === undefined && known.leader !== undefined;

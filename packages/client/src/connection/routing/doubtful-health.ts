@@ -2,10 +2,16 @@
 
 import type { ClusterHealth } from "@varve/api";
 
-/** A healthy broker waits a second for a sick one, whose own report therefore tends to arrive first. */
+/**
+ * How long to wait for a better health report than one from a doubtful broker. A healthy broker waits a second for
+ * a sick one, whose own report therefore tends to arrive first.
+ */
 export const freshHealthWaitMs = 3_000;
 
-/** A broker that has just been cut off does not know it yet, but already finds no active controller. */
+/**
+ * Whether a health report may come from a broker with an outdated view. One that has just been cut off does not
+ * know it yet, but already finds no active controller.
+ */
 export function isFromDoubtfulView({ view, controllerId }: ClusterHealth): boolean {
   return view?.isStale === true || controllerId === undefined;
 }

@@ -23,10 +23,10 @@ export interface TopicPartition {
 
 export interface LeaderCall<Item extends TopicPartition, Entry, Value> {
   readonly what: string;
-  /** See `Brokers.retry`. */
+  /** Extra time beyond the request timeout, for a large request on a slow link. */
   readonly uploadMs?: number;
   readonly entryOf: (item: Item, id: PartitionId, leaderEpoch: number) => Entry;
-  /** Must be idempotent. */
+  /** Sends some entries to their leader. It must be idempotent. */
   readonly call: (
     connection: Connection,
     entries: readonly Entry[],
@@ -35,6 +35,7 @@ export interface LeaderCall<Item extends TopicPartition, Entry, Value> {
 }
 
 /**
+ * Sends each item to its partition's leader, and retries those whose leader has moved.
  * @returns one value per item, in order.
  * @throws {ClusterError} the first non-retriable error; the signal's reason.
  */

@@ -22,7 +22,8 @@ export interface PartitionOffset extends TopicPartition {
 export type Position = "earliest" | "latest" | { readonly timestamp: number };
 
 /**
- * @param items the end is the high watermark, or with "read-committed" the last stable offset.
+ * Resolves positions to offsets at the partitions' leaders. The end is the high watermark, or with
+ * "read-committed" the last stable offset.
  * @returns one result per item, in order.
  */
 export async function listPositions(

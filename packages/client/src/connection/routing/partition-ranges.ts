@@ -29,7 +29,7 @@ export function byPartition<T extends TopicPartition>(items: readonly T[]): Read
   return new Map(items.map((item) => [keyOf(item), item]));
 }
 
-/** Bypasses the metadata cache, which may miss new partitions. Sorted by name. */
+/** Describes topics, sorted by name. It bypasses the metadata cache, which may miss new partitions. */
 export async function describeTopics(
   { brokers }: ClientContext,
   names: readonly string[],

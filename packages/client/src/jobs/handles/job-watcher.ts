@@ -64,7 +64,7 @@ export class JobWatcher {
     this.#wait = context.waits.track(`the client is waiting for the result of a job of queue ${groupId}`);
   }
 
-  /** Whether it has no poll that another wait could share. */
+  /** Whether no job is being awaited, and no long poll is in flight. */
   get isIdle(): boolean {
     return this.#pending.size === 0 && this.#polls.size === 0;
   }

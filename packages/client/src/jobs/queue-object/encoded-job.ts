@@ -26,6 +26,7 @@ const advice = new Map([
 ]);
 
 /**
+ * Validates a job, and encodes it as a record to be sent later.
  * @param nowMs the time from which `delayMs` and `expiresInMs` count.
  * @throws {ClusterError} INVALID_CONFIG, INVALID_RECORD; {InvalidValueError}
  */

@@ -9,7 +9,10 @@ import { wholeBatchOf } from "../../log/producer/whole-batch.ts";
 /** The size limit of a flow, whose batch must fit the default `max.message.bytes`. */
 export const flowBytesMax = 1_000_000;
 
-/** @throws {ClusterError} INVALID_RECORD, MESSAGE_TOO_LARGE */
+/**
+ * Checks that the records of a flow (a tree of jobs) fit one batch.
+ * @throws {ClusterError} INVALID_RECORD, MESSAGE_TOO_LARGE
+ */
 export function checkFlowSize({ ports }: ClientContext, queue: string, flow: readonly ProducerRecord[]): void {
   const { records, bytes: bytesBound } = wholeBatchOf(flow);
   if (bytesBound <= flowBytesMax) return;

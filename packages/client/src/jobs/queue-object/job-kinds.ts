@@ -26,7 +26,10 @@ export interface JobKind {
 }
 
 const anySchema: StandardSchema = { "~standard": { version: 1, vendor: "varve", validate: (value) => ({ value }) } };
-/** For results without a schema. A handler that returns nothing stores null, which is read as undefined again. */
+/**
+ * The schema for job results that have none of their own. A handler that returns nothing stores null, which is
+ * read as undefined again.
+ */
 const anyResultSchema: StandardSchema = {
   "~standard": { version: 1, vendor: "varve", validate: (value) => ({ value: value ?? undefined }) },
 };
@@ -127,7 +130,10 @@ export class JobKinds {
   }
 }
 
-/** As on a typed topic, results have a name of their own, so that a registry keeps their schemas apart. */
+/**
+ * Wraps a codec so that it sees this topic name. As on a typed topic, results have a name of their own, so that a
+ * registry keeps their schemas apart.
+ */
 function withTopic(codec: ValueCodec, topic: string): ValueCodec {
   return { encode: (value) => codec.encode(value, { topic }), decode: (bytes) => codec.decode(bytes, { topic }) };
 }

@@ -5,6 +5,7 @@ import { FinalError } from "../../connection/brokers/brokers.ts";
 import type { ScopedTransaction } from "../../connection/client-context.ts";
 
 /**
+ * Stops the retries of a call that waits for its own transaction.
  * @param tx the transaction whose function has made the call, if any.
  * @returns a `FinalError` if `error` says that a job is stored behind a record of `tx`; otherwise `error`.
  */

@@ -140,7 +140,7 @@ class HandlerLanes {
     const worker = this.#worker;
     const { buffer, slicer } = worker;
     const { clock } = worker.context.ports;
-    /** The previous job's end, if no application code has run since. It saves a reading of the clock. */
+    /** When the previous job ended, if no application code has run since. It saves a reading of the clock. */
     let recentMs: number | undefined;
     while (!lane.isStuck) {
       const next = buffer.take();

@@ -54,7 +54,7 @@ interface TopicCalls {
 
 const restoreKey = "remote.storage.restore";
 const concurrentPartitions = 4;
-/** Consecutive transient failures of one step. */
+/** The most consecutive transient failures of one step of a restore. */
 const failuresMax = 8;
 const retryMs = 500;
 /** How long the leaders may take to adopt the copied segments. */
@@ -173,7 +173,10 @@ export class ArchiveAdmin {
     return existing.topicId;
   }
 
-  /** Polls one broker, and the next one after a failure. */
+  /**
+   * Has a broker copy one archived partition, and polls it until it is done. After a failure it turns to the next
+   * broker.
+   */
   async #copy(
     { clusterId, topicId }: ArchiveSource,
     id: PartitionId,

@@ -14,12 +14,18 @@ export class BackupCalls {
     this.#context = context;
   }
 
-  /** Retries transient errors, so the call must be idempotent. @throws {ClusterError} */
+  /**
+   * Runs a backup call on any broker. It retries transient errors, so the call must be idempotent.
+   * @throws {ClusterError}
+   */
   onAnyBroker<Result>(what: string, call: BackupCall<Result>, signal: AbortSignal): Promise<Result> {
     return this.#context.brokers.lookUp(what, ({ admin }, within) => call(admin, within), signal);
   }
 
-  /** One attempt. @throws {ClusterError} */
+  /**
+   * Runs a backup call on one broker, without retries.
+   * @throws {ClusterError}
+   */
   async onBroker<Result>(id: NodeId, what: string, call: BackupCall<Result>, signal: AbortSignal): Promise<Result> {
     const { brokers, ports, requestTimeoutMs } = this.#context;
     if (brokers.addressOf(id) === undefined) await brokers.describeCluster(what, signal);

@@ -8,7 +8,10 @@ import { callLeaders, type LeaderCall, type TopicPartition } from "../../connect
 import { listPositions } from "../../connection/routing/list-positions.ts";
 import type { RecordsBefore } from "./admin-options.ts";
 
-/** @returns the new log start offsets, in request order. */
+/**
+ * Deletes the oldest records of a topic's partitions.
+ * @returns the new log start offsets, in request order.
+ */
 export async function deleteRecords(
   context: ClientContext,
   topic: string,

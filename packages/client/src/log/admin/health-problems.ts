@@ -12,7 +12,7 @@ export interface HealthProblem {
 /** Maximum number of partitions listed per problem. */
 const namedMax = 5;
 
-/** Empty for a healthy cluster. The most severe come first. */
+/** Lists a cluster's problems with advice, the most severe first. Empty for a healthy cluster. */
 export function healthProblems(health: ClusterHealth): readonly HealthProblem[] {
   const { controllerId, controllers, brokers, leaderless, belowMinInSync, underReplicated } = health;
   // A broker that is cut off cannot tell which nodes are down.
@@ -60,12 +60,15 @@ export function healthProblems(health: ClusterHealth): readonly HealthProblem[] 
   return problems;
 }
 
-/** What needs attention, but leaves the cluster healthy. */
+/** Lists what needs attention in a cluster, but leaves it healthy. */
 export function healthWarnings(health: ClusterHealth): readonly HealthProblem[] {
   return findingsOf(health, "warning");
 }
 
-/** Undefined unless a finding gives another reason than a stopped process why one of `nodes` counts as down. */
+/**
+ * Returns advice if a health finding gives a reason, other than a stopped process, why one of `nodes` counts as
+ * down.
+ */
 function adviceIfExplained(
   { findings = [] }: ClusterHealth,
   nodes: readonly { readonly id: number }[],

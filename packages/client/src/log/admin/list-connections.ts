@@ -50,7 +50,7 @@ export interface ConnectionPage {
 }
 
 const defaultLimit = 100;
-/** A broker that takes longer is reported as unreachable. */
+/** How long a broker may take to list its connections before it is reported as unreachable. */
 const responseMsMax = 3_000;
 
 export async function listConnections(context: ClientContext, options: ConnectionListOptions): Promise<ConnectionPage> {
@@ -100,7 +100,10 @@ function parseCursor(text: string | undefined): { readonly nodeId: NodeId; reado
   return { nodeId: Number(nodeId), id: Number(id) };
 }
 
-/** Includes fenced brokers, which only the health report has. The other call updates their addresses. */
+/**
+ * Returns the brokers to ask for their connections. It includes fenced ones, which only the health report has, and
+ * describes the cluster to update their addresses.
+ */
 async function selectBrokers(
   { brokers }: ClientContext,
   { nodeId, signal }: ConnectionListOptions,
@@ -116,7 +119,10 @@ async function selectBrokers(
   return selected.sort((one, other) => one.id - other.id);
 }
 
-/** @throws a denial, which concerns the caller and not the broker; the signal's reason. */
+/**
+ * Asks one broker for its connections.
+ * @throws a denial, which concerns the caller and not the broker; the signal's reason.
+ */
 async function askBroker(
   { brokers, ports, requestTimeoutMs }: ClientContext,
   { id, isFenced }: BrokerHealth,

@@ -82,7 +82,10 @@ export interface PromoteOptions extends CallOptions {
 }
 
 const promotePollMs = 500;
-/** Leaves space for a suffix within the 249 characters of a name. */
+/**
+ * The most characters of a mirror's name that are kept when a partial promotion derives a new name from it. That
+ * leaves space for a suffix within the limit of 249.
+ */
 const splitNameLengthMax = 240;
 
 /**

@@ -13,7 +13,10 @@ interface TopicDescriber {
   describeTopics(names: readonly string[], options: CallOptions): Promise<readonly Outcome<TopicDescription>[]>;
 }
 
-/** @returns one outcome per topic, in request order. */
+/**
+ * Creates topics, and describes those that may exist already.
+ * @returns one outcome per topic, in request order.
+ */
 export async function createTopics(
   context: ClientContext,
   describer: TopicDescriber,

@@ -62,7 +62,10 @@ export class TopicWarnings {
     return owners;
   }
 
-  /** A lookup that is slow or denied finds nothing, since a warning must not fail the change. */
+  /**
+   * Runs a lookup for a warning. One that is slow or denied finds nothing, since a warning must not fail the
+   * change.
+   */
   async #lookUp<Item>(
     outer: AbortSignal | undefined,
     read: (signal: AbortSignal) => Promise<readonly Item[]>,

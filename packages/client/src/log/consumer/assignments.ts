@@ -13,13 +13,16 @@ export interface ResolvedAssignment extends TopicPartition {
 }
 
 export interface Assigned {
-  /** Never empty. */
+  /** The partitions to read, each with its start position. Never empty. */
   readonly partitions: readonly PlacedPartition[];
   /** Topics whose new partitions are picked up automatically. */
   readonly followed: readonly string[];
 }
 
-/** @throws as `resolvePlace`. */
+/**
+ * Validates and resolves the `from` position of each assignment.
+ * @throws as `resolvePlace`.
+ */
 export function resolveAssignments(
   context: ClientContext,
   what: readonly (string | Assignment)[],
@@ -32,8 +35,9 @@ export function resolveAssignments(
 }
 
 /**
- * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST if no partition is selected;
- * the signal's reason.
+ * Expands topics and assignments into partitions with start positions.
+ * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST if no partition is selected; the signal's
+ * reason.
  */
 export async function assign(
   context: ClientContext,
@@ -79,7 +83,10 @@ export function byLeader<Item extends TopicPartition>(
   return groups.values();
 }
 
-/** @throws {ClusterError} INVALID_REQUEST unless exactly one item matches. */
+/**
+ * Finds the item for a partition.
+ * @throws {ClusterError} INVALID_REQUEST unless exactly one item matches.
+ */
 export function findPartition<Item extends TopicPartition>(
   items: readonly Item[],
   partition: number | TopicPartition,

@@ -22,6 +22,7 @@ export interface CheckedBatches {
 }
 
 /**
+ * Verifies the batches fetched for one partition, up to the first corrupt one.
  * @param bytes concatenated batches.
  * @param from the fetch offset.
  * @param readableEnd where to resume if the extent of the corruption is unknown.
@@ -60,7 +61,10 @@ export function epochAt(bytes: Uint8Array, offset: Offset): number | undefined {
   return undefined;
 }
 
-/** The batch at `at` is corrupt, so the next batch's base offset is trusted over its last offset. */
+/**
+ * Returns the offset at which to resume after the corrupt batch at `at`. The next batch's base offset is trusted
+ * over the corrupt one's last offset.
+ */
 function offsetAfterCorruption(
   bytes: Uint8Array,
   at: number,

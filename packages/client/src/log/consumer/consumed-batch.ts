@@ -24,7 +24,10 @@ import { epochAt } from "./checked-batches.ts";
 /** The codec bits of a batch's attributes. */
 const codecMask = 0b111;
 
-/** A fetch is delivered in parts whose records take at most this much, or are one stored batch. */
+/**
+ * The most decompressed bytes that the application gets at once. A larger fetch is delivered in parts, each of at
+ * least one stored batch.
+ */
 export const deliveryBytesMax = 33_554_432;
 
 /** Called for a corrupt batch. Returns to skip the rest of it, or throws. */
@@ -44,7 +47,7 @@ export interface ConsumedBatchFields {
   readonly bytes: Uint8Array;
   /** The transactions whose batches in `bytes` are hidden. */
   readonly aborted?: readonly AbortedTransaction[] | undefined;
-  /** Set for a group member, which skips the copies that a redrive wrote to this topic for others. */
+  /** Set for a group member, which skips the dead letters that were put back into this topic for other groups. */
   readonly skipRedrivenIn?: GroupReader | undefined;
   readonly compression: Compression;
   readonly heap?: Heap | undefined;
@@ -105,8 +108,7 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
   }
 
   /**
-   * Contiguous parts that each decompress to a bounded size.
-   * @internal
+   * Splits fetched records into contiguous parts that each decompress to a bounded size. @internal
    */
   static split(batch: ConsumedBatch): ConsumedBatch[] {
     const parts = splitFields(batch.#fields);
@@ -189,7 +191,7 @@ function splitFields(fields: ConsumedBatchFields): ConsumedBatchFields[] {
   return [...parts, { ...fields, from, aborted, bytes: bytes.subarray(start) }];
 }
 
-/** Copies only if a batch has to be dropped. */
+/** Returns the fetched batches without markers and aborted ones. It copies only if a batch has to be dropped. */
 function visibleBatches({ bytes, aborted }: ConsumedBatchFields): Uint8Array {
   const filter = new CommittedFilter(aborted);
   let kept: Uint8Array | undefined;
@@ -262,7 +264,10 @@ class RecordCursor {
     return this.#headersOffset === this.reader.offset ? this.#headers : this.reader.headers();
   }
 
-  /** A redrive's mark takes two headers. */
+  /**
+   * Whether the current record is a dead letter that was put back for another group. Such a record has at least
+   * two headers.
+   */
   #isSkipped(): boolean {
     const { skipRedrivenIn } = this.#fields;
     if (skipRedrivenIn === undefined) return false;

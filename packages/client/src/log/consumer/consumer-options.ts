@@ -51,7 +51,10 @@ export interface ConsumerOptions {
   readonly prefetchBytes?: number | undefined;
 }
 
-/** @throws {ClusterError} INVALID_CONFIG for an unknown level. */
+/**
+ * Returns a consumer's isolation level.
+ * @throws {ClusterError} INVALID_CONFIG for an unknown one.
+ */
 export function isolationOf({ isolation = "read-committed" }: ConsumerOptions): Isolation {
   if (isolation === "read-committed" || isolation === "read-uncommitted") return isolation;
   throw new ClusterError(

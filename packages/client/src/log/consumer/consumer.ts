@@ -19,7 +19,10 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
   readonly #context: ClientContext;
   readonly #reader: PartitionReader;
 
-  /** Made by `varve.consume`. @throws {ClusterError} INVALID_CONFIG. */
+  /**
+   * Creates a consumer and starts reading. Applications call `varve.consume` instead.
+   * @throws {ClusterError} INVALID_CONFIG.
+   */
   constructor(
     context: ClientContext,
     what: string | readonly string[] | readonly Assignment[],

@@ -11,7 +11,7 @@ interface BatchDelivery {
   readonly position: PartitionPosition;
   readonly batch: ConsumedBatch;
   readonly held: ResponseLease;
-  /** `position.lastFetched` before this batch. */
+  /** The offset and leader epoch of the last record that was fetched before this batch. */
   readonly fetchedBefore: OffsetAndEpoch | undefined;
   /** Set on all parts of a split batch but the first. */
   readonly isLaterPart?: boolean;
@@ -36,10 +36,13 @@ export class DeliveryQueue {
   #ending: Ending | undefined;
   /** The batch delivered last. */
   #taken: BatchDelivery | undefined;
-  /** Whether the partition of `#taken` has been repositioned since. */
+  /** Whether the partition of the last delivered batch has been repositioned since. */
   #isStale = false;
 
-  /** @param freed called when a batch has been consumed. */
+  /**
+   * Creates an empty queue of fetched batches.
+   * @param freed called when a batch has been consumed.
+   */
   constructor(freed: () => void) {
     this.#freed = freed;
   }
@@ -99,7 +102,10 @@ export class DeliveryQueue {
     return delivery.batch;
   }
 
-  /** Undefined unless `batch` was delivered last and its partition has not been repositioned. */
+  /**
+   * Returns the position of a batch's partition, if that batch was delivered last and the partition has not been
+   * repositioned since.
+   */
   positionOf(batch: ConsumedBatch): PartitionPosition | undefined {
     return this.#taken?.batch === batch && !this.#isStale ? this.#taken.position : undefined;
   }
@@ -141,7 +147,7 @@ export class DeliveryQueue {
     for (const { resolve } of waiters) resolve(undefined);
   }
 
-  /** Only the first call has an effect. */
+  /** Ends the queue of fetched batches, normally or with an error. Only the first call has an effect. */
   end(ending: Ending): void {
     if (this.#ending !== undefined) return;
     this.#ending = ending;

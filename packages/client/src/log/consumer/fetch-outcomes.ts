@@ -22,20 +22,20 @@ export interface LogRange {
 }
 
 export interface OutcomeOwner {
-  /** New batches at `position.fetchFrom`, which advances afterwards. The owner releases `held` once. */
+  /** Called with new batches at `position.fetchFrom`, which advances afterwards. The owner releases `held` once. */
   fetched(
     position: PartitionPosition,
     batches: CheckedBatches,
     held: ResponseLease,
     aborted: readonly AbortedTransaction[] | undefined,
   ): void;
-  /** The data at `position.fetchFrom` is corrupt. */
+  /** Called if the data at `position.fetchFrom` is corrupt. */
   corrupt(position: PartitionPosition, message: string, resumeAt: Offset): void;
-  /** `position.fetchFrom` is below the log start offset or above this leader's high watermark. */
+  /** Called if `position.fetchFrom` is below the log start offset, or above this leader's high watermark. */
   outOfRange(position: PartitionPosition, failure: Failure, range: LogRange): void;
-  /** Records already fetched are no longer in the log. */
+  /** Called if records that were already fetched are no longer in the log. */
   truncated(position: PartitionPosition, range: LogRange): void;
-  /** A non-retriable error. */
+  /** Called with a fetch error that is not retriable. */
   failed(error: ClusterError): void;
 }
 
@@ -45,7 +45,10 @@ export class FetchOutcomes {
   readonly #owner: OutcomeOwner;
   readonly #leaveFollower: (position: PartitionPosition) => boolean;
 
-  /** @param leaveFollower sends the next fetch to the leader; false if the last one went there. */
+  /**
+   * Creates the handler of a consumer's fetch results.
+   * @param leaveFollower sends the next fetch to the leader; false if the last one went there.
+   */
   constructor(
     compression: Compression,
     isolation: Isolation,
@@ -58,7 +61,10 @@ export class FetchOutcomes {
     this.#owner = owner;
   }
 
-  /** @param entry the request. It starts before `position.fetchFrom` when checking for truncation. */
+  /**
+   * Applies one partition's fetch result.
+   * @param entry the request. It starts before `position.fetchFrom` when checking for truncation.
+   */
   handle(
     position: PartitionPosition,
     entry: FetchEntry,
@@ -118,7 +124,7 @@ export class FetchOutcomes {
     return false;
   }
 
-  /** Refetches once, in case the data was corrupted in transit. */
+  /** Handles corrupt fetched data. It is fetched again once, in case it was corrupted in transit. */
   #onCorruption(position: PartitionPosition, message: string, resumeAt: Offset): void {
     if (this.#leaveFollower(position)) return;
     if (position.suspectAt === position.fetchFrom) this.#owner.corrupt(position, message, resumeAt);

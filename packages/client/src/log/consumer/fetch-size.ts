@@ -4,7 +4,10 @@
 const targetMs = 2_000;
 const bytesMin = 32_768;
 const firstBytes = 262_144;
-/** Limits the effect of a traffic shaper that lets a short burst through. */
+/**
+ * The largest factor by which the fetch size grows at once. It limits the effect of a traffic shaper that lets a
+ * short burst through.
+ */
 const growthMax = 4;
 
 export class FetchSize {
@@ -14,7 +17,10 @@ export class FetchSize {
     return this.#bytes;
   }
 
-  /** @param elapsedMs from request to response. */
+  /**
+   * Adapts the fetch size to the speed of a response.
+   * @param elapsedMs from request to response.
+   */
   observe(responseBytes: number, elapsedMs: number): void {
     const fitting = Math.floor(responseBytes * Math.min(growthMax, targetMs / elapsedMs));
     // A small, late response has waited for records, not for the link.

@@ -11,7 +11,10 @@ import type { PartitionPosition } from "./position.ts";
 export class FetchWaits {
   readonly #context: ClientContext;
   readonly #isolation: Isolation;
-  /** Only for partitions that make no progress. A seek or a pause starts another generation. */
+  /**
+   * The wait of each partition that makes no progress. A seek or a pause starts another generation, and so a new
+   * wait.
+   */
   readonly #stalled = new WeakMap<
     PartitionPosition,
     { readonly wait: Wait; readonly generation: number; readonly heldAt?: Offset }
@@ -22,7 +25,10 @@ export class FetchWaits {
     this.#isolation = isolation;
   }
 
-  /** Call after the result was applied to the position. */
+  /**
+   * Notes whether a fetch made progress, to warn of a long wait. Call it after the result was applied to the
+   * position.
+   */
   onResult(position: PartitionPosition, result: FetchResult): void {
     const { topic, partition, fetchFrom, readableEnd, highWatermark } = position;
     if (result.kind === "failed") return this.#report(position, result.failure);
@@ -37,7 +43,7 @@ export class FetchWaits {
     );
   }
 
-  /** The partition needs records, and its leader is unknown, unreachable or silent. */
+  /** Notes that a partition needs records, but its leader is unknown, unreachable or silent. */
   onSuspectLeader(position: PartitionPosition): void {
     const topic = this.#context.metadata.get(position.topic);
     if (topic?.kind !== "known") return;
@@ -54,7 +60,10 @@ export class FetchWaits {
     );
   }
 
-  /** @param heldAt the last stable offset. When it moves, the wait is for another transaction. */
+  /**
+   * Reports why a partition is waiting.
+   * @param heldAt the last stable offset. When it moves, the wait is for another transaction.
+   */
   #report(position: PartitionPosition, cause: WaitCause, heldAt?: Offset): void {
     const { generation, topic } = position;
     let stalled = this.#stalled.get(position);

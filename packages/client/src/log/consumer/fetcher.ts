@@ -22,7 +22,7 @@ import { ReadReplicas } from "./read-replicas.ts";
  * the cluster and replaced, while still reachable from this client.
  */
 export const quietMsMax = 10_000;
-/** Silence says nothing during a long poll, so the metadata is checked this often for a new leader. */
+/** How often metadata is checked for a new leader during a long poll, where a broker's silence proves nothing. */
 const longPollCheckMs = 5_000;
 
 /** A response of this size suggests a backlog. */
@@ -155,7 +155,10 @@ export class Fetcher {
     for (const [address, requested] of byBroker) this.#send(address, requested, nowMs);
   }
 
-  /** Each refresh triggers `schedule`, so this repeats until the partition recovers. */
+  /**
+   * Asks for fresh metadata of a partition that may have a new leader. Each refresh triggers `schedule`, so this
+   * repeats until the partition recovers.
+   */
   #refreshMetadata(position: PartitionPosition, nowMs: number): void {
     const { topic, retry, fetching } = position;
     // A partition that is paused or has a full buffer is not waiting.
@@ -186,7 +189,10 @@ export class Fetcher {
     this.#alarm.at(Math.min(sentMs + this.#settings.maxWaitMs + silentMsMax, nowMs + longPollCheckMs));
   }
 
-  /** @returns false if the partition is read from its leader. */
+  /**
+   * Goes back to reading a partition from its leader.
+   * @returns false if it was not read from a follower.
+   */
   #leaveFollower(position: PartitionPosition): boolean {
     if (!this.#replicas.returnToLeader(position, this.#context.ports.clock.monotonicMs())) return false;
     position.abandonFetch();
@@ -196,7 +202,10 @@ export class Fetcher {
     return true;
   }
 
-  /** @returns undefined if the leader is unknown. */
+  /**
+   * Builds a partition's part of a fetch, and picks the broker to ask.
+   * @returns undefined if the leader is unknown.
+   */
   #prepareFetch(
     position: PartitionPosition,
     nowMs: number,
@@ -251,7 +260,7 @@ export class Fetcher {
       this.#request(route, call, requested.slice(at, at + size), nowMs);
   }
 
-  /** Leadership may have moved. */
+  /** Handles partitions whose broker cannot be reached, since their leadership may have moved. */
   #onUnreachable(requested: readonly PartitionFetch[], nowMs: number): void {
     for (const { position } of requested) {
       if (this.#leaveFollower(position) || position.retry.suspectSinceMs !== undefined) continue;
@@ -347,15 +356,19 @@ export class Fetcher {
 }
 
 /**
- * A backlog is spread over several requests, as far as the bandwidth allows. The broker then reads
- * one while this process handles another, and small responses die in V8's young generation.
+ * How many fetch requests may be in flight to one broker. A backlog is spread over several requests, as far as the
+ * bandwidth allows. The broker then reads one while this process handles another, and small responses die in V8's
+ * young generation.
  */
 function requestsMax({ lastResponseBytes, size }: Route): number {
   if (lastResponseBytes < backlogBytesMin) return 1;
   return Math.min(backlogRequestsMax, Math.max(2, Math.floor(size.bytes / backlogBytesMin)));
 }
 
-/** An empty result may be repeated from an earlier response, whose buffer has been released. */
+/**
+ * The bytes of a fetch result's batches. An empty result gives none, because it may be repeated from an earlier
+ * response whose buffer has been released.
+ */
 function chunksOf(result: FetchResult): readonly Uint8Array[] {
   return result.kind === "batches" && result.byteLength > 0 ? result.chunks : [];
 }

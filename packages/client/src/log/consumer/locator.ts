@@ -47,6 +47,7 @@ export async function retryIndefinitely<T>(
 }
 
 /**
+ * Looks up the offset of each item's position, and retries until that succeeds.
  * @returns one result per item, in order.
  * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION or a non-retriable error; the signal's reason.
  */
@@ -59,7 +60,10 @@ export function locate(
   return retryIndefinitely(context, backoff, signal, () => attempt(context, items, signal));
 }
 
-/** @returns undefined if a topic was recreated during the lookup. */
+/**
+ * Looks up the items' offsets once.
+ * @returns undefined if a topic was recreated during the lookup.
+ */
 async function attempt(
   context: ClientContext,
   items: readonly PlacedPartition[],

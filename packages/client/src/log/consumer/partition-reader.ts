@@ -57,10 +57,14 @@ export class PartitionReader implements BatchSource {
   #followed: readonly string[] = [];
   /** The iterator that owns this reader, until it ends or throws. */
   #loop: object | undefined;
-  /** Undefined for pooled buffers, which the garbage collector does not free. */
+  /**
+   * Tells the garbage collector about the memory of fetched batches. Undefined for pooled buffers, which it does
+   * not free.
+   */
   #heap: Heap | undefined;
 
   /**
+   * Validates the options and starts looking up the start offsets.
    * @throws {ClusterError} INVALID_CONFIG.
    * @throws {RangeError} for an invalid offset.
    */
@@ -337,7 +341,7 @@ export class PartitionReader implements BatchSource {
     this.#fetcher.schedule();
   }
 
-  /** The topic was recreated, so the old offsets are meaningless. */
+  /** Applies `onOutOfRange` to a partition whose topic was recreated, so that its old offsets are meaningless. */
   #recreated(position: PartitionPosition): void {
     const { onOutOfRange = "throw", until } = this.#options;
     this.#queue.drop(position);
@@ -358,7 +362,7 @@ export class PartitionReader implements BatchSource {
       .catch((error: unknown) => this.#end({ kind: "failed", error }));
   }
 
-  /** New partitions start at "earliest", since all their records postdate the consumer's start. */
+  /** Starts reading a topic's new partitions at "earliest", since all their records postdate the consumer's start. */
   #addPartitions(topic: string, count: number, read: readonly PartitionPosition[]): void {
     const known = new Set(read.map(({ partition }) => partition));
     for (let partition = 0; partition < count; partition += 1) {

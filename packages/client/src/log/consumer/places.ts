@@ -22,7 +22,8 @@ export function resolveRange<Options extends Pick<ConsumerOptions, "from" | "unt
 }
 
 /**
- * A relative time is resolved now, so it does not move when a partition is assigned later.
+ * Validates a position that the application passed, and converts it to a `Place`. A relative time is resolved now,
+ * so it does not move when a partition is assigned later.
  * @param name names the option in the error.
  * @throws {ClusterError} INVALID_CONFIG for a malformed position.
  * @throws {RangeError} for an invalid offset.
@@ -48,7 +49,7 @@ export function resolvePlace(
   throw new ClusterError("INVALID_CONFIG", `${name} is ${given}; expected ${words}, ${otherForms}`);
 }
 
-/** As `resolvePlace`; a number is an offset. */
+/** Validates the target of a `seek` and converts it to a `Place`. A number is an offset. */
 export function resolveSeek(context: ClientContext, input: LogPlaceInput | number): Place {
   return resolvePlace(context, "the seek position", typeof input === "number" ? { offset: input } : input);
 }

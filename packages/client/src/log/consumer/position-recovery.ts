@@ -10,12 +10,12 @@ import type { Located, Place, PlacedPartition } from "./locator.ts";
 import type { PartitionPosition } from "./position.ts";
 
 /**
- * Given instead of a list of partitions by a group member, which calls `add` and `remove`. The
- * member also decides when reading ends, and learns of deleted topics from its coordinator.
+ * What a group member gives its reader instead of a list of partitions. The member calls `add` and `remove`,
+ * decides when reading ends, and learns of deleted topics from its coordinator.
  */
 export interface GroupControl {
   readonly groupId: string;
-  /** The log does not hold `position.fetchFrom`, and reading continues at `offset`. */
+  /** Called when the log does not hold `position.fetchFrom`, so that reading continues at `offset`. */
   reset(position: PartitionPosition, offset: Offset): void;
 }
 
@@ -70,8 +70,8 @@ export class PositionRecovery {
   }
 
   /**
-   * A new leader's high watermark can lag behind what the old leader served. ListOffsets succeeds
-   * only once it has caught up, so it shows whether the position is really out of range.
+   * Checks whether a position past the log's end is really out of range. A new leader's high watermark can lag
+   * behind what the old leader served, and ListOffsets succeeds only once it has caught up.
    */
   async #checkEnd(position: PartitionPosition, failure: Failure): Promise<void> {
     const { fetchFrom, topicId } = position;
@@ -88,7 +88,7 @@ export class PositionRecovery {
     this.#resetOrStop(position, { code: "OFFSET_OUT_OF_RANGE", message }, range);
   }
 
-  /** Applies `onOutOfRange`. */
+  /** Moves or stops a partition whose position is outside the log, as the `onOutOfRange` option says. */
   #resetOrStop(position: PartitionPosition, { message }: Failure, { highWatermark, logStart }: LogRange): void {
     // A group that was idle for longer than the retention time must be able to start again.
     const hasExpired = this.#group !== undefined && logStart !== undefined && logStart > position.fetchFrom;
@@ -134,8 +134,8 @@ export class PositionRecovery {
   }
 
   /**
-   * Suspends fetching during the lookup.
-   * @returns undefined if the partition was repositioned meanwhile.
+   * Looks up the offset of `place`, and suspends fetching meanwhile.
+   * @returns undefined if the partition was repositioned during the lookup.
    */
   async #locate(position: PartitionPosition, place: Place, isolation = this.#isolation): Promise<Located | undefined> {
     position.state = "locating";

@@ -6,13 +6,17 @@ import type { RetryState } from "../../base/retries/retry-state.ts";
 import type { PartitionMetadata } from "../../connection/metadata/topic-metadata.ts";
 
 /**
+ * What a consumer is doing with a partition:
  * - locating: the offset is being looked up.
  * - reading: fetching from `fetchFrom`.
  * - stopped: an error was queued for the application. `seek` resumes.
  */
 export type PositionState = "locating" | "reading" | "stopped";
 
-/** Two logs with the same epoch at an offset are identical up to that offset (KIP-101). */
+/**
+ * A record's offset and the leader epoch in which it was written. Two logs with the same epoch at an offset are
+ * identical up to that offset (KIP-101).
+ */
 export interface OffsetAndEpoch {
   readonly offset: Offset;
   readonly leaderEpoch: number;
@@ -22,7 +26,7 @@ export class PartitionPosition {
   readonly topic: string;
   readonly partition: number;
   readonly retry: RetryState;
-  /** Undefined before the first lookup, and after the topic was recreated. */
+  /** The id of the topic being read. Undefined before the first lookup, and after the topic was recreated. */
   topicId: TopicId | undefined;
   state: PositionState = "locating";
   isPaused = false;
@@ -42,11 +46,11 @@ export class PartitionPosition {
   fetchFrom: Offset = offsetZero;
   /** The exclusive end offset, if `until` sets one. */
   end: Offset | undefined;
-  /** Fetched but not yet consumed. */
+  /** The bytes that were fetched but not yet consumed. */
   bufferedBytes = 0;
   /** When the last successful fetch response arrived (monotonic). */
   respondedMs: number = Number.NEGATIVE_INFINITY;
-  /** From the last fetch response. */
+  /** The partition's high watermark, as of the last fetch response. */
   highWatermark: Offset | undefined;
   /** The high watermark, or with "read-committed" the last stable offset. */
   readableEnd: Offset | undefined;
@@ -78,13 +82,19 @@ export class PartitionPosition {
     return this.state === "reading" && this.end !== undefined && this.fetchFrom >= this.end;
   }
 
-  /** @param bufferedBytesMax no fetch while more is buffered. */
+  /**
+   * Whether the partition is due for a fetch.
+   * @param bufferedBytesMax no fetch is sent while more is buffered.
+   */
   wantsFetch(nowMs: number, bufferedBytesMax: number): boolean {
     const isFree = this.state === "reading" && !this.isPaused && this.fetching === undefined && !this.isAtEnd;
     return isFree && nowMs >= this.retry.retryAtMs && this.bufferedBytes <= bufferedBytesMax;
   }
 
-  /** False if the next fetch from this epoch's leader must check for truncation. */
+  /**
+   * Whether the fetched records are known to be in the log of this epoch's leader. If not, the next fetch must
+   * check for truncation.
+   */
   isValidatedIn(leaderEpoch: number): boolean {
     return (
       this.lastFetched === undefined ||

@@ -36,7 +36,10 @@ export class ReadReplicas {
     this.#choices.set(position, { under: position.sentTo, kind: "follower", follower });
   }
 
-  /** @returns false if the partition was not read from a follower. */
+  /**
+   * Makes the partition be read from its leader for a while.
+   * @returns false if it was not read from a follower.
+   */
   returnToLeader(position: PartitionPosition, nowMs: number): boolean {
     if (this.followerOf(position) === undefined) return false;
     this.#choices.set(position, { under: position.sentTo, kind: "leader", untilMs: nowMs + leaderOnlyMs });

@@ -11,7 +11,7 @@ export interface BatchSource {
    * @throws the consumer's error; INVALID_REQUEST while another loop is active.
    */
   take(loop: object): Promise<ConsumedBatch | undefined>;
-  /** False once the batch's partition has been repositioned. */
+  /** Whether a batch should still be delivered. False once its partition has been repositioned. */
   isCurrent(batch: ConsumedBatch): boolean;
   /** Marks the current batch as consumed up to `offset`, exclusive. */
   markConsumed(batch: ConsumedBatch, offset: number): void;
@@ -47,7 +47,7 @@ export class RecordStream implements AsyncIterableIterator<ConsumerRecord> {
   #batch: ConsumedBatch | undefined;
   #records: Iterator<ConsumerRecord> | undefined;
   #last: ConsumerRecord | undefined;
-  /** Overlapping `next` calls wait for the same batch and take its records in call order. */
+  /** The pending request for the next batch. Overlapping `next` calls share it, and take its records in call order. */
   #taking: Promise<void> | undefined;
 
   constructor(source: BatchSource) {

@@ -2,7 +2,7 @@
 
 import type { AssignedTopic } from "@varve/api";
 
-/** `orders[0-2,5] refunds[1]`, or `-` for none. */
+/** Formats assigned partitions as `orders[0-2,5] refunds[1]`, or `-` for none. */
 export function assignmentText(topics: readonly AssignedTopic[]): string {
   return (
     topics.map(({ topicName, partitions }) => `${topicName || "(deleted)"}[${ranges(partitions)}]`).join(" ") || "-"

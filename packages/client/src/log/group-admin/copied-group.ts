@@ -11,7 +11,8 @@ export interface CopiedGroup extends ExportedOffsets {
 }
 
 /**
- * @param topics limits the history to these topics. It then has no pattern.
+ * Reads the offsets and the subscription history of the group that a seek copies.
+ * @param topics limits the history to these topics, and drops its pattern.
  * @throws {ClusterError} GROUP_ID_NOT_FOUND if the group has no offsets.
  */
 export async function readCopiedGroup(

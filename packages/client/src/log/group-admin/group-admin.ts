@@ -47,8 +47,9 @@ export class GroupAdmin {
   }
 
   /**
-   * Returns what a group's offsets leave out. Save it with them, and pass it to the `seek` that restores them, or
-   * the group starts at its members' `from` option in the topics that have no offsets.
+   * Returns the group's topic pattern, and the topics that it will read although it has no offsets there. Save
+   * this with the offsets, and pass it to the `seek` that restores them. Without it, the group starts at its
+   * members' `from` option in those topics.
    */
   async subscription(groupId: string, options: CallOptions = {}): Promise<GroupSubscription> {
     const { history, unreadTopics } = await readProgress(this.#context, groupId, options.signal);
@@ -137,7 +138,10 @@ export class GroupAdmin {
     );
   }
 
-  /** Checks existence first: a retry after a lost response finds the group gone, which is success. */
+  /**
+   * Runs a deletion after checking that the group exists. The check comes first because a retry after a lost
+   * response finds the group gone, which counts as success.
+   */
   async #delete(groupId: string, what: string, call: CoordinatorCall<void>, options: CallOptions): Promise<void> {
     await this.describe(groupId, options);
     await this.#context.coordinators.call(groupId, what, call, options).catch(ignoreMissingGroup);

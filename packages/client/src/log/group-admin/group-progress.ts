@@ -17,11 +17,17 @@ export interface GroupProgress extends ExportedOffsets {
 export interface GroupSubscription {
   /** The pattern to which the group has subscribed. It reads newer topics that match from their start. */
   readonly pattern?: string | undefined;
-  /** The topics without offsets that it will read from their start: recreated ones, and newer ones that match. */
+  /**
+   * The topics without offsets that the group will read from their start: recreated ones, and newer ones that
+   * match.
+   */
   readonly unreadTopics: readonly string[];
 }
 
-/** An unknown group has no offsets and no topics. */
+/**
+ * Reads a group's committed offsets, and the topics that it will read from their start. An unknown group has
+ * neither.
+ */
 export async function readProgress(
   context: ClientContext,
   groupId: string,

@@ -43,7 +43,10 @@ export function ignoreMissingGroup(error: unknown): undefined {
   if (!(error instanceof ClusterError && error.code === "GROUP_ID_NOT_FOUND")) throw error;
 }
 
-/** @param stableIn reads only these partitions, once no open transaction can change their offsets. */
+/**
+ * Fetches a group's committed offsets.
+ * @param stableIn reads only these partitions, once no open transaction can change their offsets.
+ */
 export async function fetchOffsets(
   { coordinators }: ClientContext,
   groupId: string,

@@ -15,7 +15,7 @@ const advice: ReadonlyMap<RebalanceCause, string> = new Map([
   ["rebalance-timeout", "a member held on to revoked partitions. Make its handler stop when its signal aborts."],
 ]);
 
-/** Sentences for an operator. They contain text chosen by clients. */
+/** Explains a group's current and past rebalances in sentences for an operator. They contain text chosen by clients. */
 export function rebalanceNotes({
   members,
   rebalances,

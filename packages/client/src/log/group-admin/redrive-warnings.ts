@@ -9,13 +9,16 @@ import { Consumer } from "../consumer/consumer.ts";
 import { isCopyForGroup } from "../job-records/redrive-mark.ts";
 import { fetchOffsets } from "./queries.ts";
 
-/** A search that takes longer ends, and the warning then says that there may be such records. */
+/** The time limit of the search for redriven records. After it, the warning says that there may be such records. */
 const searchMsMax = 3_000;
 
 /** The records of a partition from `offset` on. */
 type UnreadRange = PartitionRange & { readonly offset: number };
 
-/** @param rewound the partitions in which the group goes back. */
+/**
+ * Warns if a group that seeks back will get both a record and its redriven copy.
+ * @param rewound the partitions in which the group goes back.
+ */
 export async function repeatedCopyWarnings(
   context: ClientContext,
   groupId: string,
@@ -28,7 +31,10 @@ export async function repeatedCopyWarnings(
   return [`group ${groupId} will read ${copies}; ${effect}`];
 }
 
-/** @param unread where `groupId` starts, as a copy of the group `sourceId`. */
+/**
+ * Warns if a copy of a group will skip records that were redriven for the original group.
+ * @param unread where `groupId` starts, as a copy of the group `sourceId`.
+ */
 export async function skippedCopyWarnings(
   context: ClientContext,
   { groupId, sourceId }: { readonly groupId: string; readonly sourceId: string },

@@ -161,7 +161,8 @@ function topicsOf({ offsets, unreadTopics }: GroupProgress, selected: readonly n
 }
 
 /**
- * A list of offsets does not say whether the partitions that it lacks were added after its group had subscribed.
+ * Warns of the partitions that a seek leaves without an offset. A list of offsets does not say whether the
+ * partitions that it lacks were added after its group had subscribed.
  * @param placed the partitions in which the group has a start after the seek.
  */
 function unplacedWarnings(
@@ -180,8 +181,9 @@ function unplacedWarnings(
 }
 
 /**
- * A seek of all of a topic's partitions counts as a subscription to it. Otherwise the group's first member would
- * start at its `from` option in the partitions that are added meanwhile, and skip their records.
+ * Builds the subscription history for the topics in which a seek moves every partition. Without it, the group's
+ * first member would start at its `from` option in the partitions that are added meanwhile, and skip their
+ * records.
  * @param topicPattern does the same for the topics that are created meanwhile.
  */
 function historyOfWholeTopics(
@@ -265,8 +267,8 @@ function select(
 }
 
 /**
- * An explicit offset past the end is a typo or comes from another cluster, and clamping it would
- * skip the whole backlog. One offset for all partitions only has to fit the longest.
+ * Rejects an explicit offset past a partition's end. It is a typo or comes from another cluster, and clamping it
+ * would skip the whole backlog. One offset for all partitions only has to fit the longest.
  */
 function rejectPastEnd(to: SeekTarget, partitions: readonly PartitionSeek[]): void {
   const past = partitions.filter(({ requested, end }) => requested > end);

@@ -23,7 +23,10 @@ export type SeekTarget =
   | { readonly group: string }
   | { readonly offsets: readonly SeekOffset[] };
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Checks that a seek target is well formed.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function validateSeekTarget(to: SeekTarget): void {
   if (to === "earliest" || to === "latest") return;
   if (typeof to !== "object" || to === null || Object.keys(to).length !== 1) throw unknownTarget();

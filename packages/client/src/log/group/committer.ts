@@ -9,7 +9,7 @@ import type { Checkpoint, GroupOptions } from "./group-options.ts";
 import type { OwnedPartition } from "./owned-partition.ts";
 import { isFencing, type Session } from "./session.ts";
 
-/** Keeps a request under 1 MiB even if every offset has the largest metadata. */
+/** The most offsets in one commit request, which then stays under 1 MiB even with the largest metadata. */
 export const offsetsPerRequest = 200;
 
 type Rejections = Map<OwnedPartition, ClusterError>;
@@ -62,13 +62,13 @@ export class Committer {
     if (this.#queued.size > 0 && !this.#session.signal.aborted) void this.flush();
   }
 
-  /** As `flush`, but throws if one of `partitions` was rejected. */
+  /** Commits everything queued so far, and throws if the coordinator rejected one of `partitions`. */
   async commit(partitions: readonly OwnedPartition[]): Promise<void> {
     const rejections = await this.flush();
     for (const partition of partitions) if (rejections.has(partition)) throw rejections.get(partition);
   }
 
-  /** Commits in a transaction take their numbers from here too. */
+  /** Returns the next commit's sequence number. Commits in a transaction take their numbers from here too. */
   nextSequence(): number {
     return ++this.#sequence;
   }

@@ -37,7 +37,7 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
   readonly #member: Member;
   #hasLoop = false;
 
-  /** Made by `varve.consume`. */
+  /** Creates a member and joins its group. Applications call `varve.consume` instead. */
   constructor(context: ClientContext, topics: Subscription, options: GroupConsumerOptions, members: Set<Member>) {
     this.#member = new Member(context, topics, options, members);
   }

@@ -177,7 +177,10 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
     }
   }
 
-  /** @returns false if the member is closing. */
+  /**
+   * Waits for the member's next batch and starts iterating over it.
+   * @returns false if the member is closing.
+   */
   async #openNext(): Promise<boolean> {
     const taken = await this.#member.take();
     if (taken === undefined) return false;

@@ -94,7 +94,10 @@ export interface GroupConsumerOptions extends GroupOptions {
 
 export type GroupTimeouts = Values<typeof groupBounds>;
 
-/** @throws {ClusterError} INVALID_CONFIG, INVALID_GROUP_ID, INVALID_TOPIC_EXCEPTION. */
+/**
+ * Validates a member's options, and builds the settings that it sends to the coordinator.
+ * @throws {ClusterError} INVALID_CONFIG, INVALID_GROUP_ID, INVALID_TOPIC_EXCEPTION.
+ */
 export function memberSettings(
   topics: Subscription,
   options: GroupConsumerOptions,
@@ -129,7 +132,10 @@ export function memberSettings(
   };
 }
 
-/** @throws {ClusterError} INVALID_CONFIG if `value` is given and is none of `choices`. */
+/**
+ * Checks that an option is one of `choices`, if it is given.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function checkChoice(name: string, value: string | undefined, choices: readonly string[]): void {
   if (value === undefined || choices.includes(value)) return;
   throw new ClusterError(

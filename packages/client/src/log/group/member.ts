@@ -78,6 +78,7 @@ export class Member implements OwnershipHost {
   #closeTimer: Timer | undefined;
 
   /**
+   * Validates the options and starts joining the group.
    * @param members The client's open members. This one is among them until it has closed.
    * @throws {ClusterError} For invalid options.
    */
@@ -160,7 +161,7 @@ export class Member implements OwnershipHost {
     }
   }
 
-  /** Concurrent callers share one turn of the event loop, and must check `yieldAtMs` again. */
+  /** Gives the event loop a turn. Concurrent callers share that turn, and must check `yieldAtMs` again. */
   yield(): Promise<void> {
     const { clock } = this.context.ports;
     this.#yielding ??= turn(clock).then(() => {
@@ -193,14 +194,14 @@ export class Member implements OwnershipHost {
     this.reader.close();
   }
 
-  /** As `close`, but aborts the handlers' signals, and `closed` rejects. */
+  /** Closes the member with an error: the handlers' signals abort, and `closed` rejects. */
   fail(error: unknown): void {
     this.#failure ??= { error };
     this.close();
     for (const partition of this.partitions) partition.abort(error);
   }
 
-  /** As `fail`, without waiting for work in progress. */
+  /** Closes the member with an error, without waiting for work in progress. */
   abandon(error: unknown): void {
     this.fail(error);
     this.#abandoned.abort(error);

@@ -11,11 +11,17 @@ export class OwnedPartition {
   readonly id: PartitionId;
   readonly topic: string;
   readonly partition: number;
-  /** Whether it is read from its start whatever `from` says, like one created after the group subscribed. */
+  /**
+   * Whether the partition is read from its start whatever `from` says, as when it was created after the group
+   * subscribed.
+   */
   readonly isWhole: boolean;
-  /** "draining" delivers nothing more; "released" also accepts no more offsets to commit. */
+  /**
+   * How far the partition's release has come. "draining" delivers nothing more; "released" also accepts no more
+   * offsets to commit.
+   */
   state: "active" | "draining" | "released" = "active";
-  /** Undefined until the start position is known. */
+  /** The reader's state for this partition. Undefined until the start position is known. */
   position: PartitionPosition | undefined;
   /** Resolves when the start position is known, or is no longer needed. */
   started: Promise<void> = Promise.resolve();
@@ -27,7 +33,7 @@ export class OwnedPartition {
   isPaused = false;
   /** A seek that was requested before the start position was known. */
   pendingSeek: Place | undefined;
-  /** Rises with each seek, so that a record delivered before it does not move `next`. */
+  /** The number of seeks so far, so that a record delivered before a seek does not move `next`. */
   seekCount = 0;
   /** Produces the offset to commit; undefined if there is none. Cleared by the committer. */
   uncommitted: (() => Checkpoint) | undefined;

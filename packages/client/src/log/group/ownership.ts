@@ -22,7 +22,7 @@ const changes = { onAssigned: "assigned", onRevoked: "revoked", onLost: "lost" }
 /** How long a closing member retries its final commit. Outlasts a coordinator failover. */
 const finalCommitMs = 10_000;
 
-/** What outlives a session. */
+/** What a session's `Ownership` needs of its member, which outlives the session. */
 export interface OwnershipHost {
   readonly context: ClientContext;
   readonly options: Resolved<GroupConsumerOptions>;
@@ -38,7 +38,7 @@ export interface OwnershipHost {
   readonly closing: AbortSignal;
   /** Aborts when work in progress is no longer awaited. */
   readonly abandoned: AbortSignal;
-  /** Every assigned partition knows its start position. */
+  /** Called when the start position of every assigned partition is known. */
   assignmentStarted(): void;
   /** Runs an application callback. An error closes the member. */
   notify(callback: () => unknown): Promise<void>;
@@ -50,11 +50,11 @@ export class Ownership {
   readonly session: Session;
   readonly committer: Committer;
   readonly #host: OwnershipHost;
-  /** By `partitionKey`, as is `#target`. */
+  /** The partitions that this session holds, by `partitionKey`. */
   readonly #held = new Map<string, OwnedPartition>();
   #target = new Map<string, { readonly id: PartitionId; readonly topic: AssignedTopic }>();
   readonly #byName = new Map<string, OwnedPartition>();
-  /** Passed to `onAssigned`, but not yet to `onRevoked` or `onLost`. */
+  /** The partitions that were passed to `onAssigned`, but not yet to `onRevoked` or `onLost`. */
   readonly #announced = new Set<OwnedPartition>();
   readonly #releases = new Set<Promise<void>>();
   #isStopped = false;

@@ -69,7 +69,7 @@ export class Session {
   /** Numbers the heartbeats. Only the latest one schedules its successor. */
   #sequence = 0;
   #failures = 0;
-  /** How long past its wait the last response came. */
+  /** How long the last heartbeat response took beyond the wait that it was allowed. */
   #lateMs = 0;
   #lastSentMs = 0;
   #unreleasedSinceMs: number | undefined;
@@ -261,8 +261,9 @@ export class Session {
   }
 
   /**
-   * A static member whose machine failed holds its instance id until its session times out. Any
-   * other failure restarts the wait, as does an unconfirmed holder, because a coordinator that loads restarts that session.
+   * Whether a failed join should be retried because an earlier member still holds this instance id. A static
+   * member whose machine failed holds it until its session times out. Any other failure restarts the wait, as does
+   * an unconfirmed holder, because a coordinator that loads restarts that session.
    */
   #awaitsPredecessor(error: unknown): error is ClusterError {
     if (!(error instanceof ClusterError) || error.code !== "UNRELEASED_INSTANCE_ID") {

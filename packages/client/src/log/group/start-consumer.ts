@@ -8,13 +8,16 @@ import { GroupConsumer } from "./group-consumer.ts";
 import type { GroupConsumerOptions, Subscription } from "./group-options.ts";
 import type { Member } from "./member.ts";
 
-/** A consumer is in its client's set until it closes. */
+/** A client's open consumers and group members. Each stays in its set until it closes. */
 interface OpenConsumers {
   readonly consumers: Set<Consumer>;
   readonly members: Set<Member>;
 }
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Starts a group consumer if the options name a group, and otherwise a plain consumer.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function startConsumer(
   context: ClientContext,
   { consumers, members }: OpenConsumers,

@@ -72,7 +72,10 @@ async function locateOnce(start: StartContext, partitions: readonly OwnedPartiti
   for (const [at, partition] of partitions.entries()) start.located(partition, ends[at]);
 }
 
-/** @param partitions All of one topic. */
+/**
+ * Looks up the offset of a position in each of these partitions.
+ * @param partitions must all belong to one topic.
+ */
 async function lookUp(
   { context, options: { isolation }, session }: StartContext,
   partitions: readonly OwnedPartition[],

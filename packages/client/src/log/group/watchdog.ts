@@ -13,7 +13,10 @@ export class Watchdog {
     );
   }
 
-  /** @param deadlineMs Monotonic. */
+  /**
+   * Starts or restarts the time limit.
+   * @param deadlineMs when it runs out, on the monotonic clock.
+   */
   start(deadlineMs: number): void {
     this.#deadlineMs = deadlineMs;
     this.#alarm.at(deadlineMs);

@@ -124,7 +124,10 @@ export function storableJobOptions(given: JobOptions, nowMs: number): JobOptions
   };
 }
 
-/** @returns when the job is due and when it expires, in Unix milliseconds. */
+/**
+ * Validates a job's options.
+ * @returns when the job is due and when it expires, in Unix milliseconds.
+ */
 function checkOptions(options: JobOptions, nowMs: number): { dueMs: number | undefined; expiryMs: number | undefined } {
   const { jobId, priority, keepResult = false } = options;
   const dueMs = timeOf("delayMs", "deliverAt", options, nowMs);

@@ -38,11 +38,11 @@ export interface AccumulatorOptions extends PlacerOptions {
 export interface AccumulatorOwner extends PlacerOwner {
   /** Whether the stream to this broker was lost and it has not responded since. */
   isDisconnected(address: string): boolean;
-  /** An idle topic was dropped. */
+  /** Called when an idle topic has been dropped. */
   forgotten(topicName: string): void;
-  /** A batch was acknowledged. */
+  /** Called when a batch has been acknowledged. */
   stored(): void;
-  /** A fatal error. */
+  /** Called with an error that ends the whole producer. */
   failed(failure: Failure): void;
 }
 
@@ -165,7 +165,11 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     topic.mayBeStopped = this.#options.queue.stopOnError;
   }
 
-  /** See `Producer.pin`. @throws as `add`. */
+  /**
+   * Makes the topic's records fail rather than go to another topic of that name.
+   * @returns false if the topic cannot be pinned, as for `Producer.pin`.
+   * @throws as `add`.
+   */
   pin(topicName: string, topicId: TopicId): boolean {
     const known = this.#topics.get(topicName);
     if (known !== undefined) return known.pinnedId === topicId;
@@ -176,7 +180,7 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     return true;
   }
 
-  /** @returns undefined if the partition has no known leader. */
+  /** Where a partition's batches must be sent. Undefined if the partition has no known leader. */
   destinationOf(queue: BatchQueue): Destination | undefined {
     const metadata = this.#topics.get(queue.topic)?.metadata;
     const partition = metadata?.partitions[queue.partition];
@@ -190,7 +194,10 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     for (const queue of this.#queues()) if (queue.isActive) this.#owner.ready(queue);
   }
 
-  /** See `RecordPlacer.expireHeld`. */
+  /**
+   * Fails the records that have timed out waiting for metadata.
+   * @returns the next deadline, if any.
+   */
   expireHeld(nowMs: number): number | undefined {
     return this.#placer.expireHeld(nowMs);
   }

@@ -30,7 +30,7 @@ export class BatchQueue {
   /** The space that the next record needs in its batch for itself and its successors; 0 outside `keepWhole`. */
   #wholeBytes = 0;
   #confirmedMs = Number.NEGATIVE_INFINITY;
-  /** The producer's last ack while this partition was healthy. */
+  /** When the producer last got an ack while this partition was healthy. */
   #progressMs = Number.NEGATIVE_INFINITY;
 
   constructor(topic: string, partition: number, options: QueueOptions, owner: QueueOwner) {
@@ -224,7 +224,7 @@ export class BatchQueue {
     this.#batches.succeed(batch, result.kind === "stored" ? result : undefined);
   }
 
-  /** The stream closed or the request timed out before a response arrived. */
+  /** Handles an attempt whose stream closed or whose request timed out before a response arrived. */
   lost(nowMs: number, batch: PendingBatch, failure: Failure, attempt: Attempt): void {
     if (!this.#batches.endAttempt(batch, attempt)) return;
     batch.isInDoubt = true;
@@ -232,7 +232,7 @@ export class BatchQueue {
     this.#retries.retry(nowMs, batch, failure);
   }
 
-  /** The broker rejected the stream, so it did not execute this attempt. */
+  /** Handles an attempt that the broker did not execute, because it rejected the stream. */
   notExecuted(batch: PendingBatch, attempt: Attempt): void {
     if (this.#batches.endAttempt(batch, attempt)) this.#batches.confirmedOn = undefined;
   }
@@ -244,15 +244,15 @@ export class BatchQueue {
     this.#batches.lastFailure = undefined;
   }
 
-  /** With acks "none", a batch succeeds once the transport has taken it. */
+  /** Marks a batch as succeeded once the transport has taken it. Only for acks "none". */
   handedOver(batch: PendingBatch): void {
     this.#batches.inFlight -= 1;
     this.#batches.succeed(batch, undefined);
   }
 
   /**
-   * The leader or leader epoch changed. Resends in-flight batches, since the old leader may never
-   * respond, and ignores its late responses.
+   * Handles a change of leader or leader epoch. Resends in-flight batches, since the old leader may never respond,
+   * and ignores its late responses.
    */
   leaderChanged(nowMs: number): void {
     this.#batches.retry.reset();
@@ -298,7 +298,7 @@ export class BatchQueue {
   }
 
   /**
-   * The topic was recreated with another partition count.
+   * Empties the queue after the topic was recreated with another partition count.
    * @returns the unacknowledged batches, sealed and in order. The caller places their records again.
    */
   evict(nowMs: number, topicId: TopicId): readonly PendingBatch[] {
@@ -312,7 +312,10 @@ export class BatchQueue {
     return evicted;
   }
 
-  /** Acks of other partitions extend it only while this one merely waits for its turn. */
+  /**
+   * When a batch times out. Acks of other partitions extend the deadline only while this partition merely waits
+   * for its turn.
+   */
   #deadlineMs(batch: PendingBatch): number {
     if (this.#batches.lastFailure === undefined) this.#progressMs = this.#options.progressMs();
     return Math.max(batch.deadlineMs, this.#progressMs + this.#options.deliveryTimeoutMs);

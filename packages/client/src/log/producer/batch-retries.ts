@@ -59,7 +59,7 @@ export class BatchRetries {
     this.#batches.requeueAfterBreak();
   }
 
-  /** The broker reports a sequence gap before this batch. */
+  /** Handles a broker's report of a sequence gap before this batch. */
   #onSequenceGap(nowMs: number, batch: PendingBatch, failure: Failure): void {
     const run = this.#batches.run!;
     const isFirst = this.#batches.sent[0] === batch;

@@ -30,7 +30,10 @@ export class BatchSplitter {
     return this.#options.codec !== "none";
   }
 
-  /** @param asOfMs when the request that revealed the limit was sent. */
+  /**
+   * Remembers the topic's batch size limit, unless a newer one is known.
+   * @param asOfMs when the request that revealed the limit was sent.
+   */
   setLimit(limit: SizeLimit | undefined, asOfMs: number): void {
     if (limit === undefined || asOfMs < this.#limitMs) return;
     this.#limit = limit;
@@ -52,7 +55,10 @@ export class BatchSplitter {
     return isUncompressed && this.#limit?.allowsAnyRatio === true && batch.sizeBytes > this.#bytesMax(batch);
   }
 
-  /** @param batch sealed. @returns sealed replacements in order; those with a `failure` are not to be sent. */
+  /**
+   * Splits or re-encodes a sealed batch that cannot be sent as it is.
+   * @returns sealed replacements in order; those with a `failure` are not to be sent.
+   */
   rebuild(batch: PendingBatch): PendingBatch[] {
     const groups = this.#group(unitsOf(batch, this.#options.compression), batch);
     return groups.flatMap((group) => this.#pack(group, batch));

@@ -8,7 +8,7 @@ import type { Settled } from "../../base/records/receipt.ts";
 
 export interface WaitingSend {
   readonly topic: string;
-  /** A copy, since the caller may reuse its buffers. */
+  /** A copy of the record, since the caller may reuse its buffers. */
   readonly record: ProducerRecord;
   readonly settled: Settled;
   readonly generation: number;
@@ -44,6 +44,7 @@ export class BufferWaiters {
   }
 
   /**
+   * Checks that one more send may wait.
    * @param otherCount sends that are waiting elsewhere.
    * @throws {DeliveryError} THROTTLING_QUOTA_EXCEEDED if too many sends are waiting.
    */

@@ -8,7 +8,10 @@ import { release, slabs } from "@varve/runtime";
 const spareBuildersMax = 32;
 /** A builder's initial buffer size, unless the target batch size is smaller. */
 const firstBufferBytesMax = 65_536;
-/** The same while more builders are in use than can be spare. A record each for many partitions needs no slabs. */
+/**
+ * A builder's initial buffer size while more builders are in use than the pool keeps. One record each for many
+ * partitions needs no slabs.
+ */
 const smallBufferBytes = 1_024;
 const allocator: BufferAllocator = { take: (length) => slabs.take(length), release };
 
@@ -27,7 +30,10 @@ export class BuilderPool {
     this.#firstBufferBytes = Math.min(limits.bytesTarget, firstBufferBytesMax);
   }
 
-  /** @param previousBytes the size of the partition's unsent batch. After a full one, the next starts at full size. */
+  /**
+   * Takes a builder for a new batch.
+   * @param previousBytes the size of the partition's unsent batch. After a full one, the next starts at full size.
+   */
   take(previousBytes = 0): BatchBuilder {
     const { bytesTarget } = this.#limits;
     this.#inUse += 1;

@@ -10,7 +10,7 @@ import { bytesBoundOf } from "./whole-batch.ts";
 
 /** A record that is waiting for metadata. */
 export interface HeldRecord {
-  /** A copy, since the caller may reuse its buffers. */
+  /** A copy of the record, since the caller may reuse its buffers. */
   readonly record: ProducerRecord;
   /** Several records that must share a batch, and wait in place of `record`, which then only names their partition. */
   readonly whole?: WholeBatch | undefined;
@@ -21,11 +21,11 @@ export interface HeldRecord {
   readonly bytes: number;
   readonly sinceMs: number;
   readonly deadlineMs: number;
-  /** Inherited from the record's previous batch; see `PendingBatch`. */
+  /** Earlier ids of the topic under which the record may already be stored. Taken from its previous batch. */
   readonly inDoubtTopicIds?: readonly TopicId[] | undefined;
 }
 
-/** The records of a sealed batch. Only those that named their partition keep it. */
+/** Turns a sealed batch back into held records. Only those that named their partition keep it. */
 export function* heldRecordsOf(
   batch: PendingBatch,
   partition: number,

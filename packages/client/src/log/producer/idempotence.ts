@@ -6,14 +6,17 @@ import type { ErrorCode, TopicId } from "@varve/model";
 import { sequencePlus } from "@varve/record";
 import type { BatchSequence, PendingBatch } from "./pending-batch.ts";
 
-/** The producer epoch is an int16. */
+/** The highest producer epoch, which is an int16. */
 export const producerEpochMax = 32_767;
 /**
  * From this epoch on, abandoning an in-doubt batch bumps the epoch only if the broker reports a
  * gap. Otherwise a long outage would exhaust the epochs.
  */
 export const conservingEpochMin = 1_024;
-/** Half the sequence space, so that skipping in-doubt batches cannot wrap to stored sequences. */
+/**
+ * The sequence number up to which a run may continue past in-doubt batches without a new epoch. At half the
+ * sequence space, skipping them cannot wrap to stored sequences.
+ */
 const conservingSequenceMax = 2 ** 30;
 
 /**
@@ -60,9 +63,9 @@ export function isSequenceGap(code: ErrorCode): boolean {
 
 /** How to retry an unacknowledged batch. */
 export type RetryAction =
-  /** With the same sequence number. */
+  /** Send the batch again with the same sequence number. */
   | "resend"
-  /** With a sequence number from the next run, since no earlier attempt can be stored. */
+  /** Send the batch with a sequence number from the next run, since no earlier attempt can be stored. */
   | "resequence";
 
 /**
@@ -71,7 +74,7 @@ export type RetryAction =
  */
 export class SequenceRun {
   readonly topicId: TopicId;
-  /** Undefined when the producer is not idempotent. */
+  /** The producer id that the run's batches carry. Undefined when the producer is not idempotent. */
   readonly producerId: number | undefined;
   readonly epoch: number;
   #nextSequence: number;
@@ -82,7 +85,7 @@ export class SequenceRun {
   /** The ordinal of the first batch known not to be stored. No later batch can be stored either. */
   #missingAt = Number.POSITIVE_INFINITY;
   #needsEpochBump = false;
-  /** An abandoned batch may be in the log, or may still arrive. */
+  /** Whether an abandoned batch may be in the log, or may still arrive. */
   #leavesDoubt = false;
   #followsDoubt = false;
 
@@ -130,7 +133,10 @@ export class SequenceRun {
     else this.#leavesDoubt = true;
   }
 
-  /** The broker expects another sequence number, so the next run needs a higher epoch. */
+  /**
+   * Ends the run at this batch because the broker expects another sequence number. The next run gets a higher
+   * epoch.
+   */
   requireEpochBump(batch: PendingBatch): void {
     this.#brokenAt = Math.min(this.#brokenAt, batch.ordinal);
     this.#needsEpochBump = true;
@@ -141,7 +147,7 @@ export class SequenceRun {
     return batch.ordinal > this.#brokenAt;
   }
 
-  /** @param batch its last attempt got no response or a retriable error. */
+  /** Decides how to retry a batch whose last attempt got no response or a retriable error. */
   retryAction(batch: PendingBatch): RetryAction {
     if (batch.ordinal > this.#missingAt) return "resequence";
     // If it and its predecessor are both in doubt, both may still arrive, so it keeps its sequence.

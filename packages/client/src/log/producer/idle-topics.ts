@@ -8,17 +8,20 @@ import type { TransactionLink } from "./transaction-link.ts";
 
 /** A producer with no more topics than this forgets only those that it has abandoned. */
 export const rememberedTopicsMax = 10_000;
-/** Bounds the memory of the topics that cannot be forgotten. */
+/** The most topics that one producer may have. Bounds the memory of those that cannot be forgotten. */
 export const producerTopicsMax: number = 2 * rememberedTopicsMax;
-/** Each sweep visits every topic and uses up an epoch, so it waits for this many new topics. */
+/** How many new topics trigger a sweep for idle ones. Each sweep visits every topic and uses up an epoch. */
 const newTopicsPerSweep = 1_000;
 /** A topic is abandoned if it gets no record between two sweeps that are this far apart. */
 const sweepIntervalMs = 86_400_000;
-/** Leaves half of the epochs to each partition's own retries. */
+/** The highest epoch that forgetting topics may use up. The other half is left for each partition's own retries. */
 const forgottenEpochMax = producerEpochMax >> 1;
 
 export class IdleTopics {
-  /** Above the epoch of every forgotten partition, so that no broker takes a new batch for a duplicate. */
+  /**
+   * The epoch of a partition's first batch. It is above that of every forgotten partition, so that no broker takes
+   * a new batch for a duplicate.
+   */
   firstEpoch = 0;
   readonly #clock: Clock;
   readonly #topics: Map<string, ProducerTopic>;
@@ -46,7 +49,10 @@ export class IdleTopics {
     return this.#topics.size >= rememberedTopicsMax || this.#hadAbandonedPin || this.#hasAbandonedPin;
   }
 
-  /** Call before a topic is added. @param isRejected the producer has no space for it. */
+  /**
+   * Counts a topic that is about to be added, and sweeps for idle topics if that is due.
+   * @param isRejected whether the producer has no space for the topic.
+   */
   noteNewTopic(isRejected: boolean): void {
     this.#newTopics += 1;
     const isDue = isRejected || (this.#topics.size >= rememberedTopicsMax && this.#newTopics >= newTopicsPerSweep);
@@ -54,7 +60,7 @@ export class IdleTopics {
     if (isDue || this.#isSweepOverdue) this.#clock.defer(() => this.#newTopics > 0 && this.sweep());
   }
 
-  /** Call it only from a new turn of the event loop, or while the producer holds no record. */
+  /** Forgets the idle topics. Call it only from a new turn of the event loop, or while the producer holds no record. */
   sweep(): void {
     this.#newTopics = 0;
     this.#hadAbandonedPin ||= this.#hasAbandonedPin;
@@ -83,7 +89,10 @@ export class IdleTopics {
     return this.#clock.monotonicMs() - this.#sweptMs >= sweepIntervalMs;
   }
 
-  /** A transactional producer cannot choose its epoch, but each transaction has a new one. */
+  /**
+   * Whether a partition can start in a higher epoch after it is forgotten. A transactional producer cannot choose
+   * its epoch, but each transaction has a new one.
+   */
   #canRestart(run: SequenceRun): boolean {
     return this.#transaction === undefined ? run.epoch < forgottenEpochMax : run.isOutdated(this.#transaction.identity);
   }

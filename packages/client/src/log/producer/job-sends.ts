@@ -18,7 +18,10 @@ export class JobSends {
   readonly #jobChecks: JobChecks;
   readonly #order = new CallOrder();
 
-  /** @param ending aborts when the producer has closed or failed. */
+  /**
+   * Creates the queue of a producer's job sends.
+   * @param ending aborts when the producer has closed or failed.
+   */
   constructor(context: ClientContext, accumulator: Accumulator, ending: AbortSignal) {
     this.#context = context;
     this.#accumulator = accumulator;
@@ -55,7 +58,10 @@ export class JobSends {
     });
   }
 
-  /** A flush or close that starts during the check waits for the records. */
+  /**
+   * Checks the records' job options against their topic, and then passes each record to `accept`. A flush or close
+   * that starts during the check waits for them.
+   */
   async send(
     topic: string,
     records: readonly ProducerRecord[],

@@ -22,7 +22,7 @@ export function partitionOfKey(key: Uint8Array | string, partitionCount: number)
   return partitionForKey(typeof key === "string" ? utf8(key) : key, partitionCount);
 }
 
-/** Valid until the next call. */
+/** Encodes text as UTF-8. The result may be a shared buffer, which is valid until the next call. */
 function utf8(text: string): Uint8Array {
   const { length } = text;
   if (length * utf8BytesPerUnitMax > scratchBytes) return encoder.encode(text);
@@ -41,14 +41,18 @@ export class StickyPartition {
   #partition: number | undefined;
   #bytes = 0;
 
-  /** @param switchBytes bytes to send to a partition before switching. */
+  /**
+   * Starts without a partition.
+   * @param switchBytes bytes to send to a partition before switching.
+   */
   constructor(entropy: Entropy, switchBytes: number) {
     this.#entropy = entropy;
     this.#switchBytes = switchBytes;
   }
 
   /**
-   * @param valueBytes an estimate.
+   * Picks the partition for the next record without a key.
+   * @param valueBytes an estimate of the record's size.
    * @param partitionCount at least 1.
    */
   choose(valueBytes: number, partitionCount: number, isAvailable: (partition: number) => boolean): number {

@@ -34,6 +34,7 @@ export interface Attempt {
 }
 
 /**
+ * Where a batch is on its way to the broker:
  * - waiting: not yet sent in the current sequence run.
  * - in-flight: awaiting a response.
  * - resend: to be retried with the same sequence number.
@@ -41,7 +42,10 @@ export interface Attempt {
  */
 export type BatchState = "waiting" | "in-flight" | "resend" | "settled";
 
-/** A transactional batch must name a producer, even if it is sealed before it has a sequence number. */
+/**
+ * The producer that a transactional batch names if it is sealed before it has a sequence number. Such a batch must
+ * name one.
+ */
 const placeholder: BatchProducer = { id: 0, epoch: 0, baseSequence: 0 };
 
 export class PendingBatch {
@@ -51,7 +55,7 @@ export class PendingBatch {
   readonly deadlineMs: number;
   state: BatchState = "waiting";
   number: BatchSequence | undefined;
-  /** An attempt ended with an unknown outcome, so the batch may be stored. */
+  /** Whether an attempt ended with an unknown outcome, so that the batch may be stored. */
   isInDoubt = false;
   /** Earlier topic ids under which the batch may be stored. */
   inDoubtTopicIds: readonly TopicId[] | undefined;
@@ -61,19 +65,19 @@ export class PendingBatch {
   leaderEpoch: number | undefined;
   /** When the latest attempt was sent (monotonic). */
   sentMs: number = Number.NEGATIVE_INFINITY;
-  /** An earlier batch is being resent after this attempt, so a sequence gap error is expected. */
+  /** Whether an earlier batch is being resent after this attempt, so that a sequence gap error is expected. */
   isOvertaken = false;
-  /** An abandoned attempt may still be queued on an open stream, so the buffer must not be reused. */
+  /** Whether an abandoned attempt may still be queued on an open stream, so that the buffer must not be reused. */
   isBufferShared = false;
   /** Bytes counted against the producer's buffer. */
   chargedBytes: number;
-  /** See flush-tracker.ts. */
+  /** The batch's flush generation, which decides the flushes that wait for it. See flush-tracker.ts. */
   generation: number;
   waiters: Waiter[] | undefined;
   recordCount = 0;
-  /** Records without a delivery callback. */
+  /** The number of records without a delivery callback. */
   noCallbackCount = 0;
-  /** One per record; see `ticketOf`. */
+  /** For each record, its send order and whether the caller chose its partition, packed by `ticketOf`. */
   readonly tickets: number[] = [];
   /**
    * The error with which the broker rejected some of the batch's records. The batch is split before
@@ -105,7 +109,7 @@ export class PendingBatch {
     this.#builder = builder;
   }
 
-  /** Undefined once the batch is sealed. */
+  /** The builder to which records are appended. Undefined once the batch is sealed. */
   get builder(): BatchBuilder | undefined {
     return this.#builder;
   }
@@ -115,7 +119,7 @@ export class PendingBatch {
     return this.#bytes;
   }
 
-  /** Before compression until it is sealed. */
+  /** The batch's size: uncompressed while it is open, and as encoded once it is sealed. */
   get sizeBytes(): number {
     return this.#builder?.sizeBytes ?? this.#bytes!.length;
   }

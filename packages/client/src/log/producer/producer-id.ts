@@ -9,9 +9,9 @@ import type { BrokerCall, Brokers } from "../../connection/brokers/brokers.ts";
 
 export interface ProducerIdOwner {
   known(): void;
-  /** The client lacks access. The next `request` tries again. */
+  /** Called if the client may not get a producer id. The next `request` tries again. */
   denied(failure: Failure): void;
-  /** The request failed with another non-retriable error. */
+  /** Called if the request fails with a non-retriable error other than a denial. */
   rejected(error: ClusterError): void;
 }
 
@@ -29,7 +29,10 @@ export class ProducerId {
   #assigned: AssignedId | undefined;
   #isRequesting = false;
 
-  /** @param signal stops the retries. */
+  /**
+   * Requests nothing until `request` is called.
+   * @param signal stops the retries.
+   */
   constructor(clock: Clock, brokers: Brokers, backoff: Backoff, signal: AbortSignal, owner: ProducerIdOwner) {
     this.#clock = clock;
     this.#brokers = brokers;
@@ -38,7 +41,7 @@ export class ProducerId {
     this.#signal = signal;
   }
 
-  /** Undefined until the current cluster has assigned an id. */
+  /** The producer id and epoch. Undefined until the current cluster has assigned them. */
   get identity(): ProducerIdentity | undefined {
     return this.#assigned?.clusterId === this.#brokers.clusterId ? this.#assigned?.identity : undefined;
   }
@@ -80,7 +83,10 @@ export class ProducerId {
   }
 }
 
-/** A broker gives an id to any user who may write to a topic, so that is the permission to ask for. */
+/**
+ * Rewords a denied request for a producer id; undefined for other errors. A broker gives an id to any user who may
+ * write to a topic, so that is the permission to ask for.
+ */
 function denialOf(error: ClusterError): Failure | undefined {
   if (error.code !== "CLUSTER_AUTHORIZATION_FAILED") return isAccessError(error) ? error : undefined;
   return {

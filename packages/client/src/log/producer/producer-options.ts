@@ -75,7 +75,7 @@ export interface SendOptions extends JobOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Leaves out all other fields, of which a producer would warn. */
+/** Picks the `SendOptions` fields out of a larger options object. A producer would warn of the others. */
 export function sendOptionsOf(options: SendOptions): Required<SendOptions> {
   const { signal, delayMs, deliverAt, jobId, priority, expiresInMs, expiresAt, keepResult } = options;
   return { signal, delayMs, deliverAt, jobId, priority, expiresInMs, expiresAt, keepResult };

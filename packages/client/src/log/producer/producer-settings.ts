@@ -13,7 +13,10 @@ export interface ProducerSettings extends Values<typeof producerBounds> {
   readonly extendOnProgress: boolean;
 }
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Validates a producer's options and fills in the defaults.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function producerSettingsOf(options: ProducerOptions): ProducerSettings {
   const { acks = "all", compression: codec = "none", idempotent, stopOnError = false } = options;
   const { extendOnProgress = options.deliveryTimeoutMs === undefined } = options;

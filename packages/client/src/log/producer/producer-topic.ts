@@ -14,13 +14,16 @@ export class ProducerTopic {
   metadata: TopicMetadata | undefined;
   /** The metadata used to partition the queued records. Unlike `metadata`, it outlives the topic. */
   placedBy: TopicMetadata | undefined;
-  /** See `Producer.pin`. */
+  /** The topic id set by `Producer.pin`. Records then fail rather than go to another topic of this name. */
   pinnedId: TopicId | undefined;
-  /** With `stopOnError`: a record failed before it had a partition, so no further one is taken. */
+  /** With `stopOnError`: the failure of a record that had no partition yet. No further record is taken after it. */
   stoppedBy: Failure | undefined;
-  /** With `stopOnError`: a record has waited outside the buffer, where it can fail and so stop the topic. */
+  /** With `stopOnError`: whether a record has waited outside the buffer, where it can fail and so stop the topic. */
   mayBeStopped = false;
-  /** In order. While the topic is known: those whose partition is not, and with `stopOnError` all later ones. */
+  /**
+   * The records that wait for metadata, in order. Once the topic is known, these are the records whose partition
+   * is unknown, and with `stopOnError` all later ones.
+   */
   held: HeldRecord[] = [];
   /** Records accepted so far. */
   recordCount = 0;
@@ -28,7 +31,10 @@ export class ProducerTopic {
   sweptRecordCount: number | undefined;
   readonly #isAvailable: (partition: number) => boolean;
 
-  /** @param isAvailable whether the partition appears writable. */
+  /**
+   * Creates the state of a topic without records.
+   * @param isAvailable tells whether a partition appears writable.
+   */
   constructor(
     name: string,
     metadata: TopicMetadata | undefined,
@@ -42,13 +48,16 @@ export class ProducerTopic {
     this.#isAvailable = isAvailable;
   }
 
-  /** Whether it has no unsettled record, and nothing to remember but its sequence numbers. */
+  /** Whether the topic has no unsettled record, and nothing to remember but its sequence numbers. */
   get isIdle(): boolean {
     if (this.pinnedId !== undefined || this.stoppedBy !== undefined || this.mayBeStopped) return false;
     return this.held.length === 0 && !this.queues.some((queue) => queue?.isActive || queue?.isStopped);
   }
 
-  /** @returns undefined if the topic or the requested partition is unknown. */
+  /**
+   * Chooses a record's partition.
+   * @returns undefined if the topic or the requested partition is unknown.
+   */
   partitionOf(requested: number | undefined, key: RecordField, value: RecordField): number | undefined {
     if (this.metadata === undefined) return undefined;
     const { partitions } = this.metadata;

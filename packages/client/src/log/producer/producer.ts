@@ -39,13 +39,13 @@ export class Producer implements AsyncDisposable {
   #jobSends: JobSends | undefined;
   /** The first failure of a record posted without a callback, for the next `flush` to throw. */
   #unreported: DeliveryError | undefined;
-  /** See `QueueOptions`. */
+  /** When the producer last got an ack, if acks restart the delivery timeout; otherwise -Infinity. */
   #progressMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * Made by `varve.producer`.
-   * @param recordBytesMax replaces `batchBytesMax` for copies of stored records, which compression
-   * may have let exceed its range.
+   * Creates a producer. Applications call `varve.producer` instead.
+   * @param recordBytesMax replaces `batchBytesMax` for copies of stored records, which compression may have let
+   * exceed its range.
    * @throws {ClusterError} INVALID_CONFIG.
    */
   constructor(
@@ -126,9 +126,8 @@ export class Producer implements AsyncDisposable {
   }
 
   /**
-   * As `send` for each record. With job options, no record is sent unless all have valid ones.
-   * @param sends gets the promise of each record that is sent.
-   * @internal
+   * Sends several records, each as `send` does. With job options, no record is sent unless all have valid ones.
+   * @param sends gets the promise of each record that is sent. @internal
    */
   sendAll(
     topic: string,
@@ -192,7 +191,10 @@ export class Producer implements AsyncDisposable {
     });
   }
 
-  /** @param acceptedIn the flush generation of a record that was accepted earlier, while the producer was open. */
+  /**
+   * Buffers one record, or makes it wait for space, and resolves on its ack.
+   * @param acceptedIn the flush generation of a record that was accepted earlier, while the producer was open.
+   */
   #send(topic: string, record: ProducerRecord, signal: AbortSignal | undefined, acceptedIn?: number): Promise<Receipt> {
     const { tracing } = this.#context;
     if (tracing.wants(record, this.#accumulator.usedBytes === 0))

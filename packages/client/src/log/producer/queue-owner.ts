@@ -10,7 +10,7 @@ import type { PendingBatch } from "./pending-batch.ts";
 import type { PartitionName } from "./settlement.ts";
 
 export interface QueueOptions {
-  /** Monotonic milliseconds. Read once per new batch. */
+  /** Returns the monotonic time in milliseconds. Read once per new batch. */
   readonly now: () => number;
   /** The current flush generation. Batches of earlier generations do not linger. */
   readonly generation: () => number;
@@ -23,7 +23,7 @@ export interface QueueOptions {
   readonly progressMs: () => number;
   readonly stopOnError: boolean;
   readonly reportLoss: boolean;
-  /** The coordinator assigns the epochs of a transactional producer: one for each transaction. */
+  /** Whether the producer is transactional. Its coordinator then assigns the epochs: one for each transaction. */
   readonly isTransactional: boolean;
   readonly inFlightMax: number;
   readonly compression: Compression;
@@ -35,14 +35,14 @@ export interface QueueOptions {
 export interface QueueOwner {
   /** The lowest producer epoch for a partition's first batch. */
   readonly firstEpoch: number;
-  /** Buffer usage changed by `bytes`, which may be negative. */
+  /** Called when buffer usage changes by `bytes`, which may be negative. */
   charged(bytes: number): void;
-  /** The batch is replaced by these, which hold its records. */
+  /** Called when a batch is replaced by `parts`, which hold its records. */
   split(batch: PendingBatch, parts: readonly PendingBatch[]): void;
-  /** The batch was acked or failed, and its memory is free. */
+  /** Called when a batch was acked or has failed, and its memory is free. */
   settled(batch: PendingBatch, error: DeliveryError | undefined): void;
-  /** The partition's leader is suspect, so keyless records should go elsewhere. */
+  /** Called when the partition's leader may be down, so that keyless records should go elsewhere. */
   leaderSuspected(partition: PartitionName): void;
-  /** A fatal error: idempotence can no longer be guaranteed. */
+  /** Called with an error that ends the producer, because idempotence can no longer be guaranteed. */
   failed(error: Failure): void;
 }

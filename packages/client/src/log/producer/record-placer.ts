@@ -29,13 +29,13 @@ export interface PlacerOptions {
 }
 
 export interface PlacerOwner {
-  /** The queue may have a batch to send. */
+  /** Called when the queue may have a batch to send. */
   ready(queue: BatchQueue): void;
-  /** The partition's leader or leader epoch changed. */
+  /** Called when the partition's leader or leader epoch has changed. */
   leaderChanged(queue: BatchQueue): void;
-  /** Buffer space was freed. */
+  /** Called when buffer space was freed. */
   released(): void;
-  /** Records posted without a callback have failed. */
+  /** Called when records that were posted without a callback have failed. */
   unreported(error: DeliveryError, recordCount: number): void;
 }
 
@@ -66,9 +66,9 @@ export interface RecordBuffer extends Pick<QueueOwner, "split"> {
     deadlineMs: number | undefined,
     ticket: number,
   ): void;
-  /** The size of the held records changed by `bytes`. The caller reports freed space. */
+  /** Counts a change in the size of the held records against the buffer. The caller reports freed space. */
   chargeHeld(bytes: number): void;
-  /** See `Accumulator.stop`. */
+  /** Reports a rejected record. With `stopOnError`, later records for its topic are rejected too. */
   stop(topicName: string, failure: Failure): void;
 }
 
@@ -253,7 +253,7 @@ export class RecordPlacer {
     if (held.length > 0) this.#owner.released();
   }
 
-  /** The topic was recreated with fewer partitions. */
+  /** Fails the batches of the partitions that are gone, after the topic was recreated with fewer. */
   #failRemovedPartitions(topic: ProducerTopic, found: TopicMetadata): void {
     for (const queue of topic.queues.slice(found.partitions.length)) {
       queue?.failAll(noPartition(topic.name, queue.partition));

@@ -26,10 +26,13 @@ export interface SenderOptions {
   readonly acks: Acks;
   readonly requestTimeoutMs: number;
   readonly requestBytes: number;
-  /** Undefined when the producer is not idempotent, or a transaction supplies its identity. */
+  /**
+   * Obtains the producer's id. Undefined when the producer is not idempotent, or a transaction supplies its
+   * identity.
+   */
   readonly producerId: ProducerId | undefined;
   readonly transaction: TransactionLink | undefined;
-  /** A large request may still be uploading on a live connection. */
+  /** Called while a large request may still be uploading on a live connection. */
   readonly onUploading: () => void;
   /**
    * Called when the timer fires.
@@ -38,7 +41,7 @@ export interface SenderOptions {
   readonly onTimer: (nowMs: number) => number | undefined;
 }
 
-/** Shorter uploads are not worth extending a delivery timeout for. */
+/** An upload that takes this long extends the delivery timeout. Shorter ones are not worth it. */
 const longUploadMs = 5_000;
 
 interface Route {
@@ -74,19 +77,22 @@ export class Sender {
     this.#limits = new TopicLimits(options.clock, options.brokers, () => this.wakeAll());
   }
 
-  /** The queue may have something to send. */
+  /** Schedules a visit to a queue that may have something to send. */
   wake(queue: BatchQueue): void {
     this.#ready.add(queue);
     this.#scheduleDrain();
   }
 
-  /** Called when the producer id or a topic's size limit becomes known. */
+  /** Schedules a visit to every active queue, as when the producer id or a topic's size limit becomes known. */
   wakeAll(): void {
     for (const queue of this.#active) this.#ready.add(queue);
     this.#scheduleDrain();
   }
 
-  /** A newly elected leader was alive a moment ago, so its reconnect backoff is skipped. */
+  /**
+   * Wakes a queue whose leader has changed, and skips that broker's reconnect backoff, since it was alive a moment
+   * ago.
+   */
   leaderChanged(queue: BatchQueue): void {
     const leader = this.#options.accumulator.destinationOf(queue)?.leader;
     if (leader !== undefined) this.#routes.get(leader)?.stream.skipBackoff();
@@ -115,7 +121,7 @@ export class Sender {
     this.#alarm.at(timeMs);
   }
 
-  /** An idle producer must leave no timer running. */
+  /** Cancels the timer, since an idle producer must not keep the process alive. */
   cancelTimer(): void {
     this.#alarm.cancel();
   }
@@ -186,7 +192,10 @@ export class Sender {
     if (nowMs - inFlightSinceMs >= silentMsMax) this.#options.brokers.onSilent(leader);
   }
 
-  /** Another request has found the leader silent since the last lookup, so it may have been replaced. */
+  /**
+   * Refreshes metadata if another request has found the leader silent since the last lookup, as it may have been
+   * replaced.
+   */
   #refreshIfSilent({ topic }: BatchQueue, leader: string | undefined): void {
     const { brokers, metadata } = this.#options;
     const silentAtMs = leader === undefined ? undefined : brokers.silentAtMs(leader);
@@ -273,7 +282,7 @@ export class Sender {
     }
   }
 
-  /** The broker does not admit this client, so all that waits for it fails. A later record tries again. */
+  /** Fails all that waits for a broker that does not admit this client. A later record tries again. */
   #deny(route: Route, error: ClusterError): void {
     const { queues, stream } = route;
     const denied = [...queues];
@@ -285,7 +294,7 @@ export class Sender {
     }
   }
 
-  /** The broker is unreachable. Schedules a reconnect and has its queues check for a new leader. */
+  /** Schedules a reconnect to an unreachable broker, and has its queues check for a new leader. */
   #postpone({ queues, stream }: Route, nowMs: number): void {
     if (queues.size === 0) return;
     this.#alarm.at(stream.retryAtMs);

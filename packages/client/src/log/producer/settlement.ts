@@ -11,7 +11,7 @@ export interface PartitionName {
   readonly partition: number;
 }
 
-/** Undefined if the batch's offset is unknown. */
+/** Where and when a batch was stored. Undefined if its offset is unknown. */
 export type AppendResult = { readonly baseOffset: Offset; readonly appendTimeMs: number | undefined } | undefined;
 
 export function notifyStored(
@@ -37,7 +37,10 @@ export function notifyStored(
   }
 }
 
-/** @param lastFailure the partition's last retriable failure, which becomes the cause. */
+/**
+ * Builds the error for the records of a failed batch.
+ * @param lastFailure the partition's last retriable failure, which becomes the cause.
+ */
 export function deliveryError(
   { topic, partition }: PartitionName,
   failure: Failure,

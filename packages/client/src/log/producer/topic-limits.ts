@@ -10,7 +10,10 @@ import { type SizeLimit, sizeKeys } from "./rejections.ts";
 /** A batch up to this size fits into a request of any broker version, even behind `requestBytes` of others. */
 export const sharedBatchBytesMax = 5_242_880;
 const refreshMs = 10_000;
-/** Producing does not need the describe-configs permission, and every denial is audited. */
+/**
+ * How long to wait after a denied lookup. Producing does not need the describe-configs permission, and every
+ * denial is audited.
+ */
 const deniedRefreshMs = 600_000;
 
 export class TopicLimits {
@@ -22,7 +25,10 @@ export class TopicLimits {
     { readonly limit: SizeLimit | undefined; readonly asOfMs: number; readonly isDenied: boolean }
   >();
   readonly #pending = new Set<string>();
-  /** Stays true, since a cluster's feature level never falls. */
+  /**
+   * Whether every broker is known to read batches of any compression ratio. Stays true, since a cluster's feature
+   * level never falls.
+   */
   #allowsAnyRatio = false;
 
   constructor(clock: Clock, brokers: Brokers, onLookUp: () => void) {
@@ -51,7 +57,10 @@ export class TopicLimits {
     this.#known.delete(topic);
   }
 
-  /** @param compressibleBytes the size of the batch that waits, if its producer compresses. */
+  /**
+   * Looks up a topic's batch size limit and caches it.
+   * @param compressibleBytes the size of the batch that waits, if its producer compresses.
+   */
   async #lookUp(topic: string, compressibleBytes: number): Promise<void> {
     const asOfMs = this.#clock.monotonicMs();
     let limit: SizeLimit | undefined;

@@ -10,6 +10,6 @@ export interface TransactionLink {
    * has no unsettled record.
    */
   readonly identity: ProducerIdentity;
-  /** A record that was posted without a callback has failed. */
+  /** Called when a record that was posted without a callback has failed. */
   failed(error: DeliveryError): void;
 }

@@ -21,7 +21,7 @@ export class UnsettledBatches {
   readonly retry: RetryState;
   /** The last retriable failure. An ack clears it. */
   lastFailure: Failure | undefined;
-  /** Since the first retriable failure, until a batch settles. */
+  /** The wait that began with the first retriable failure. It ends when a batch settles. */
   #wait: Wait | undefined;
   /** The stream of the last ack. Its broker has this producer's state, so pipelining there is safe. */
   confirmedOn: object | undefined;
@@ -66,7 +66,10 @@ export class UnsettledBatches {
     return batch;
   }
 
-  /** @returns false if the attempt is obsolete, because the batch was settled or resent. */
+  /**
+   * Marks a batch's attempt as no longer in flight.
+   * @returns false if the attempt is obsolete, because the batch was settled or resent.
+   */
   endAttempt(batch: PendingBatch, attempt: Attempt | undefined): boolean {
     if (batch.state !== "in-flight" || batch.attempt !== attempt) return false;
     batch.state = "resend";
@@ -74,7 +77,7 @@ export class UnsettledBatches {
     return true;
   }
 
-  /** The topic was recreated. Unacked batches go to the new topic, even if the old one stored them. */
+  /** Moves the unacked batches to a recreated topic, even if the old topic stored them. */
   changeTopicId(from: TopicId, to: TopicId): void {
     for (const batch of this.sent.filter(({ state }) => state === "resend")) {
       if (batch.isInDoubt) batch.inDoubtTopicIds = [...(batch.inDoubtTopicIds ?? []), from];
@@ -83,7 +86,10 @@ export class UnsettledBatches {
     this.failInDoubt(to);
   }
 
-  /** A topic wrongly thought deleted may hold these batches under discarded sequence numbers. */
+  /**
+   * Fails the batches that may be stored under the topic id `to`. That topic was wrongly thought deleted, and may
+   * hold them under discarded sequence numbers.
+   */
   failInDoubt(to: TopicId): void {
     const failure: Failure = {
       code: "UNKNOWN_TOPIC_ID",

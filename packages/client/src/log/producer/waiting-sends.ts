@@ -23,7 +23,7 @@ export interface WaitingSendsOptions {
   progressMs(): number;
 }
 
-/** A send waits for space in the buffer, or behind a job of its topic whose options are being checked. */
+/** The sends that wait for space in the buffer, or behind a job of their topic whose options are being checked. */
 export class WaitingSends {
   readonly #options: WaitingSendsOptions;
   readonly #waiters: BufferWaiters;
@@ -102,7 +102,10 @@ export class WaitingSends {
     return this.#options.progressMs() + this.#options.settings.deliveryTimeoutMs;
   }
 
-  /** @param waitingCount the sends that wait outside `#waiters`; undefined if the buffer has space for this one. */
+  /**
+   * Copies a record that has to wait, after checking that it may.
+   * @param waitingCount the sends that wait outside `#waiters`; undefined if the buffer has space for this one.
+   */
   #copy(topic: string, record: ProducerRecord, waitingCount: number | undefined): ProducerRecord {
     const { accumulator } = this.#options;
     accumulator.register(topic);

@@ -19,7 +19,10 @@ import type { Subscription } from "../group/group-options.ts";
 import { Producer } from "../producer/producer.ts";
 import { createTopicIfMissing } from "../topic-setup/create-topic.ts";
 
-/** A record that just fitted its source topic must still fit with the added headers. */
+/**
+ * The batch size limit for dead letters. A record that just fitted its source topic must still fit with the added
+ * headers.
+ */
 const batchBytesMax = Math.min(producerBounds.batchBytesMax.max, topicConfigTable["max.message.bytes"].max);
 
 interface LetterSender {
@@ -32,7 +35,10 @@ export class DeadLetterTopic {
   readonly #group: string;
   #producer: Producer | undefined;
 
-  /** @throws {ClusterError} If the name is invalid, or `topics` includes it. */
+  /**
+   * Checks the dead-letter topic's name.
+   * @throws {ClusterError} If the name is invalid, or `topics` includes it.
+   */
   constructor(context: ClientContext, name: string, group: string, topics: Subscription) {
     if (typeof name !== "string") throw new ClusterError("INVALID_CONFIG", "deadLetter must be the name of a topic");
     validateTopicName(name);
@@ -51,7 +57,10 @@ export class DeadLetterTopic {
     await createTopicIfMissing(this.#context, spec, "the dead-letter topic needs the write permission", signal);
   }
 
-  /** Resolves when all in-sync replicas have the dead letter. @throws {HandlerError} */
+  /**
+   * Writes a record to the dead-letter topic. Resolves when all in-sync replicas have the dead letter.
+   * @throws {HandlerError}
+   */
   async send(record: ConsumerRecord, error: unknown, attempts: number): Promise<void> {
     try {
       this.#producer ??= new Producer(this.#context, { batchBytesMax }, () => {});

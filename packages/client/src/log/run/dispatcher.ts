@@ -13,7 +13,10 @@ import { PartitionQueue, type Task } from "./partition-queue.ts";
 import type { GroupRun, RecordHandler, RunOptions } from "./run-options.ts";
 import { Worker, type WorkerOptions } from "./worker.ts";
 
-/** @throws {ClusterError} For invalid options. */
+/**
+ * Joins the group, and starts handing its records to `handler`.
+ * @throws {ClusterError} For invalid options.
+ */
 export function startRun(
   context: ClientContext,
   topics: Subscription,

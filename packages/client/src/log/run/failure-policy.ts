@@ -22,7 +22,10 @@ export class FailurePolicy {
   #hasWarned = false;
   #hasWarnedOfLateReturn = false;
 
-  /** @throws {ClusterError} For invalid options. */
+  /**
+   * Validates the retry and dead-letter options.
+   * @throws {ClusterError} For invalid options.
+   */
   constructor(context: ClientContext, group: string, topics: Subscription, options: FailureOptions) {
     const { deadLetter, retry = {} } = options;
     if (typeof retry !== "object")
@@ -68,7 +71,10 @@ export class FailurePolicy {
     );
   }
 
-  /** @throws {HandlerError} if there is neither another attempt nor a dead-letter topic. */
+  /**
+   * Decides whether a failed record is retried or dead-lettered.
+   * @throws {HandlerError} if there is neither another attempt nor a dead-letter topic.
+   */
   nextStep(error: unknown, record: ConsumerRecord, attempt: number): "retry" | "dead-letter" {
     if (attempt < this.#attempts && this.#options.retry?.when?.(error) !== false) return "retry";
     if (this.deadLetters === undefined)

@@ -3,18 +3,18 @@
 //
 // Format: `finished:OFFSET:LEADER_EPOCH:HEX`. Bit b of hex digit d stands for OFFSET + 4d + b.
 
-/** Offsets that fit in the 4,096 bytes of a commit's metadata. */
+/** The widest range of finished offsets that fits into the 4,096 bytes of a commit's metadata. */
 export const finishedSpanMax = 16_000;
 
 export interface FinishedOffsets {
   /** No offset from here on is finished. */
   readonly end: number;
-  /** The highest among the finished records. A record with a higher one has replaced them. */
+  /** The highest leader epoch among the finished records. A record with a higher one has replaced them. */
   readonly leaderEpoch: number;
   has(offset: number): boolean;
 }
 
-/** @returns The empty string if no offset above `committed` is finished. */
+/** Encodes the finished offsets above `committed` as commit metadata. Returns the empty string if there are none. */
 export function encodeFinished(committed: number, finished: FinishedOffsets): string {
   const end = Math.min(finished.end, committed + finishedSpanMax);
   const digits: number[] = [];
@@ -29,7 +29,10 @@ export function encodeFinished(committed: number, finished: FinishedOffsets): st
     : `finished:${committed}:${finished.leaderEpoch}:${digits.map((digit) => digit.toString(16)).join("")}`;
 }
 
-/** @returns Undefined for other metadata, and if the offset was moved since it was written. */
+/**
+ * Reads the finished offsets from commit metadata. Undefined for other metadata, and if the offset was moved since
+ * it was written.
+ */
 export function decodeFinished(committed: number, metadata: string): FinishedOffsets | undefined {
   const [, base, leaderEpoch, digits] = /^finished:(\d+):(\d{1,10}):([0-9a-f]+)$/.exec(metadata) ?? [];
   if (digits === undefined || Number(base) !== committed) return undefined;

@@ -4,7 +4,10 @@ import type { CallOptions } from "../../base/options/call-options.ts";
 import type { Member } from "../group/member.ts";
 import type { GroupRun } from "./run-options.ts";
 
-/** @param explain may replace the error that ends the run. */
+/**
+ * Adds `ready` and `close` to the promise of a run.
+ * @param explain may replace the error that ends the run.
+ */
 export function toGroupRun(
   member: Member,
   done: Promise<void>,

@@ -10,12 +10,18 @@ import { decodeFinished, encodeFinished, type FinishedOffsets, finishedSpanMax }
 
 /** Estimated heap size of a decoded record or of a header, without its bytes. */
 const objectBytes = 400;
-/** Keys are compared by hash. A collision only makes two keys wait for each other. */
+/**
+ * The number of distinct key hashes. Keys are compared by hash, and a collision only makes two keys wait for each
+ * other.
+ */
 const keyHashes = 2 ** 30;
 
 export interface Task {
   record: ConsumerRecord;
-  /** Undefined for a record that waits for no other. */
+  /**
+   * The hash of the record's key, which orders records with the same key. Undefined for a record that waits for no
+   * other.
+   */
   readonly keyHash: number | undefined;
   /** The leader epoch of the record at the previous offset, if there is one. */
   readonly previousEpoch: number | undefined;
@@ -28,9 +34,9 @@ export interface Task {
 export interface PartitionQueueOptions {
   readonly start: Checkpoint;
   readonly isByKey: boolean;
-  /** For decoded records, shared by all partitions. Each partition may always hold one record. */
+  /** The memory left for decoded records, shared by all partitions. Each partition may always hold one record. */
   readonly budget: { freeBytes: number };
-  /** The queue no longer holds the batch. */
+  /** Called when the queue no longer holds the batch. */
   readonly batchEnded: (batch: ConsumedBatch) => void;
 }
 
@@ -38,7 +44,7 @@ export class PartitionQueue {
   readonly #options: PartitionQueueOptions;
   readonly #batches: ConsumedBatch[] = [];
   #records: Iterator<ConsumerRecord> | undefined;
-  /** Decoded but unfinished, by ascending offset. */
+  /** The records that are decoded but unfinished, by ascending offset. */
   readonly #pending = new Map<number, Task>();
   readonly #lastOfKey = new Map<number, Task>();
   /** Tasks whose predecessor has finished. */
@@ -49,7 +55,7 @@ export class PartitionQueue {
   #highestEpoch = 0;
   /** A lower bound of the low watermark. */
   #floor = 0;
-  /** Finished by an earlier owner of the partition. */
+  /** The offsets that an earlier owner of the partition has finished. */
   #inherited: FinishedOffsets | undefined;
 
   constructor(options: PartitionQueueOptions) {
@@ -119,7 +125,10 @@ export class PartitionQueue {
     return this.#cursor - this.#floor < finishedSpanMax;
   }
 
-  /** @returns Undefined at the end of a batch, and for a record that is already finished. */
+  /**
+   * Decodes the next record.
+   * @returns undefined at the end of a batch, and for a record that is already finished.
+   */
   #decode(): Task | undefined {
     this.#records ??= this.#batches[0]![Symbol.iterator]();
     const next = this.#records.next();

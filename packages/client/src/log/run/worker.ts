@@ -16,10 +16,13 @@ export interface WorkerOptions {
   readonly policy: FailurePolicy;
 }
 
-/** Node creates a controller's signal on first use, which costs more than the rest of a dispatch. */
+/**
+ * The context of one handler call. Its signal is created on first use, since that costs more than the rest of a
+ * dispatch.
+ */
 class Attempt implements HandlerContext {
   readonly attempt: number;
-  /** A handler that has read its signal may have returned early because of it. */
+  /** Whether the handler has read its signal, and so may have returned early because of it. */
   hasReadSignal = false;
   readonly #controller = new AbortController();
 
@@ -55,6 +58,7 @@ export class Worker {
   }
 
   /**
+   * Calls the handler for a record until it succeeds or is dead-lettered.
    * @returns false if the partition was given up before the record was finished.
    * @throws {HandlerError}
    */
@@ -97,7 +101,7 @@ export class Worker {
     }
   }
 
-  /** Resolves early if the member closes or gives up the partition. */
+  /** Waits before the next attempt. Resolves early if the member closes or gives up the partition. */
   #backOff(delayMs: number, partition: OwnedPartition): Promise<void> {
     const { context, closing } = this.#shared.member;
     return sleep(context.ports.clock, delayMs, anySignal([partition.signal, closing])).catch(() => {});

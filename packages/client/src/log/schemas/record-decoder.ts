@@ -58,7 +58,10 @@ export class RecordDecoder {
   readonly #calls: SchemaCalls;
   readonly #scope: string;
 
-  /** @param scope equal for the users of the cache whose calls have the same permissions. */
+  /**
+   * Creates a decoder that looks up schemas through `cache`.
+   * @param scope equal for the users of the cache whose calls have the same permissions.
+   */
   constructor(cache: SchemaCache, calls: SchemaCalls, scope = "") {
     this.#cache = cache;
     this.#calls = calls;

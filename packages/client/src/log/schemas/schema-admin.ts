@@ -206,7 +206,10 @@ function toDefinition({ format = "AVRO", text, references = [] }: SchemaInput): 
   return { format, text, references };
 }
 
-/** The wire would wrap a larger number around to another schema's. */
+/**
+ * Checks that a schema id or version is in range. The wire format would wrap a larger number around to another
+ * schema's.
+ */
 function checkNumber(name: string, value: number): number {
   if (Number.isInteger(value) && value >= 1 && value <= int32Max) return value;
   throw new ClusterError("INVALID_REQUEST", `${name} must be a whole number from 1 to ${int32Max}`);

@@ -59,9 +59,9 @@ interface Entry {
   readonly characters: number;
 }
 
-/** No record has this id, so its entry holds the highest one. */
+/** The id under which the cache keeps the registry's highest id. No record has this id. */
 const highestIdSlot = 0;
-/** No reader has this scope. */
+/** The scope of the schemas that callers have fetched themselves. No reader has this scope. */
 const fetchedScope = "\0fetched";
 
 /**
@@ -70,14 +70,17 @@ const fetchedScope = "\0fetched";
  */
 export class SchemaCache {
   readonly #clock: Clock;
-  /** Oldest first. */
+  /** The cached lookups, oldest first. */
   readonly #entries = new Map<string, Entry>();
   readonly #loading = new Map<string, Promise<Entry>>();
   readonly #allowance: Allowance;
   readonly #weightPerCharacter: number;
   #parsesAfterMs = Number.NEGATIVE_INFINITY;
 
-  /** @param weightPerCharacter what a character of a schema takes from `allowance`. */
+  /**
+   * Creates an empty cache.
+   * @param weightPerCharacter what a character of a schema takes from `allowance`.
+   */
   constructor(
     clock: Clock,
     allowance: Allowance = new Allowance(schemaCacheLimits.charactersMax),
@@ -140,7 +143,10 @@ export class SchemaCache {
     return entry;
   }
 
-  /** A node shares its event loop with its cache, so after a slow parse the next one waits for as long. */
+  /**
+   * Parses a schema. After a slow parse the next one waits for as long, since a node shares its event loop with
+   * its cache.
+   */
   async #parse(schema: ResolvedSchema): Promise<Serde> {
     const { Serde } = await import("@varve/schemas");
     const clock = this.#clock;

@@ -26,7 +26,10 @@ export interface SchemaEncoder {
   encodeText(text: string | Uint8Array): Uint8Array;
 }
 
-/** @throws {ClusterError} INVALID_REQUEST if the schema has no such message. */
+/**
+ * Creates an encoder for a registered schema.
+ * @throws {ClusterError} INVALID_REQUEST if the schema has no such message.
+ */
 export async function createEncoder(schema: ResolvedSchema, options: EncoderOptions = {}): Promise<SchemaEncoder> {
   const { Serde, ValueError } = await import("@varve/schemas");
   const { message, compilePattern = compileRegExp } = options;
@@ -51,7 +54,10 @@ export async function createEncoder(schema: ResolvedSchema, options: EncoderOpti
   };
 }
 
-/** Unicode mode rejects escapes such as `\-`, which are common in schemas. */
+/**
+ * Compiles a JSON Schema pattern, in Unicode mode if possible. That mode rejects escapes such as `\-`, which are
+ * common in schemas.
+ */
 function compileRegExp(pattern: string): RegExp {
   try {
     return new RegExp(pattern, "u");

@@ -18,7 +18,7 @@ import {
   userNameProblem,
 } from "@varve/model";
 
-/** In UTF-8 bytes. */
+/** The longest password, in UTF-8 bytes. */
 export const passwordBytesMax = 1_024;
 
 export interface AclSpec {
@@ -79,20 +79,29 @@ const aclFields: readonly (keyof Acl)[] = [
   "keyPrefix",
 ];
 
-/** @throws {ClusterError} UNACCEPTABLE_CREDENTIAL */
+/**
+ * Checks that a user name is valid.
+ * @throws {ClusterError} UNACCEPTABLE_CREDENTIAL
+ */
 export function checkUserName(name: string): void {
   const problem = typeof name === "string" ? userNameProblem(name) : "the user name must be a string";
   if (problem !== undefined) throw new ClusterError("UNACCEPTABLE_CREDENTIAL", problem);
 }
 
-/** @throws {ClusterError} UNACCEPTABLE_CREDENTIAL */
+/**
+ * Checks that a password has 1 to 1,024 bytes.
+ * @throws {ClusterError} UNACCEPTABLE_CREDENTIAL
+ */
 export function checkPassword(password: string): void {
   const bytes = typeof password === "string" ? new TextEncoder().encode(password).length : 0;
   if (bytes >= 1 && bytes <= passwordBytesMax) return;
   throw new ClusterError("UNACCEPTABLE_CREDENTIAL", `a password must be a string of 1 to ${passwordBytesMax} bytes`);
 }
 
-/** @throws {ClusterError} INVALID_REQUEST, as do the functions below. */
+/**
+ * Validates an ACL and fills in its defaults.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function aclOf(spec: AclSpec, what: string): Acl {
   checkFields(what, spec, aclFields);
   checkStrings(what, spec);
@@ -104,7 +113,7 @@ export function aclOf(spec: AclSpec, what: string): Acl {
   return acl;
 }
 
-/** The broker checks the enumerated values. */
+/** Checks the field names and types of an ACL filter. The broker checks the enumerated values. */
 export function checkAclFilter(filter: AclFilter): void {
   checkFields("ACL filter", filter, [...aclFields, "includeKeyPrefixes"]);
   const { includeKeyPrefixes = false, ...fields } = filter;

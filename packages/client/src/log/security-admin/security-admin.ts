@@ -279,7 +279,10 @@ export class SecurityAdmin {
   }
 }
 
-/** A node that predates key prefixes rejects the resource type under which they are sent. */
+/**
+ * Returns a rejection handler that explains the error of a node too old for key prefixes. Such a node rejects the
+ * resource type under which they are sent.
+ */
 function explainOldNode(hasKeys: boolean): (error: unknown) => never {
   return (error) => {
     const isUnknown =

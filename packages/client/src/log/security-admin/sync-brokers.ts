@@ -8,8 +8,8 @@ import type { ClientContext } from "../../connection/client-context.ts";
 export const syncAccessMsMax = 3_000;
 
 /**
- * Best effort, since the change is committed: it resolves also on an abort or a `ClusterError`, as
- * when the caller has removed its own user.
+ * Waits until the reachable brokers enforce the latest security change. As the change is already committed, it
+ * also resolves on an abort or a `ClusterError`, as when the caller has removed its own user.
  */
 export async function syncBrokers(context: ClientContext, signal: AbortSignal | undefined): Promise<void> {
   const { brokers, ports, requestTimeoutMs } = context;

@@ -7,7 +7,7 @@ import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 interface Write {
   readonly partition: number;
   readonly timestamp: number;
-  /** The record was written after the table began to open, so it follows all that were there. */
+  /** Whether the record was written after the table began to open, so that it follows all that were there. */
   readonly isLive: boolean;
   /** The decoded value, or undefined for a tombstone. */
   readonly row: unknown;
@@ -25,14 +25,20 @@ export class LatestWrites {
   readonly #deleted = new Set<string>();
   #partitionCount: number;
 
-  /** @param ends as in `RowSourceHost`. */
+  /**
+   * Starts without any keys.
+   * @param ends the end offset of each partition when the table began to open.
+   */
   constructor(ends: readonly number[], partitioner: (key: string, partitionCount: number) => number) {
     this.#ends = ends;
     this.#partitioner = partitioner;
     this.#partitionCount = ends.length;
   }
 
-  /** Takes each partition's records in order. @returns the key's latest write. */
+  /**
+   * Notes a record of a key. Each partition's records must come in order.
+   * @returns the key's latest write.
+   */
   add(key: string, { partition, offset, timestamp }: ConsumerRecord, row: unknown): Write {
     this.#partitionCount = Math.max(this.#partitionCount, partition + 1);
     const writes: Write[] = [{ partition, timestamp, isLive: offset >= (this.#ends[partition] ?? 0), row }];
@@ -81,7 +87,10 @@ function hasValue({ row }: Write): boolean {
   return row !== undefined;
 }
 
-/** @param expected the partition to which writers now send the key. */
+/**
+ * Returns a comparator that sorts a key's writes latest first.
+ * @param expected the partition to which writers now send the key.
+ */
 function latestFirst(expected: number): (one: Write, other: Write) => number {
   return (one, other) =>
     Number(other.isLive) - Number(one.isLive) ||

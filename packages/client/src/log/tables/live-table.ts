@@ -125,7 +125,7 @@ export class LiveTable<Value> implements Table<Value> {
     this.close();
   }
 
-  /** An application that only watches would not notice otherwise. */
+  /** Warns if the table fails. An application that only watches the table would not notice otherwise. */
   #warnOfFailure(): void {
     this.closed.catch((error: unknown) => {
       const fields = { event: "table.failed", topic: this.#name };
@@ -176,7 +176,7 @@ export class LiveTable<Value> implements Table<Value> {
     }
   }
 
-  /** A redrive repeats an old value for one queue or group. */
+  /** Whether a record is a redriven dead letter, which repeats an old value for one queue or group. */
   async #isRedriven(record: ConsumerRecord): Promise<boolean> {
     const { metadata, ports, retryBackoffMs, retryBackoffMsMax } = this.#context;
     const { signal } = this.#ended;

@@ -13,7 +13,10 @@ import { TopicSource } from "./topic-source.ts";
 
 export type { RowOf, Table, TableChange, TableOptions } from "./contract.ts";
 
-/** @throws {ClusterError} INVALID_CONFIG, UNKNOWN_TOPIC_OR_PARTITION; {InvalidRecordError} */
+/**
+ * Opens a table, and resolves when it has caught up with its topic.
+ * @throws {ClusterError} INVALID_CONFIG, UNKNOWN_TOPIC_OR_PARTITION; {InvalidRecordError}
+ */
 export async function openTable<Value>(
   varve: TableClient,
   context: ClientContext,

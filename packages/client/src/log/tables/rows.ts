@@ -18,7 +18,7 @@ export class FailedRow {
 
 export class Rows<Value> {
   readonly listeners: Set<(change: TableChange<Value>) => void> = new Set();
-  /** A failed key keeps its last value here, as the `previous` of its next change. */
+  /** The value of each key. A failed key keeps its last value here, as the `previous` of its next change. */
   readonly #values = new Map<string, Value | undefined>();
   readonly #failures = new Map<string, FailedRow>();
   readonly #freezes: boolean;
@@ -35,7 +35,10 @@ export class Rows<Value> {
     return this.#failures.values().next().value?.error;
   }
 
-  /** @throws the error of a failed row. */
+  /**
+   * Returns a key's value.
+   * @throws the error of a failed row.
+   */
   get(key: string): Value | undefined {
     const failure = this.#failures.get(key);
     if (failure !== undefined) throw failure.error;
@@ -51,12 +54,15 @@ export class Rows<Value> {
     return (this.#failures.get(key) ?? this.#values.get(key)) === row;
   }
 
-  /** @throws at a failed row, since a total without it would be wrong. */
+  /**
+   * Iterates over all keys and values.
+   * @throws at a failed row, since a total without it would be wrong.
+   */
   *entries(): Iterator<[string, Value]> {
     for (const key of this.#values.keys()) yield [key, this.get(key) as Value];
   }
 
-  /** @param value undefined deletes the key. */
+  /** Sets a key's row and tells the listeners. An undefined `value` deletes the key. */
   set(key: string, value: Value | FailedRow | undefined): void {
     const previous = this.#values.get(key);
     if (value instanceof FailedRow) {
@@ -77,7 +83,10 @@ export class Rows<Value> {
   }
 }
 
-/** Leaves instances of classes alone, since freezing can break their methods. */
+/**
+ * Freezes a row's plain objects and arrays. Leaves instances of classes alone, since freezing can break their
+ * methods.
+ */
 function deepFreeze(row: unknown): void {
   if (!isPlain(row)) return;
   const found = new Set([row]);

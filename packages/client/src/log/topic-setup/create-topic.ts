@@ -9,7 +9,8 @@ import { publicOutcome } from "./public-outcome.ts";
 import type { TopicSpec } from "./topic-spec.ts";
 
 /**
- * @param need starts the error for a user who may not see the topic.
+ * Creates a topic unless it exists.
+ * @param need starts the error message for a user who may not see the topic.
  * @returns the topic's id if this call is known to have created it.
  */
 export async function createTopicIfMissing(

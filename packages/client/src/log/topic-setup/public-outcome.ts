@@ -2,7 +2,7 @@
 
 import type { Outcome, TopicOutcome } from "@varve/api";
 
-/** The metadata version is only for the client's cache. */
+/** Drops the metadata version from a topic's result, since only the client's cache needs it. */
 export function publicOutcome<T>({ metadataVersion: _, ...outcome }: TopicOutcome<T>): Outcome<T> {
   return outcome;
 }

@@ -39,12 +39,12 @@ interface Transactions {
   describe(transactionalId: string, options: CallOptions): Promise<TransactionDescription>;
 }
 
-/** The time for naming the transactions. */
+/** The time limit for finding out which transactions hold the partitions. */
 const lookupMsMax = 2_000;
 const describedAtOnceMax = 16;
 const namedPartitionsMax = 5;
 
-/** See `TransactionAdmin.heldPartitions`. */
+/** Returns the given partitions in which an open transaction holds back records from read-committed readers. */
 export async function heldPartitions(
   context: ClientContext,
   transactions: Transactions,
@@ -75,7 +75,10 @@ export async function heldPartitions(
     .map((item) => ({ ...item, transaction: holders.get(keyOf(item)) }));
 }
 
-/** @returns what it has found in time, by partition key. */
+/**
+ * Finds the transaction that holds back each partition.
+ * @returns those found in time, by partition key.
+ */
 async function findHolders(
   { brokers, ports: { clock } }: ClientContext,
   transactions: Transactions,

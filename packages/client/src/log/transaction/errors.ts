@@ -5,7 +5,10 @@ import { DeliveryError } from "../../base/errors/errors.ts";
 import { isTransient } from "../../connection/brokers/brokers.ts";
 import { isTooLarge } from "../producer/rejections.ts";
 
-/** Not retriable as a request, but the next transaction has a new epoch. */
+/**
+ * The errors after which a transaction may be run again. The request cannot be retried, but the next transaction
+ * has a new epoch.
+ */
 const repeatableCodes: ReadonlySet<ErrorCode> = new Set([
   "TRANSACTION_ABORTABLE",
   "PRODUCER_FENCED",
@@ -15,7 +18,7 @@ const repeatableCodes: ReadonlySet<ErrorCode> = new Set([
   "UNKNOWN_PRODUCER_ID",
 ]);
 
-/** The transaction has committed or will abort as a whole, but the client could not learn which. */
+/** Thrown when a transaction has committed or will abort as a whole, but the client could not learn which. */
 export class CommitUnknownError extends Error {
   static {
     brandClass(CommitUnknownError, "CommitUnknownError");
@@ -72,7 +75,10 @@ export function isRepeatable(error: unknown): boolean {
   return repeatableCodes.has(error.code) || isTransient(error);
 }
 
-/** Replaces INVALID_PRODUCER_EPOCH, whose help text would blame a newer producer. */
+/**
+ * The error for a transaction that its coordinator has aborted. Replaces INVALID_PRODUCER_EPOCH, whose help text
+ * would blame a newer producer.
+ */
 export function abortedByCoordinatorError(transactionalId: string, cause: unknown): ClusterError {
   const message = `the coordinator aborted transaction ${transactionalId}: it timed out, or an operator aborted it`;
   return new ClusterError("TRANSACTION_ABORTABLE", message, { cause });

@@ -25,7 +25,10 @@ export function directView(tx: OpenTransaction): PipelineTransaction {
   };
 }
 
-/** The output of one attempt. */
+/**
+ * Holds back what one handler call sends, so that a failed attempt can be discarded without aborting the
+ * transaction.
+ */
 export class StagedOutput {
   readonly view: PipelineTransaction;
   readonly #direct: PipelineTransaction;
@@ -70,7 +73,10 @@ export class StagedOutput {
     return this.#direct.send(topic, records, options);
   }
 
-  /** @returns false if the records do not fit, or are invalid, which the transaction then reports. */
+  /**
+   * Holds back records until the attempt succeeds.
+   * @returns false if the records do not fit, or are invalid, which the transaction then reports.
+   */
   #stage(topic: string, records: ProducerRecord | readonly ProducerRecord[], options: JobOptions | undefined): boolean {
     const copies: ProducerRecord[] = [];
     try {

@@ -32,7 +32,7 @@ export class OpenTransaction implements Transaction {
     return this.#failed.signal;
   }
 
-  /** Whether it accepts records. */
+  /** Whether the transaction still accepts records. */
   get isOpen(): boolean {
     return this.#state === "open";
   }
@@ -86,12 +86,12 @@ export class OpenTransaction implements Transaction {
     return ready;
   }
 
-  /** See `ScopedTransaction`. */
+  /** Whether this open transaction has stored a record that keeps read-committed readers from reaching `offset`. */
   holdsBack(topic: string, partition: number, offset: number): boolean {
     return this.isOpen && (this.#firstOffsets.get(topic)?.[partition] ?? offset) < offset;
   }
 
-  /** The first cause counts. */
+  /** Fails the transaction, so that it aborts. Only the first cause counts. */
   fail(error: unknown): void {
     this.#state = "failed";
     this.#failed.abort(error);
@@ -139,7 +139,10 @@ export class OpenTransaction implements Transaction {
     };
   }
 
-  /** After a commit nothing else would report the lost record, so that rejection stays unhandled. */
+  /**
+   * The rejected promise for a send after the transaction's end. After a commit nothing else would report the lost
+   * record, so that rejection stays unhandled.
+   */
   #rejected(): Promise<never> {
     const rejected = Promise.reject(this.#whyClosed());
     if (this.#state === "failed") rejected.catch(() => {});

@@ -26,7 +26,7 @@ export interface Transaction {
     options?: JobOptions,
   ): Promise<Receipt | readonly Receipt[]>;
   /**
-   * As `Producer.post`: buffers a record without creating a promise.
+   * Buffers a record without creating a promise, as `Producer.post` does.
    * @returns false if the buffer is now full; await `ready` before posting again.
    */
   post(topic: string, record: ProducerRecord, settled?: Settled): boolean;

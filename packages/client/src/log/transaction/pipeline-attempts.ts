@@ -11,6 +11,7 @@ import type { OpenTransaction } from "./open-transaction.ts";
 import type { PipelineHandler, PipelineTransaction } from "./options.ts";
 
 /**
+ * The result of one attempt at a record:
  * - finished: the record's output or its dead letter is in the transaction.
  * - commit: the same, and the transaction must end here. The record has aborted an earlier one,
  *   and would do so again after every later abort.
@@ -25,7 +26,7 @@ interface FailedRecord {
   readonly attempts: number;
   readonly error: unknown;
   readonly next: "retry" | "dead-letter";
-  /** Monotonic. */
+  /** The monotonic time of the record's next attempt. */
   readonly retryAtMs: number;
   readonly hasAborted: boolean;
 }
@@ -42,7 +43,7 @@ export class PipelineAttempts {
   readonly #member: Member;
   readonly #handler: PipelineHandler;
   readonly #policy: FailurePolicy;
-  /** Unfinished records. A partition's next owner starts their attempts over. */
+  /** The failed attempts of each unfinished record. A partition's next owner starts their attempts over. */
   readonly #failed = new WeakMap<OwnedPartition, Map<AttemptId, FailedRecord>>();
   #tx!: OpenTransaction;
   #view!: PipelineTransaction;
@@ -71,7 +72,7 @@ export class PipelineAttempts {
     throw new DOMException(reason, "AbortError");
   }
 
-  /** Monotonic. The record must not be attempted earlier. */
+  /** The monotonic time before which the record must not be attempted again. */
   retryAtMs(partition: OwnedPartition, id: AttemptId): number {
     return this.#failed.get(partition)?.get(id)?.retryAtMs ?? Number.NEGATIVE_INFINITY;
   }
@@ -118,7 +119,10 @@ export class PipelineAttempts {
     return earlier?.hasAborted ? "commit" : "finished";
   }
 
-  /** @param isClean whether the transaction holds none of the failed attempt's output. */
+  /**
+   * Counts a failed attempt, and decides what happens to the record next.
+   * @param isClean whether the transaction holds none of the failed attempt's output.
+   */
   #countFailure(
     partition: OwnedPartition,
     record: ConsumerRecord,
@@ -147,7 +151,10 @@ export class PipelineAttempts {
       throw new HandlerError(record, `attempt ${attempt} failed after part of its output or state was written`, error);
   }
 
-  /** @throws {HandlerError} if the pipeline must end. */
+  /**
+   * Uses up one of the record's attempts, and decides between a retry and a dead letter.
+   * @throws {HandlerError} if the pipeline must end.
+   */
   #useAttempt(
     record: ConsumerRecord,
     error: unknown,

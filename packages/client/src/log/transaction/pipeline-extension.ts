@@ -11,7 +11,7 @@ import type { PipelineHandler, PipelineOptions, pipelineBounds } from "./options
 import type { PipelineAttempts } from "./pipeline-attempts.ts";
 import type { PipelineInputs } from "./pipeline-inputs.ts";
 
-/** After "unknown", the transaction has ended, and the inputs are back at their committed offsets. */
+/** How a pipeline's transaction has ended. After "unknown", the inputs are back at their committed offsets. */
 export type TransactionOutcome = "committed" | "aborted" | "unknown";
 
 /** Fills a pipeline's transactions. */
@@ -20,21 +20,24 @@ export interface Feed {
   readonly inHand: ConsumerRecord | undefined;
   /** The record that was in hand when the current transaction timed out. */
   readonly timedOut: ConsumerRecord | undefined;
-  /** @returns false if the member is closing. */
+  /**
+   * Waits until there is input for a transaction.
+   * @returns false if the member is closing.
+   */
   waitForInput(): Promise<boolean>;
   /** Adds the partition of the waiting input to a new transaction. @returns false if it was revoked meanwhile. */
   begin(inputs: PipelineInputs): boolean;
   fill(tx: OpenTransaction, inputs: PipelineInputs): Promise<void>;
-  /** Runs before the transaction's partitions may be released. */
+  /** Called with a transaction's outcome, before its partitions may be released. */
   end?(outcome: TransactionOutcome): Promise<void>;
   /** Waits until a failed record is due again. No transaction is open meanwhile, so readers are not blocked. */
   awaitBackoff(): Promise<void>;
-  /** Runs after the member has left. */
+  /** Frees the feed's resources, after the member has left. */
   close?(): Promise<void>;
 }
 
 export interface PipelineExtension extends MemberExtension {
-  /** Runs before the member joins. */
+  /** Sets up what the pipeline's state needs, such as its topics, before the member joins. */
   prepare(signal: AbortSignal): Promise<void>;
   createFeed(member: Member, attempts: PipelineAttempts, limits: Values<typeof pipelineBounds>): Feed;
 }
@@ -71,7 +74,11 @@ export interface StateAttacher {
   attach(context: ClientContext, options: object, handler: unknown): ExtendedPipeline;
 }
 
-/** @returns undefined for a pipeline without state. @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Applies a pipeline's `state` option.
+ * @returns undefined for a pipeline without state.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function attachState(context: ClientContext, given: object, handler: unknown): ExtendedPipeline | undefined {
   const { state, ...options } = (given ?? {}) as { readonly state?: StateAttacher };
   if (state === undefined) return undefined;

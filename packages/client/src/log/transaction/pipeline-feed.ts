@@ -12,11 +12,11 @@ import type { AttemptResult, PipelineAttempts } from "./pipeline-attempts.ts";
 import type { Feed } from "./pipeline-extension.ts";
 import type { PipelineInputs } from "./pipeline-inputs.ts";
 
-/** A batch may span several transactions. */
+/** The fetched batch that is being handled. It may span several transactions. */
 interface OpenBatch extends AssignedBatch {
   readonly records: Iterator<ConsumerRecord>;
   readonly seekCount: number;
-  /** Taken from `records`, and waiting for its next attempt. */
+  /** A record that was taken from `records`, and waits for its next attempt. */
   unfinished: ConsumerRecord | undefined;
 }
 
@@ -36,7 +36,10 @@ export class PipelineFeed implements Feed {
     this.#limits = limits;
   }
 
-  /** @returns false also if `signal` aborted first. */
+  /**
+   * Waits until a fetched batch is ready.
+   * @returns false if the member is closing, or `signal` aborted first.
+   */
   async waitForInput(signal?: AbortSignal): Promise<boolean> {
     while (this.#current === undefined) {
       const taken = await this.#member.take(signal);
@@ -108,7 +111,10 @@ export class PipelineFeed implements Feed {
     return open?.partition.state === "active" && open.partition.seekCount === open.seekCount ? open : undefined;
   }
 
-  /** @returns "exhausted" if the batch has no record left, and "backoff" if its next record is not due. */
+  /**
+   * Makes one attempt at the batch's next record.
+   * @returns "exhausted" if the batch has no record left, and "backoff" if its next record is not due.
+   */
   async #handleNext(
     open: OpenBatch,
     inputs: PipelineInputs,

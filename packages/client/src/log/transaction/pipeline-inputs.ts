@@ -20,7 +20,10 @@ export interface Progress {
 
 export class PipelineInputs {
   readonly #member: Member;
-  /** A session does not end while one of its partitions has work in progress. */
+  /**
+   * The session in which the transaction began. A session does not end while one of its partitions has work in
+   * progress.
+   */
   readonly #ownership: Ownership;
   readonly #progress = new Map<OwnedPartition, Progress>();
   readonly #listeners = new Map<AbortSignal, () => void>();
@@ -59,7 +62,10 @@ export class PipelineInputs {
     return progress;
   }
 
-  /** The group's coordinator rejects the offsets unless this member still owns every partition. */
+  /**
+   * Adds the input offsets to the transaction. The group's coordinator rejects them unless this member still owns
+   * every partition.
+   */
   async commit(sender: TransactionalProducer, signal: AbortSignal): Promise<void> {
     const { committer, session } = this.#ownership;
     const { context } = this.#member;
@@ -79,7 +85,7 @@ export class PipelineInputs {
     }
   }
 
-  /** The transaction has committed. */
+  /** Advances the partitions to the transaction's offsets, once it has committed. */
   committed(): void {
     const offsets = [...this.#progress].map(([owned, progress]) => {
       owned.advance(progress.offset, progress.leaderEpoch);
@@ -96,7 +102,10 @@ export class PipelineInputs {
     );
   }
 
-  /** After an unknown outcome. The coordinator responds only once the transaction has ended. */
+  /**
+   * Moves the partitions to their committed offsets after an unknown outcome. The coordinator responds only once
+   * the transaction has ended.
+   */
   async seekToCommitted(): Promise<void> {
     const { session } = this.#ownership;
     const topics = toTopicPartitions([...this.#progress.keys()].map(({ id }) => id));
@@ -129,7 +138,10 @@ export class PipelineInputs {
     for (const partition of this.#progress.keys()) partition.endWork();
   }
 
-  /** A partition's signal also aborts for a plain revocation, which waits for the commit. */
+  /**
+   * Ends or fails the transaction when `signal` aborts. A partition's signal also aborts for a plain revocation,
+   * which waits for the commit.
+   */
   #watch(signal: AbortSignal): void {
     const listener = () => {
       if (this.#member.closing.aborted || this.#ownership.session.signal.aborted) this.#failed.abort(signal.reason);

@@ -11,7 +11,10 @@ import type { PipelineOptions } from "./options.ts";
 export const pipelineUsage =
   'pipeline takes options such as { id: "billing", topics: "orders", from: "earliest" }, and a handler function';
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Reads a pipeline's input topics and start position from its options.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function sourceOf(
   context: ClientContext,
   { topics, from, start }: PipelineOptions,

@@ -25,14 +25,17 @@ import { explainMissingTopic, pipelineUsage, sourceOf } from "./pipeline-source.
 import type { TransactionContext } from "./transactional-id.ts";
 import { generatedId, generatedSuffixLength, TransactionalProducer } from "./transactional-producer.ts";
 
-/** Characters in a pipeline's id, which is the prefix of its transactional ids. */
+/** The most characters in a pipeline's id, which is the prefix of its transactional ids. */
 export const pipelineIdLengthMax: number = transactionalIdLengthMax - generatedSuffixLength;
 /** Transactions in a row that one handler call may outlast before the pipeline fails. */
 const handlerTimeoutsMax = 3;
 
 type Limits = Values<typeof pipelineBounds>;
 
-/** @throws {ClusterError} For invalid options. */
+/**
+ * Joins the group, and starts running transactions over its records.
+ * @throws {ClusterError} For invalid options.
+ */
 export function startPipeline(
   context: TransactionContext,
   options: PipelineOptions,
@@ -74,7 +77,10 @@ class PipelineRunner {
   readonly #backoff: Backoff;
   readonly #attempts: PipelineAttempts;
   readonly #feed: Feed;
-  /** Each instance has an id of its own. The group fences an instance that has lost its partitions. */
+  /**
+   * The producer of this instance's transactions, with an id of its own. The group fences an instance that has
+   * lost its partitions.
+   */
   #producer: TransactionalProducer;
   /** The number of failed transactions since the last commit. */
   #failures = 0;
@@ -135,7 +141,10 @@ class PipelineRunner {
     await member.closed.finally(() => this.#feed.close?.());
   }
 
-  /** @throws the error that ends the pipeline. */
+  /**
+   * Runs one transaction, and returns its outcome.
+   * @throws the error that ends the pipeline.
+   */
   async #transact(inputs: PipelineInputs): Promise<TransactionOutcome> {
     const { member } = this;
     const feed = this.#feed;
@@ -168,8 +177,9 @@ class PipelineRunner {
   }
 
   /**
-   * A handler's call may wait for a job behind the jobs that earlier records have added to the transaction. Then the
-   * transaction aborts at once instead of at its timeout, and its repetition adds them behind that job.
+   * Fills a transaction from the feed. A handler's call may wait for a job behind the jobs that earlier records
+   * have added to the transaction. Then the transaction aborts at once instead of at its timeout, and its
+   * repetition adds them behind that job.
    */
   #fill(tx: OpenTransaction, inputs: PipelineInputs): Promise<void> {
     const feed = this.#feed;
@@ -195,7 +205,7 @@ class PipelineRunner {
     return retry === undefined && deadLetter === undefined && onError === undefined;
   }
 
-  /** A handler call can outlast its transaction, and the next one must not run beside it. */
+  /** Waits for a handler call that has outlasted its transaction, since the next call must not run beside it. */
   async #awaitHandler(filling: Promise<void>, cause: unknown): Promise<void> {
     const { abandoned, timeouts } = this.member;
     const record = this.#feed.inHand;

@@ -29,12 +29,15 @@ export interface TransactionContext extends ClientContext {
 export class TransactionalId {
   readonly name: string;
   readonly #context: TransactionContext;
-  /** Keeps a delayed attempt of the first request from fencing this producer. */
+  /**
+   * A random key for this producer's requests. It keeps a delayed attempt of the first request from fencing this
+   * producer.
+   */
   readonly #producerKey: string;
   /** The timeouts of the requests that were sent before there was an identity. */
   readonly #firstTimeoutsMs = new Set<number>();
   #identity: ProducerIdentity | undefined;
-  /** Set while `#identity` is known to be current and no request has used it. */
+  /** Since when, and with which timeout, `#identity` is known to be current. Undefined once a request has used it. */
   #unused: { readonly timeoutMs: number; readonly sinceMs: number } | undefined;
   #timeoutMs = 0;
   #fenced: ClusterError | undefined;
@@ -45,7 +48,7 @@ export class TransactionalId {
     this.#producerKey = uuidToText(context.ports.entropy.bytes(16));
   }
 
-  /** Set for good once another producer has taken the id. */
+  /** The error that says that another producer has taken the id. Once set, it stays. */
   get fenced(): ClusterError | undefined {
     return this.#fenced;
   }
@@ -76,7 +79,10 @@ export class TransactionalId {
     this.#unused = undefined;
   }
 
-  /** @throws {CommitUnknownError} Any other error means that the transaction will never commit. */
+  /**
+   * Commits the open transaction.
+   * @throws {CommitUnknownError} Any other error means that the transaction will never commit.
+   */
   async commit(signal: AbortSignal): Promise<void> {
     let attemptsInDoubt = 0;
     const attempt = async (transactions: TransactionApi, within: AbortSignal) => {
@@ -99,7 +105,10 @@ export class TransactionalId {
     }
   }
 
-  /** Never throws: if the abort fails, the next `begin` or the timeout ends the transaction. */
+  /**
+   * Aborts the open transaction. Never throws: if the abort fails, the next `begin` or the timeout ends the
+   * transaction.
+   */
   async abort(signal: AbortSignal): Promise<void> {
     if (this.#fenced !== undefined) return;
     await this.#call("aborting", (transactions, within) => this.#end(transactions, "abort", within), signal).catch(
@@ -121,7 +130,7 @@ export class TransactionalId {
     );
   }
 
-  /** @param work returns the next identity. */
+  /** Calls the coordinator with retries, and adopts the producer identity that `work` returns. */
   async #call(
     verb: string,
     work: (transactions: TransactionApi, signal: AbortSignal) => Promise<ProducerIdentity>,

@@ -11,20 +11,26 @@ import { TransactionalId, type TransactionContext } from "./transactional-id.ts"
 
 /** How long a failed transaction tries to tell its coordinator. */
 const abortMs = 3_000;
-/** A record times out before its transaction, because its error names the cause. */
+/**
+ * A record's delivery timeout, as a share of the transaction's. The record times out first, because its error
+ * names the cause.
+ */
 const deliveryShare = 0.9;
 
 export interface TransactionPlan<T> {
   readonly timeoutMs: number;
   readonly compression: Codec;
   readonly signal: AbortSignal;
-  /** Is awaited until the timeout or `signal`, even after the transaction has failed. */
+  /** The transaction's work. It is awaited until the timeout or `signal`, even after the transaction has failed. */
   body(tx: OpenTransaction): T | Promise<T>;
   /** Runs beside the final flush, and may add consumer offsets to the transaction. */
   commitOffsets?(sender: Sender, signal: AbortSignal): Promise<void>;
 }
 
-/** A `Producer` outlives a commit, which keeps its streams and buffers, but never a failure. */
+/**
+ * A `Producer` and the settings that it was made with. It outlives a commit, which keeps its streams and buffers,
+ * but never a failure.
+ */
 interface Writer extends TransactionLink {
   identity: ProducerIdentity;
   readonly timeoutMs: number;
@@ -47,7 +53,10 @@ export class TransactionalProducer {
   #open: OpenTransaction | undefined;
   #aborting: Promise<void> = Promise.resolve();
 
-  /** @param recordBytesMax as in `Producer`. */
+  /**
+   * Creates a producer for one transactional id.
+   * @param recordBytesMax replaces the batch size limit, as for `Producer`.
+   */
   constructor(context: TransactionContext, transactionalId: string, recordBytesMax?: number) {
     this.#recordBytesMax = recordBytesMax;
     this.#context = context;
@@ -69,7 +78,10 @@ export class TransactionalProducer {
     return this.#id.begin(timeoutMs, signal);
   }
 
-  /** @throws {CommitUnknownError} Any other error means that the transaction will never commit. */
+  /**
+   * Runs one transaction: begins it, calls its body, and commits or aborts.
+   * @throws {CommitUnknownError} Any other error means that the transaction will never commit.
+   */
   async run<T>(plan: TransactionPlan<T>): Promise<T> {
     const { signal, timeoutMs } = plan;
     const identity = await this.initialize(timeoutMs, signal);
@@ -128,7 +140,10 @@ export class TransactionalProducer {
     await plan.commitOffsets({ transactionalId: this.#id.name, ...identity }, tx.signal);
   }
 
-  /** @returns the error to report. */
+  /**
+   * Aborts the transaction after a failure.
+   * @returns the error to report.
+   */
   async #abort(cause: unknown, signal: AbortSignal): Promise<unknown> {
     if (!this.#id.isUsed) return cause;
     this.release();

@@ -25,9 +25,12 @@ import { generatedId, TransactionalProducer, type TransactionPlan } from "./tran
 
 /** Transactions without an id that one client runs at once. Further calls wait. */
 export const pooledTransactionsMax = 16;
-/** Bounds memory: a client remembers the epoch of each id, so that it never fences a successor. */
+/**
+ * The most transactional ids that one client may use. This bounds memory: a client remembers the epoch of each id,
+ * so that it never fences a successor.
+ */
 const transactionalIdsMax = 10_000;
-/** Idle producers that keep their streams and buffers. */
+/** The most idle producers that keep their streams and buffers. */
 const idleProducersMax = 16;
 
 export class Transactions {
@@ -37,7 +40,7 @@ export class Transactions {
   readonly #poolPermits = new Semaphore(pooledTransactionsMax);
   /** The pool's producers that are not in use. */
   readonly #pool: TransactionalProducer[] = [];
-  /** Least recently used first. */
+  /** The idle producers that still have their streams and buffers, least recently used first. */
   readonly #idle = new Set<TransactionalProducer>();
   readonly #running = new Set<Promise<unknown>>();
   readonly #abandoned = new AbortController();

@@ -43,7 +43,10 @@ export class ClientProducers {
     return producer;
   }
 
-  /** @param sends as in `Producer.sendAll`. */
+  /**
+   * Sends records through the shared producer for these `acks` and `compression`.
+   * @param sends gets the promise of each record that is sent.
+   */
   async send(
     topic: string,
     records: ProducerRecord | readonly ProducerRecord[],
@@ -58,7 +61,7 @@ export class ClientProducers {
     );
   }
 
-  /** See `Producer.sendWhole`. The records keep their order with those of `send`. */
+  /** Stores records at consecutive offsets of one partition. They keep their order with the records of `send`. */
   async sendWhole(topic: string, records: readonly ProducerRecord[]): Promise<Receipt> {
     const producer = this.#sender({});
     return this.#keyOrder.send(producer, topic, records, undefined, (ready) =>

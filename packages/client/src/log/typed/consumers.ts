@@ -51,13 +51,19 @@ function typedPartitionCalls(consumer: Consumer | GroupConsumer): object {
   );
 }
 
-/** A failure closes the source before it is asked for more, so a group does not commit the item. */
+/**
+ * An iterator that decodes the items of another. A failure closes the source before it is asked for more, so a
+ * group does not commit the item.
+ */
 export class DecodingLoop<Raw, Item> implements AsyncIterableIterator<Item, undefined> {
   readonly #source: AsyncIterator<Raw>;
   readonly #read: (raw: Raw) => MaybePromise<Item | InvalidRecordError | undefined>;
   readonly #skip: (error: InvalidRecordError) => Promise<void>;
 
-  /** @param read returns undefined for an item that it has dealt with. */
+  /**
+   * Wraps `source`.
+   * @param read decodes an item, or returns undefined for one that it has dealt with.
+   */
   constructor(
     source: AsyncIterator<Raw>,
     read: (raw: Raw) => MaybePromise<Item | InvalidRecordError | undefined>,
@@ -94,7 +100,10 @@ export class DecodingLoop<Raw, Item> implements AsyncIterableIterator<Item, unde
   }
 }
 
-/** After a failure every call fails, since the next batch would skip the valid records of this one. */
+/**
+ * Wraps a consumer's `take` so that it returns decoded batches. After a failure every call fails, since the next
+ * batch would skip the valid records of this one.
+ */
 function decodingTake<Batch>(consumer: Consumer, read: (batch: ConsumedBatch) => Promise<Batch>) {
   const take = consumer.take.bind(consumer);
   let failure: { readonly error: unknown } | undefined;

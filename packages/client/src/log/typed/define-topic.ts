@@ -111,7 +111,7 @@ export function codecProblem(codec: ValueCodec<never> | undefined): string | und
   return `the codec is ${describeValue(codec)}; it needs the functions encode and decode`;
 }
 
-/** Completes a sentence that starts with the schema's name. */
+/** Says what is wrong with a schema, as the rest of a sentence that starts with its name. Undefined if it is valid. */
 export function schemaProblem(schema: unknown): string | undefined {
   const standard = (schema as Partial<StandardSchema> | undefined)?.["~standard"];
   if (typeof standard?.validate === "function")

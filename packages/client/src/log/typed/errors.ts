@@ -22,7 +22,10 @@ export class Rejection {
   readonly cause: unknown;
   readonly #value: unknown;
 
-  /** @param value what the schema has rejected. */
+  /**
+   * Keeps the issues of a rejected value.
+   * @param value what the schema has rejected.
+   */
   constructor(issues: readonly SchemaIssue[], cause?: unknown, value?: unknown) {
     this.issues = issues;
     this.cause = cause;
@@ -41,7 +44,7 @@ export function keysOf(path: SchemaIssue["path"]): PropertyKey[] {
   return Array.from(path ?? [], (step) => (typeof step === "object" && step !== null ? step.key : step));
 }
 
-/** A value does not match its topic's schema, or cannot be encoded. The call has sent nothing. */
+/** Thrown when a value does not match its topic's schema, or cannot be encoded. The call has sent nothing. */
 export class InvalidValueError extends ClusterError {
   static {
     brandClass(InvalidValueError, "InvalidValueError");
@@ -68,7 +71,7 @@ export class InvalidValueError extends ClusterError {
   }
 }
 
-/** A stored record does not match its topic's schema, or cannot be decoded. */
+/** Reports a stored record that does not match its topic's schema, or cannot be decoded. */
 export class InvalidRecordError extends ClusterError {
   static {
     brandClass(InvalidRecordError, "InvalidRecordError");
@@ -82,7 +85,10 @@ export class InvalidRecordError extends ClusterError {
   readonly issues: readonly ValueIssue[];
   readonly #record: ConsumerRecord;
 
-  /** @param advice how to get past the record, if it stops its reader. */
+  /**
+   * Creates the error for a record that a schema or codec has rejected.
+   * @param advice how to get past the record, if it stops its reader.
+   */
   constructor(record: ConsumerRecord, rejection: Rejection, advice?: string) {
     const { topic, partition, offset } = record;
     const issues = boundedIssues(rejection);
@@ -109,7 +115,7 @@ function causeOf({ cause }: Rejection): { cause: unknown } | undefined {
   return cause === undefined ? undefined : { cause };
 }
 
-/** Plain copies: a library's own issues refer to the whole value. */
+/** Copies a rejection's first issues. The copies are plain, since a library's own issues refer to the whole value. */
 function boundedIssues({ issues }: Rejection): ValueIssue[] {
   return Array.from({ length: Math.min(issues.length, issuesMax) }, (_, at) => {
     const { message, path = [] } = issues[at]!;
@@ -132,7 +138,7 @@ function summary(issues: readonly ValueIssue[], rejection: Rejection): string {
   return text.replace(/\p{Cc}/gu, " ");
 }
 
-/** As in `value.items[0].price`. */
+/** Formats an issue's path, as in `value.items[0].price`. */
 function pathText(path: readonly PropertyKey[]): string {
   const steps = path.map((key) => {
     if (typeof key !== "string") return `[${String(key)}]`;

@@ -12,7 +12,8 @@ import { typedPipelineHandler } from "./transactions.ts";
 type Handler<Context> = (record: ConsumerRecord, context: Context) => unknown;
 
 /**
- * For `run` and `pipeline`. An invalid record fails its attempt, and is not retried.
+ * Wraps the handler of `run` or `pipeline` so that it gets decoded records. An invalid record fails its attempt,
+ * and is not retried.
  * @param hasRetries whether the call retries without a `retry` option.
  */
 export function decodingHandler<Options extends FailureOptions, Context>(

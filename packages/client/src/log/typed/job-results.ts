@@ -15,7 +15,8 @@ export function hasTypedResult(format: ValueFormat | undefined, job: ConsumerRec
 }
 
 /**
- * Never throws: the job has succeeded, and running it again would not correct its result.
+ * Validates and encodes a handler's return value. Never throws: the job has succeeded, and running it again would
+ * not correct its result.
  * @returns what to accept the job with. For an invalid result, it holds the reason in place of the value.
  */
 export async function storableResult(format: ValueFormat, returned: unknown): Promise<EncodedResult> {

@@ -15,7 +15,7 @@ export interface JsonChange {
 
 export interface JsonText {
   readonly text: string;
-  /** Empty if parsing the text gives an equal value. */
+  /** The parts of the value that JSON would change. Empty if parsing the text gives an equal value. */
   readonly changes: readonly JsonChange[];
 }
 
@@ -41,7 +41,10 @@ export function toJson(value: unknown): JsonText | Rejection {
   }
 }
 
-/** @returns the value, or a `Rejection`. */
+/**
+ * Parses stored JSON.
+ * @returns the value, or a `Rejection`.
+ */
 export function fromJson(stored: Uint8Array | string): unknown {
   let text: string;
   try {
@@ -121,7 +124,10 @@ function changeByToJson(value: object): readonly JsonChange[] {
   return change("JSON turns a Date into a string");
 }
 
-/** Keeps a bounded number of changes of each kind, so that no number of dates hides a loss. */
+/**
+ * Adds the changes found under `key` to `changes`. Keeps a bounded number of each kind, so that no number of dates
+ * hides a loss.
+ */
 function merged(changes: readonly JsonChange[], key: PropertyKey, found: readonly JsonChange[]): readonly JsonChange[] {
   const all = changes === unchanged ? [] : (changes as JsonChange[]);
   for (const one of found) {

@@ -114,7 +114,10 @@ function endOf(run: Run): Promise<void> {
   return run.ended.promise;
 }
 
-/** Undefined for a record that may go to any partition, and so has no order. A topic's name has no space. */
+/**
+ * Names the topic and key whose sends must stay in order. Undefined for a record that may go to any partition. A
+ * topic's name has no space, so names cannot collide.
+ */
 function runNameOf(topic: string, record: ProducerRecord | undefined): string | undefined {
   const key = record?.key;
   if (typeof key === "string" || key instanceof Uint8Array) return `${topic} key ${partitionOfKey(key, keyHashes)}`;

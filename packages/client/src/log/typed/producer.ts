@@ -39,7 +39,7 @@ export class Producer extends UntypedProducer {
   #unreported: DeliveryError | undefined;
   #isClosing = false;
 
-  /** Made by `varve.producer`. */
+  /** Creates a producer. Applications call `varve.producer` instead. */
   constructor(context: ClientContext, options: ProducerOptions, onClosed: (producer: UntypedProducer) => void) {
     super(context, options, onClosed);
     this.#order = new SendOrder(context, options);

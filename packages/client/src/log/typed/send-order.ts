@@ -41,7 +41,7 @@ export class SendOrder extends CallOrder {
     this.#waitingMax = waitingSendsMax ?? producerBounds.waitingSendsMax.default;
   }
 
-  /** Whether a send may bypass this object. */
+  /** Whether a send may go straight to its producer: its topic is untyped, and no earlier send to it is waiting. */
   isDirect(topic: TopicRef): topic is string {
     return !isTopic(topic) && !this.hasWaiting(topic);
   }
@@ -75,7 +75,10 @@ export class SendOrder extends CallOrder {
     return later((delivery) => this.enqueue(name, own, delivery));
   }
 
-  /** As `submit`, for a call that returns a promise. It never throws. */
+  /**
+   * Encodes records and delivers them in call order, for a call that returns a promise. It rejects rather than
+   * throws.
+   */
   send<Result>(topic: TopicRef, given: unknown, delivery: Delivery<Records, Result>): Promise<Result> {
     try {
       return this.submit(topic, given, delivery.pass, (wait) => wait(delivery));
@@ -86,7 +89,10 @@ export class SendOrder extends CallOrder {
   }
 }
 
-/** @throws {InvalidValueError} for the first invalid record. */
+/**
+ * Validates and encodes one record or a list of records.
+ * @throws {InvalidValueError} for the first invalid record.
+ */
 function encodeRecords(topic: Topic, given: unknown): MaybePromise<Records> {
   if (!Array.isArray(given)) return encodeRecord(topic, given, undefined);
   const encoded: MaybePromise<ProducerRecord>[] = [];

@@ -4,7 +4,10 @@ import { ClusterError } from "@varve/model";
 import { describeValue } from "../../base/errors/describe-value.ts";
 import type { TypedProducerRecord } from "./inference.ts";
 
-/** The brand is shared between copies of this package, and survives a spread. */
+/**
+ * Marks a record that `tombstone` has made. The mark is shared between copies of this package, and survives a
+ * spread.
+ */
 const tombstoneBrand = Symbol.for("varve.tombstone");
 
 /**

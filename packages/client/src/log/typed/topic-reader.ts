@@ -22,6 +22,7 @@ export class TopicReader {
   }
 
   /**
+   * Creates the reader for a call's typed topics.
    * @param what a topic, or a list of topics or assignments.
    * @returns undefined if no topic is typed.
    * @throws {ClusterError} INVALID_CONFIG
@@ -47,6 +48,7 @@ export class TopicReader {
   }
 
   /**
+   * Decodes and validates a record.
    * @returns the typed record, or the record itself if its topic is untyped.
    * @throws only a retriable error of the schema or codec.
    */

@@ -38,7 +38,7 @@ export interface Topic<Output = unknown, Input = Output, Name extends string = s
 /** A topic's name, or a typed topic. */
 export type TopicRef = string | Topic;
 
-/** Shared between copies of this package. */
+/** Marks an object as a typed topic. The symbol is shared between copies of this package. */
 export const topicBrand: unique symbol = Symbol.for("varve.topic");
 
 export function isTopic(value: unknown): value is Topic {
@@ -69,7 +69,10 @@ export function withTopicNames<Options>(options: WithTopicRefs<Options>): Option
   return (Array.isArray(topics) ? { ...options, topics: topics.map(topicName) } : options) as Options;
 }
 
-/** The name is fixed, so a request cannot direct the server to another topic. */
+/**
+ * The topic for the replies to a topic's requests. The name is fixed, so a request cannot direct the server to
+ * another topic.
+ */
 export function replyTopicOf(topic: string): string {
   return `${topic}.replies`;
 }

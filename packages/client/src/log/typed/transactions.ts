@@ -196,7 +196,10 @@ class CallSends {
     return this.#order?.waiting ? this.#order.passed().then(() => tx.ready()) : tx.ready();
   }
 
-  /** @param returned by the body or handler. */
+  /**
+   * Ends the call once its sends have been passed on.
+   * @param returned what the body or handler has returned.
+   */
   finish(returned: unknown): unknown {
     return isThenable(returned) ? Promise.resolve(returned).then((result) => this.#end(result)) : this.#end(returned);
   }

@@ -31,7 +31,10 @@ export interface TypedBatch<Item = TypedRecord> extends Pick<ConsumedBatch, Batc
   readonly raw: ConsumedBatch;
 }
 
-/** A `ConsumerRecord`, so that `commit` takes it for one. The SDK itself keeps using the original. */
+/**
+ * A record with its decoded value. It extends `ConsumerRecord` so that `commit` accepts it. The SDK itself keeps
+ * using the original.
+ */
 class DecodedRecord extends ConsumerRecord {
   readonly #raw: ConsumerRecord;
 
@@ -78,7 +81,7 @@ class DecodedRecord extends ConsumerRecord {
   }
 }
 
-/** Has every member of `Job`, and forwards it to the original, which holds the lock. */
+/** A job with its decoded value. Every member of `Job` is forwarded to the original, which holds the lock. */
 class DecodedJob extends DecodedRecord {
   readonly #resultFormat: ValueFormat | undefined;
 
@@ -113,7 +116,7 @@ class DecodedJob extends DecodedRecord {
   }
 }
 
-/** @returns a `TypedJob` for a job. */
+/** Wraps a record together with its decoded value. Returns a `TypedJob` for a job. */
 export function withValue(raw: ConsumerRecord, value: unknown, resultFormat: ValueFormat | undefined): TypedRecord {
   // The job may come from another copy of the SDK than the topic that decodes it.
   return "accept" in raw ? new DecodedJob(raw as Job, value, resultFormat) : new DecodedRecord(raw, value);

@@ -35,8 +35,10 @@ export class WatchedValue {
   }
 
   /**
-   * @param output of validating `proxy`. It may hold parts of the value that the schema passed on unseen.
-   * @returns the value without its unseen fields, or whole if `output` could hide a use of them.
+   * Returns the value without the fields that the schema never looked at, or whole if `output` could hide a use of
+   * them.
+   * @param output the result of validating `proxy`. It may hold parts of the value that the schema passed on
+   * unseen.
    */
   withoutUnseen(output: unknown): unknown {
     return readAll(output, new Set()) ? this.#prune(this.#value) : this.#value;
@@ -52,7 +54,7 @@ export class WatchedValue {
     return new Proxy(copy, seen);
   }
 
-  /** Copies only the objects that change. */
+  /** Removes the unseen fields from a value. Copies only the objects that change. */
   #prune(value: unknown): unknown {
     if (Array.isArray(value)) return value.map((item) => this.#prune(item));
     const seen = isObject(value) ? this.#seen.get(value) : undefined;

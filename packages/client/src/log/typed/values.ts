@@ -29,16 +29,19 @@ export interface ValueCodec<Value = unknown> {
 export interface ValueFormat {
   readonly name: string;
   readonly schema: StandardSchema;
-  /** Undefined for JSON. */
+  /** The codec of the values. Undefined for JSON. */
   readonly codec: ValueCodec<never> | undefined;
   /** What errors call a value of a queue object, as in "the result of job resize". */
   readonly jobPart?: string;
 }
 
-/** Boxed, since an output may itself have a `then` property. */
+/** A decoded value, or why it was rejected. The value is boxed, since it may itself have a `then` property. */
 export type Decoded = { readonly value: unknown } | Rejection;
 
-/** @throws only a retriable error of the schema or codec. */
+/**
+ * Validates a value and encodes it, or returns a `Rejection`.
+ * @throws only a retriable error of the schema or codec.
+ */
 export function encodeValue(format: ValueFormat, value: unknown): MaybePromise<RecordField | Rejection> {
   const { schema, codec, name, jobPart } = format;
   if (value === null) return andThen(validateNull(schema, jobPart), (checked) => orRejection(checked, null));
@@ -58,7 +61,10 @@ export function encodeValue(format: ValueFormat, value: unknown): MaybePromise<R
     : textToStore(schema, value, json, checked);
 }
 
-/** @throws only a retriable error of the schema or codec. */
+/**
+ * Decodes stored bytes and validates the value, or returns a `Rejection`.
+ * @throws only a retriable error of the schema or codec.
+ */
 export function decodeValue(
   { schema, codec, name, jobPart }: ValueFormat,
   bytes: Uint8Array | null,

@@ -15,7 +15,10 @@ export class EndCheck {
   readonly #toleranceMs: number;
   readonly #onConfirmed: () => void;
 
-  /** @param toleranceMs how far stream time may move on one fetch response of an empty input. */
+  /**
+   * Starts with no lookup in progress.
+   * @param toleranceMs how far stream time may move on one fetch response of an empty input.
+   */
   constructor(member: Member, toleranceMs: number, onConfirmed: () => void) {
     this.#member = member;
     this.#toleranceMs = toleranceMs;

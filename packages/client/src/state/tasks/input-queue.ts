@@ -128,7 +128,10 @@ export class InputQueue {
     this.#confirmedBelow = this.#receivedEnd;
   }
 
-  /** @param end the partition's high watermark, unless the lookup has failed. */
+  /**
+   * Releases the input that `beginEndCheck` has held back.
+   * @param end the partition's high watermark, unless the lookup has failed.
+   */
   finishEndCheck(end: number | undefined): void {
     this.#isCheckingEnd = false;
     const untilMs = this.#member.context.ports.clock.monotonicMs() + this.trustMs;

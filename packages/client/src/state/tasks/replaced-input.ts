@@ -15,7 +15,10 @@ import type { InputSample, PartitionState, StateHeader } from "./partition-state
 import { firstOffsetOfEpoch } from "./promoted-input.ts";
 import type { StateTopics } from "./topics.ts";
 
-/** @throws {StateError} if an input is a restored topic, and would resume at records that the state includes. */
+/**
+ * Checks that a pipeline does not count the records of a restored input topic again.
+ * @throws {StateError} if it would resume at records that the state includes.
+ */
 export async function checkRestoredInput(
   context: ClientContext,
   topics: StateTopics,

@@ -169,7 +169,10 @@ export class TaskSet {
     if (task.inputs[0]!.partition.topic === topics.table) await alignMergedTable(member, topics, task, signal);
   }
 
-  /** @throws {StateError} if this cluster has returned as a mirror, and dropped work that the state still includes. */
+  /**
+   * Checks that the task's state has no work that a failover discarded.
+   * @throws {StateError} if this cluster has returned as a mirror, and dropped work that the state still includes.
+   */
   #rejectDiscarded({ inputs }: Task): void {
     if (!inputs.some(({ partition }) => partition.startMetadata === discardedStateNote)) return;
     const { id } = this.#options.topics;
