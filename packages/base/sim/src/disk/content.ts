@@ -116,7 +116,10 @@ export class FileContent {
     return true;
   }
 
-  /** @returns the bytes read, which is short only at the end of the file. */
+  /**
+   * Copies the file's bytes from `position` into `into`.
+   * @returns their number, which is short only at the end of the file.
+   */
   read(into: Uint8Array, position: number): number {
     const count = Math.max(0, Math.min(into.length, this.#cached.size - position));
     if (count > 0) into.set(this.#cached.bytes.subarray(position, position + count));
