@@ -1,5 +1,6 @@
 // Delays startup while the disk is full. The log store checks free space for appends itself.
 
+import { ballastBytes } from "@varve/log";
 import { type Ports, sleep } from "@varve/runtime";
 
 /**
@@ -19,8 +20,10 @@ export async function waitForDiskSpace(
   diskFreeBytesMin: number,
   signal: AbortSignal,
 ): Promise<void> {
-  const freeBytesMin = Math.min(startFreeBytesMin, diskFreeBytesMin);
+  let freeBytesMin = Math.min(startFreeBytesMin, diskFreeBytesMin);
   let { freeBytes } = await disk.space();
+  // Startup deletes the ballast before it writes anything.
+  if (freeBytes < freeBytesMin) freeBytesMin -= await ballastBytes(disk);
   if (freeBytes >= freeBytesMin) return;
   logger.warn("the disk is full; waiting for free space before starting", { freeBytes, freeBytesMin });
   while (freeBytes < freeBytesMin) {

@@ -1,5 +1,6 @@
 // Local partition storage: segments, indexes, the journal, recovery, retention and compaction.
 
+export { ballastBytes } from "./deferral/ballast-file.ts";
 export { deferredBytesMax } from "./deferral/deferred-writes.ts";
 export { HighWatermarkCheckpoint } from "./directory/high-watermark-checkpoint.ts";
 export { DataDirectoryError, type DataDirectoryProblem, identityFile } from "./directory/identity.ts";

@@ -51,6 +51,19 @@ async function writeZeros(clock: Clock, file: DiskFile, fromBytes: number, toByt
   }
 }
 
+/** The size of the ballast file that a crashed broker has left, which opening the store frees. 0 if there is none. */
+export async function ballastBytes(disk: Disk): Promise<number> {
+  try {
+    const file = await disk.open(ballastFile, "read");
+    const { size } = file;
+    await file.close();
+    return size;
+  } catch (error) {
+    if (error instanceof DiskError && error.kind === "not-found") return 0;
+    throw error;
+  }
+}
+
 export async function shrinkBallast(disk: Disk, toBytes: number): Promise<void> {
   const file = await openOrCreate(disk, ballastFile);
   await file.truncate(toBytes).finally(() => file.close());
