@@ -60,6 +60,17 @@ test.each(tokenEndpointCases)("a mirror logs in at a provider that $name", async
   expect(Number(await tokens.get())).toBe(firstCount + 1);
 });
 
+test("a request that runs out of time on its second method continues with that one", async () => {
+  const tokens = endpoint((count, authorization) => {
+    if (authorization !== undefined) return [401, {}];
+    return count === 2 ? undefined : [200, { access_token: `${count}` }];
+  });
+  const failure = tokens.get().catch(({ message }) => message);
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(await failure).toContain("cannot be reached");
+  expect(await tokens.get()).toBe("3");
+});
+
 test.each([
   [[401, { error: "invalid_client", error_description: "top:secret" }], "status 401 (invalid_client)"],
   [[400, { error: "top:secret" }], "status 400;"],

@@ -14,7 +14,7 @@ export interface TokenRequest {
   readonly secret: string;
   /** The request's parameters, without the client's credentials. */
   readonly form: URLSearchParams;
-  /** The way of sending the client's secret to try first, until one has worked. */
+  /** The way of sending the client's secret to try first, in the first request. */
   readonly firstMethod: SecretMethod;
 }
 
@@ -31,7 +31,8 @@ const methods: readonly SecretMethod[] = ["basic", "form", "unencoded-basic"];
 const clientErrors = /"error"\s*:\s*"(?:invalid_client|unauthorized_client|invalid_request)"/;
 
 export class OAuthClient {
-  #workingMethod: SecretMethod | undefined;
+  /** The method that was last sent and not rejected. So a caller whose time ran out continues with it. */
+  #method: SecretMethod | undefined;
 
   /**
    * Requests a token, trying each way of sending the client's secret.
@@ -43,7 +44,8 @@ export class OAuthClient {
   ): Promise<Response> {
     const sentHeaders = new Set<string | undefined>();
     let rejection: Response | undefined;
-    for (const method of new Set([this.#workingMethod ?? request.firstMethod, ...methods])) {
+    const first = this.#method ?? request.firstMethod;
+    for (const method of new Set([first, ...methods])) {
       const authorization = authorizationOf(method, request);
       if (sentHeaders.has(authorization)) continue;
       sentHeaders.add(authorization);
@@ -52,11 +54,12 @@ export class OAuthClient {
         form.set("client_id", request.clientId);
         form.set("client_secret", request.secret);
       }
+      this.#method = method;
       const response = await post(authorization === undefined ? {} : { authorization }, form.toString());
-      if (response.status === 200) this.#workingMethod = method;
       if (!rejectsClient(response)) return response;
       rejection ??= response;
     }
+    this.#method = first;
     return rejection!;
   }
 }

@@ -80,14 +80,16 @@ export class OAuthTokens {
     const { status, text: body } = await this.#send(url).catch((error: Error) => {
       throw failed(`cannot be reached: ${error.message}`);
     });
-    const { access_token: text, expires_in: seconds, error } = parseObject(body);
+    const fields = parseObject(body);
+    const { access_token: text, expires_in: seconds, error } = fields ?? {};
     if (status >= 300 && status < 400) throw failed("redirects, and a mirror follows no redirect");
     if (status !== 200) {
       // Any other part of the response could echo the secret.
       const code = errorCodes.find((known) => known === error);
-      const advice = status < 500 ? "; check its URL, and the client's id, secret and scope" : "";
+      const advice = status < 500 && status !== 429 ? "; check its URL, and the client's id, secret and scope" : "";
       throw failed(`responded with status ${status}${code === undefined ? "" : ` (${code})`}${advice}`);
     }
+    if (fields === undefined) throw failed("responded with a body that is incomplete, too long or not JSON");
     if (typeof text !== "string" || !/^[\w.~+/-]+=*$/.test(text))
       throw failed("responded without a valid access_token");
     return { text, lifetimeMs: Number(seconds) > 0 ? Number(seconds) * 1_000 : reuseMsMax };
@@ -129,10 +131,10 @@ const errorCodes = [
   "invalid_scope",
 ];
 
-function parseObject(text: string): Readonly<Record<string, unknown>> {
+function parseObject(text: string): Readonly<Record<string, unknown>> | undefined {
   try {
     return Object(JSON.parse(text)) as Record<string, unknown>;
   } catch {
-    return {};
+    return undefined;
   }
 }
