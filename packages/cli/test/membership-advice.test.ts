@@ -23,7 +23,7 @@ const cluster = (brokers: readonly number[], controllers: readonly number[], dow
 });
 
 test.each([
-  [cluster([1], [1]), "created with several"],
+  [cluster([1], [1]), "needs the cluster.id"],
   [cluster([1, 2, 3], [1, 2, 3]), "`varve cluster nodes`"],
   [cluster([1, 2, 3], [1, 2, 3], [3]), "controller 3 is down; restart it, or remove it with `varve cluster remove 3`"],
   [cluster([1], [1, 2, 3, 4, 5], [3, 4]), "controllers 3, 4 are down"],

@@ -40,7 +40,11 @@ export const clusterErrors = {
     retriable: true,
     about: "The request timed out, but may have taken effect. Retry, and check `varve cluster health` if it recurs.",
   },
-  BROKER_NOT_AVAILABLE: { code: 8, retriable: false, about: "The broker is down. Start it, or use another one." },
+  BROKER_NOT_AVAILABLE: {
+    code: 8,
+    retriable: false,
+    about: "The broker is down, or a service that it needs is. Start it, or use another broker.",
+  },
   MESSAGE_TOO_LARGE: {
     code: 10,
     retriable: false,

@@ -92,7 +92,7 @@ const advice: Partial<Record<ClusterError["code"], string>> = {
   CORRUPT_MESSAGE:
     "`varve backup verify` lists the bad objects of a backup, and `varve backup restore --allow-gaps` restores the rest. `varve cluster health` lists the corrupt logs.",
   KAFKA_STORAGE_ERROR:
-    "Check the store and its credentials, or the brokers' disks. The same command continues the work.",
+    "Check that the bucket or directory exists, its credentials, and the brokers' disks. The same command continues the work.",
   RESOURCE_NOT_FOUND: "`varve backup ls` lists the backups.",
   TOPIC_ALREADY_EXISTS: "Restore the topic under another name, with --topic NAME --as NEW.",
   POLICY_VIOLATION: "To restore one topic into a cluster that is in use, add --topic.",

@@ -16,7 +16,7 @@ export function missingControllers({ controllers }: Pick<ClusterHealth, "control
 
 export function addControllerAdvice(health: Pick<ClusterHealth, "controllers">): string {
   if (health.controllers.length === 1)
-    return "Controllers can be added only to a cluster created with several: see controller.quorum.voters.";
+    return 'Each node also needs the cluster.id that `varve cluster info` shows. docs/scaling.md has the steps, under "Growing one node into a cluster".';
   return missingControllers(health) ?? "`varve cluster nodes` shows the controllers.";
 }
 
