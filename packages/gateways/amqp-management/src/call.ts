@@ -12,7 +12,7 @@ export interface Call {
   readonly query: ReadonlyMap<string, string>;
   readonly headers: ReadonlyMap<string, string>;
   readonly body: Fields;
-  /** Aborts when the client leaves. */
+  /** Aborts when the HTTP client disconnects. */
   readonly signal: AbortSignal;
 }
 
@@ -37,16 +37,22 @@ export class FailedCheck {
 }
 
 export interface Route {
-  /** The query parameters that it takes. A GET also takes `columns`. */
+  /** The query parameters that the route accepts. A GET also accepts `columns`. */
   readonly query?: readonly string[];
-  /** Each `*` in the path is passed as an argument. @returns the response's JSON, a `Status` or a `FailedCheck`. */
+  /**
+   * Handles a request. The path segment that matches each `*` of the route is passed as an argument.
+   * @returns the response's JSON, a `Status` or a `FailedCheck`.
+   */
   handle(call: Call, ...segments: string[]): unknown;
 }
 
-/** By method and path below `/api`. */
+/** The management API's routes, keyed by HTTP method and path below `/api`. */
 export type Routes = Readonly<Record<string, Route | Route["handle"]>>;
 
-/** @throws {RestError} 404 */
+/**
+ * Returns the result of a lookup.
+ * @throws {RestError} 404 if it is undefined.
+ */
 export function found<Item>(item: Item | undefined): Item {
   if (item === undefined) throw new RestError(404, "Not Found");
   return item;

@@ -5,13 +5,13 @@ import { RestError } from "@varve/listener";
 
 type JsonObject = Readonly<Record<string, unknown>>;
 
-/** Clients repeat the path's names in the body. */
+/** The fields that any request body may have, because clients repeat the names from the URL's path in it. */
 const identityFields = ["name", "vhost"];
 
 export class Fields {
   readonly #values: JsonObject;
 
-  /** An empty body is an empty object. */
+  /** Parses a request's JSON body. An empty body counts as an empty object. */
   static parse(body: Uint8Array): Fields {
     let value: unknown;
     try {
@@ -28,7 +28,10 @@ export class Fields {
     this.#values = value as JsonObject;
   }
 
-  /** Rejects any other field that asks for something. Typed clients send false, "" or nothing for the rest. */
+  /**
+   * Throws if a field other than `names` has a meaningful value. Typed clients send false, "" or nothing for the
+   * fields that they do not use.
+   */
   only(...names: string[]): this {
     for (const [name, value] of Object.entries(this.#values)) {
       const isEmpty = !value || (typeof value === "object" && Object.keys(value).length === 0);
@@ -53,7 +56,7 @@ export class Fields {
     return value;
   }
 
-  /** RabbitMQ also takes "true" and "false". */
+  /** Reads a boolean field. The strings "true" and "false" are accepted too, as on RabbitMQ. */
   flag(name: string, absent = false): boolean {
     const value = this.#values[name] ?? absent;
     if (typeof value === "boolean" || value === "true" || value === "false") return value === true || value === "true";
@@ -66,7 +69,7 @@ export class Fields {
     throw new RestError(400, `${name} must be a number`);
   }
 
-  /** A whole number from 0 to `max`. RabbitMQ also takes its digits as a string. */
+  /** Reads a whole number from 0 to `max`. A string of digits is accepted too, as on RabbitMQ. */
   count(name: string, max: number = Number.MAX_SAFE_INTEGER): number | undefined {
     const value = this.#values[name] ?? undefined;
     if (value === undefined) return undefined;
@@ -74,12 +77,12 @@ export class Fields {
     throw new RestError(400, `${name} must be a whole number from 0 to ${max}`);
   }
 
-  /** A nested object, which is empty if it is absent. */
+  /** Reads a field that holds a nested object. An absent field gives an empty object. */
   object(name: string): Fields {
     return new Fields(JSON.parse(this.json(name)), name);
   }
 
-  /** A list, or one string with commas. */
+  /** Reads a field that holds a list of strings, or one comma-separated string. */
   words(name: string): string[] | undefined {
     const value = this.#values[name] ?? undefined;
     if (value === undefined) return undefined;
@@ -89,7 +92,7 @@ export class Fields {
     return words.map((word) => word.trim()).filter(Boolean);
   }
 
-  /** The JSON of an object. Erlang writes an empty one as `[]`. */
+  /** Returns an object field as JSON text. `[]` is accepted too, since Erlang writes an empty object that way. */
   json(name: string): string {
     try {
       return JSON.stringify(this.#values[name] ?? {}).replace(/^\[\]$/, "{}");
@@ -98,7 +101,10 @@ export class Fields {
     }
   }
 
-  /** @throws {ExchangeError} */
+  /**
+   * The body's `arguments` field as an AMQP table.
+   * @throws {ExchangeError}
+   */
   get arguments(): HeaderTable {
     return parseArguments(this.json("arguments"));
   }

@@ -8,14 +8,17 @@ import { lengthSamplesMax } from "./limits.ts";
 interface Sample {
   readonly ready: number;
   readonly unacked: number;
-  /** Unix time. */
+  /** When the queue's length was sampled, in Unix milliseconds. */
   readonly atMs: number;
 }
 
 /** Each queue's samples, the newest first. */
 const histories = new WeakMap<QueueEntry, readonly Sample[]>();
 
-/** Records a sample, and returns RabbitMQ's `messages…_details`. Does neither without `lengths_age`. */
+/**
+ * Records a sample of the queue's length, and returns RabbitMQ's `messages…_details` fields. Does neither unless
+ * the request has the parameter `lengths_age`.
+ */
 export function lengthDetailsOf(call: Call, queue: QueueEntry, { ready, unacked }: QueueFigures): object {
   if (!call.query.has("lengths_age")) return {};
   const [ageMs, stepMs] = [durationMsOf(call, "lengths_age"), durationMsOf(call, "lengths_incr")];

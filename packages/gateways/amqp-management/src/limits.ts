@@ -1,23 +1,23 @@
 // The limits of the management API. docs/reference/limits.md lists them.
 
 export const requestBytesMax = 1_048_576;
-/** RabbitMQ's. */
+/** The largest page size that a listing accepts, which is the same as RabbitMQ's. */
 export const pageSizeMax = 500;
 export const defaultPageSize = 100;
-/** Of a listing without pages, and of exported definitions. */
+/** The most items in a listing without pages, and in exported definitions. */
 export const listedItemsMax = 10_000;
-/** The requests of one user that a node works on at a time. */
+/** The most requests of one user that a node works on at a time. */
 export const requestsPerUserMax = 64;
 export const columnsMax = 100;
-/** The queues that one listing counts at a time. */
+/** The most queues whose messages one listing counts concurrently. */
 export const countsInFlightMax = 16;
-/** A rate is the average since a request that was at least this long ago. */
+/** A message rate is averaged over the time since an earlier request, which must be at least this long ago. */
 export const rateIntervalMs = 5_000;
 /** How long the overview waits for its queue totals. */
 export const totalsMsMax = 1_000;
-/** The samples of one queue's length that a node keeps. */
+/** The most samples of one queue's length that a node keeps. */
 export const lengthSamplesMax = 60;
-/** The messages that one request gets from a queue. */
+/** The most messages that one request gets from a queue. */
 export const messagesPerGetMax = 500;
-/** The same in bytes. The last message may exceed it. */
+/** The most message bytes that one request gets from a queue. The last message may exceed the limit. */
 export const bytesPerGetMax = 4_194_304;

@@ -10,13 +10,13 @@ export const pageParameters: readonly string[] = ["page", "page_size", "paginati
 export const listingParameters: readonly string[] = [...pageParameters, "name", "use_regex", "sort", "sort_reverse"];
 
 export interface Range {
-  /** From 1. Undefined for the whole listing. */
+  /** The requested page number, starting at 1. Undefined if the whole listing is requested. */
   readonly page: number | undefined;
   readonly skip: number;
   readonly limit: number;
 }
 
-/** As on RabbitMQ, `page` alone decides whether a listing has pages. */
+/** Reads the paging parameters of a request. As on RabbitMQ, `page` alone decides whether a listing has pages. */
 export function rangeOf({ query }: Call): Range {
   if (!query.has("page")) return { page: undefined, skip: 0, limit: listedItemsMax };
   const [page, limit] = [Number(query.get("page")), Number(query.get("page_size") ?? defaultPageSize)];
@@ -53,6 +53,7 @@ export function pageOf(
 }
 
 /**
+ * Builds the response to a listing request: filters the items by name, sorts them, and selects the page.
  * @param describe is called for the items of the page only, unless they are sorted by one of `numericFields`.
  * @param numericFields the fields of a description that `sort` may name.
  */
@@ -90,7 +91,10 @@ export async function listNamed<Item extends { readonly virtualHost: string; rea
   return pageOf(range, await describe(items), kept.length, all.length);
 }
 
-/** @param columns names with commas between them, in which a dot leads into an object. */
+/**
+ * Serializes a response as JSON.
+ * @param columns the comma-separated fields to keep, in which a dot selects a nested field.
+ */
 export function jsonOf(result: unknown, columns: string | undefined): string {
   const paths = columns ? columns.split(",").map((column) => column.split(".")) : undefined;
   if (paths !== undefined && paths.length > columnsMax)

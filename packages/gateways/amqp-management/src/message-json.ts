@@ -26,7 +26,10 @@ const shortStringBytesMax = 255;
 const encoder = new TextEncoder();
 const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** @throws {RestError} 400 */
+/**
+ * Builds a message from the JSON body of a publish request.
+ * @throws {RestError} 400
+ */
 export function messageOfJson(exchange: string, fields: Fields): Message {
   fields.only("routing_key", "payload", "payload_encoding", "properties", "exchange").required("routing_key");
   const properties = fields.object("properties").only(...textProperties.map(([name]) => name), ...otherProperties);
@@ -42,7 +45,10 @@ export function messageOfJson(exchange: string, fields: Fields): Message {
   };
 }
 
-/** @param bytesMax truncates the payload. */
+/**
+ * Converts a message to the JSON of RabbitMQ's management API.
+ * @param bytesMax truncates the payload.
+ */
 export function messageJson(message: Message, encoding: "auto" | "base64", bytesMax: number | undefined): object {
   const { properties, body } = message;
   const { isPersistent, timestampMs } = properties;

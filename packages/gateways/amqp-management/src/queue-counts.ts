@@ -5,7 +5,10 @@ import { untilAborted } from "@varve/runtime";
 import type { Call } from "./call.ts";
 import { countsInFlightMax, totalsMsMax } from "./limits.ts";
 
-/** Maps the queues in order. @throws the signal's reason. */
+/**
+ * Calls an async function for each queue, and returns the results in order.
+ * @throws the signal's reason.
+ */
 export async function mapQueues<Result>(
   queues: readonly QueueEntry[],
   signal: AbortSignal,

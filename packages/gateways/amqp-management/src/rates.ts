@@ -13,7 +13,11 @@ interface Sample {
 const samples = new WeakMap<QueueEntry, { older: Sample; newer: Sample }>();
 const statNames = { published: "publish", delivered: "deliver_get", acked: "ack" } as const;
 
-/** RabbitMQ's `message_stats`. The first request for a queue has rates of 0. @param nowMs monotonic. */
+/**
+ * Returns a queue's message totals and rates as RabbitMQ's `message_stats`. The first request for a queue has
+ * rates of 0.
+ * @param nowMs a monotonic time.
+ */
 export function messageStatsOf(queue: QueueEntry, totals: Totals, nowMs: number): object {
   const now = { totals, atMs: nowMs };
   const known = samples.get(queue) ?? { older: now, newer: now };

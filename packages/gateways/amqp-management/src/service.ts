@@ -43,7 +43,7 @@ export const routes: Routes = {
 };
 
 const table = new RouteTable(routes);
-/** RabbitMQ responds to a denial with 401 too. */
+/** The HTTP status for each kind of exchange error. A denial is a 401, as on RabbitMQ. */
 const statusOfKind: Readonly<Record<ExchangeErrorKind, number>> = {
   denied: 401,
   "not-found": 404,
@@ -55,7 +55,7 @@ const statusOfKind: Readonly<Record<ExchangeErrorKind, number>> = {
   limit: 400,
   unavailable: 503,
 };
-/** Any other is a 503. */
+/** The HTTP status for each cluster error code. A code that is not listed gives a 503. */
 const statusOfCode: { readonly [Code in ErrorCode]?: number } = {
   SASL_AUTHENTICATION_FAILED: 401,
   CLUSTER_AUTHORIZATION_FAILED: 401,
@@ -76,7 +76,7 @@ const errorNames: Readonly<Record<number, string>> = {
 
 export function managementService(context: ProtocolContext): HttpService {
   const logins = new HttpLogins();
-  /** By holder, the requests in progress. */
+  /** The number of requests in progress for each user, or for each address that has no login. */
   const running = new Map<string, number>();
   return {
     bodyBytesMax: requestBytesMax,
@@ -125,7 +125,10 @@ async function respond(
   return { status, headers: { "content-type": "application/json" }, body: jsonOf(json, query.get("columns")) };
 }
 
-/** @throws the error, if it is unexpected. */
+/**
+ * Returns the HTTP status for an error.
+ * @throws the error, if it is unexpected.
+ */
 function statusOf(error: unknown): number {
   if (error instanceof RestError) return error.status;
   if (error instanceof ExchangeError) return statusOfKind[error.kind];

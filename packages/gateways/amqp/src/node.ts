@@ -6,8 +6,8 @@ import type { Exchanges } from "@varve/gateway-exchanges";
 export interface AmqpNode {
   readonly context: ProtocolContext;
   readonly exchanges: Exchanges;
-  /** For incomplete messages, open transactions and commands that wait. */
+  /** The node's memory pool for incomplete messages, open transactions and waiting commands. */
   readonly bufferMemory: FairPool;
-  /** The work of closed connections that is not done yet. None rejects. */
+  /** The unfinished cleanup of closed connections. None of these promises rejects. */
   readonly closing: Set<Promise<void>>;
 }

@@ -9,7 +9,7 @@ import { Amqp091Session } from "./v091/session.ts";
 
 const headerBytes = 8;
 const header091 = Uint8Array.of(0x41, 0x4d, 0x51, 0x50, 0, 0, 9, 1);
-/** The second is that of 0-9, which older clients send for 0-9-1 too. */
+/** The protocol headers that select AMQP 0-9-1. The second is that of 0-9, which older clients send for 0-9-1 too. */
 const headers091 = ["AMQP\x00\x00\x09\x01", "AMQP\x01\x01\x00\x09"];
 
 export class VersionSwitch implements ConnectionHandler {

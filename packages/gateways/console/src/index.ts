@@ -4,7 +4,10 @@ import type { ConsoleFiles } from "./build.mjs";
 
 export type { ConsoleFiles };
 
-/** A bundle or package holds the files ready-made. Run from the sources, this compiles them. */
+/**
+ * Loads the web console's files. A bundle or package has them prebuilt; when run from the sources, this compiles
+ * them.
+ */
 export async function loadConsole(): Promise<ConsoleFiles> {
   const { buildConsole } = await import("./build.mjs");
   return buildConsole();

@@ -6,13 +6,13 @@ import type { ClientLease } from "./client-pool.ts";
 import type { Gateway } from "./gateway.ts";
 
 export interface ActingClient extends ClientLease {
-  /** It acts as the node, so no broker applies the caller's ACLs or charges its quotas. */
+  /** Whether the client acts as the node, in which case no broker applies the caller's ACLs or charges its quotas. */
   readonly isShared: boolean;
 }
 
 /**
- * The node's own client, unless a broker may not know the node's principal, or a topic is one that
- * the node may not use. Check the caller's permissions in either case.
+ * Returns an SDK client to work for a caller. That is the node's own client, unless a broker may not know the
+ * node's principal, or the node may not use one of the topics. Check the caller's permissions in either case.
  * @throws as `Gateway.acquire`
  */
 export async function actingClient(

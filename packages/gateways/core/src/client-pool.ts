@@ -8,16 +8,16 @@ import { FairPool, holderOf, PoolError } from "./fairness/fair-pool.ts";
 import { gatewayClientIdleMs, gatewayClientsMax, gatewayClientWaitMs } from "./limits.ts";
 import { shuttingDown } from "./node-client.ts";
 
-/** Keeps a client open until it is disposed. Other callers with the same principal share the client. */
+/** Keeps a pooled SDK client open until the lease is disposed. Callers with the same principal share the client. */
 export interface ClientLease extends Disposable {
-  /** Close the consumers that you create, but never the client. */
+  /** The shared SDK client. Close the consumers that you create, but never the client. */
   readonly varve: Varve;
 }
 
 interface PooledClient {
   readonly connecting: Promise<Varve>;
   leases: number;
-  /** Monotonic. */
+  /** The monotonic time at which the client was last released. */
   releasedMs: number;
 }
 
@@ -28,12 +28,15 @@ interface Waiter {
 }
 
 const sweepMs = gatewayClientIdleMs / 4;
-/** A free client is offered to this many holders that already have their share, before the search ends. */
+/**
+ * The most waiting users that are skipped for already having their share, in the search for one to get a free
+ * client.
+ */
 const skippedHoldersMax = 8;
-/** All subscribers depend on it, so it never waits. */
+/** An empty pool lease for the client that reads for all subscribers, which must never wait for a free slot. */
 const readerShare: Disposable = { [Symbol.dispose]() {} };
 
-/** Equal for principals that the brokers treat alike. */
+/** Returns the key under which clients are pooled. It is equal for principals that the brokers treat alike. */
 export function clientKeyOf({ isSharedReader, user, mechanism, userId = "", host, protocol }: Principal): string {
   // Only the user name can contain a space.
   return isSharedReader ? "shared reader" : `${protocol} ${mechanism} ${userId} ${host} ${user}`;
@@ -45,7 +48,7 @@ export class ClientPool {
   readonly #clientsMax: number;
   readonly #clients = new Map<string, PooledClient>();
   readonly #leased: FairPool;
-  /** Oldest first. */
+  /** The callers that wait for a free client, oldest first. */
   readonly #waiting = new Set<Waiter>();
   #sweep: Timer | undefined;
   #isClosed = false;

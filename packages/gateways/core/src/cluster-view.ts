@@ -4,9 +4,9 @@ import type { CatalogApi, LocalQueueApi, OnceAppender } from "@varve/api";
 import type { ClusterError, Failure, NodeId, TopicConfig, TopicId } from "@varve/model";
 
 export interface ReplicaCounts {
-  /** `default.replication.factor`, or 1 on a node that no other can join. */
+  /** The replication factor for a new topic: `default.replication.factor`, or 1 on a node that no other can join. */
   readonly wanted: number;
-  /** Registered, including those that are down. The brokers of one node count as one. */
+  /** The number of registered brokers, including those that are down. The brokers of one node count as one. */
   readonly brokers: number;
   readonly controllers: number;
 }
@@ -14,7 +14,7 @@ export interface ReplicaCounts {
 export interface LocalReplica {
   readonly partition: number;
   readonly logStart: number;
-  /** Of its segments on this node's disk. */
+  /** The size of the replica's segments on this node's disk. */
   readonly bytes: number;
 }
 
@@ -26,7 +26,7 @@ export interface TopicLeaders {
 }
 
 export interface ClusterView {
-  /** This node's broker. */
+  /** The queue API of this node's own broker. */
   readonly queues: Pick<LocalQueueApi, "subscribe" | "listMember">;
   /** Why this node sends its clients to other nodes at present, if it does. */
   unavailable?(): string | undefined;
@@ -35,11 +35,14 @@ export interface ClusterView {
    * @returns the function to call when the request has ended.
    */
   watchRequest?(fail: (error: ClusterError) => void): () => void;
-  /** See `nodeMemberId`. */
+  /** The member id under which this node acquires jobs from share groups. See `nodeMemberId`. */
   readonly memberId: string;
-  /** The same object until the topic changes. */
+  /** Returns the leaders of a topic's partitions. The result is the same object until the topic changes. */
   leadersOf(topicName: string): TopicLeaders | undefined;
-  /** Whether a topic has this name, if `.` and `_` count as equal and it has one of them. */
+  /**
+   * Whether the name contains `.` or `_`, and equals an existing topic's name if those two characters count as
+   * equal.
+   */
   collides(topicName: string): boolean;
   /** For each change of this node's metadata, the names of the topics that it has touched. @throws the signal's reason. */
   topicChanges(signal: AbortSignal): AsyncIterable<readonly string[]>;
@@ -47,11 +50,14 @@ export interface ClusterView {
   readonly catalog: CatalogApi;
   /** The share groups that read the topic. Linearizable. */
   groupsOn(topicId: TopicId, signal: AbortSignal): Promise<string[]>;
-  /** From this node's metadata, like the counts. */
+  /** The cluster's feature level, according to this node's metadata. */
   featureLevel(): number;
   replicaCounts(): ReplicaCounts;
   topicDefaults(): TopicConfig;
-  /** Of this node's disk. @throws {ClusterError} BROKER_NOT_AVAILABLE */
+  /**
+   * The free space on this node's disk.
+   * @throws {ClusterError} BROKER_NOT_AVAILABLE
+   */
   freeDiskBytes(): Promise<number>;
   /** The partitions of the topic that this node stores. */
   localReplicas(topicName: string): readonly LocalReplica[];

@@ -30,10 +30,13 @@ import { Decoders } from "./reading/decoders.ts";
 import { streamCacheBytesMax } from "./subscriptions/limits.ts";
 import { Subscriptions } from "./subscriptions/subscriptions.ts";
 
-/** Long enough for a topic that was just created through another node to arrive here. */
+/** How long a lookup waits for an unknown topic, in case it was just created through another node. */
 const unknownTopicMs = 200;
 const unknownTopicPollMs = 20;
-/** Short, so that all nodes soon map a key to the same partition after partitions are added. */
+/**
+ * How long the gateway's clients cache metadata. It is short, so that all nodes soon map a key to the same
+ * partition after partitions are added.
+ */
 const metadataMaxAgeMs = 2_000;
 
 export class Gateway {
@@ -121,8 +124,8 @@ export class Gateway {
   }
 
   /**
-   * The brokers apply the principal's ACLs and quotas to the client. They do not know when its login
-   * expires, so release the lease when its session ends.
+   * Leases an SDK client that acts as the principal, so the brokers apply its ACLs and quotas. They do not know
+   * when its login expires, so release the lease when its session ends.
    * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED if no client becomes free in time; as `connect`.
    */
   acquire(principal: Principal, signal?: AbortSignal): Promise<ClientLease> {

@@ -3,7 +3,7 @@
 import type { ProtocolName } from "@varve/model";
 import type { Logger } from "@varve/runtime";
 
-/** Of each protocol. Clients choose the names, so later ones are not logged. */
+/** The most ignored option names that are logged per protocol. Clients choose the names, so there must be a limit. */
 const namesMax = 256;
 const nameLengthMax = 100;
 
@@ -16,8 +16,9 @@ export class IgnoredOptions {
   }
 
   /**
-   * @param kind what the protocol calls it, as in "queue argument".
-   * @param next how to get the effect.
+   * Logs once that a client's option has no effect.
+   * @param kind what the protocol calls such an option, as in "queue argument".
+   * @param next advice on how to get the effect.
    */
   warn(protocol: ProtocolName, kind: string, name: string, next?: string): void {
     const warned = this.#warned.get(protocol) ?? new Set();

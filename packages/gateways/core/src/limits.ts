@@ -2,14 +2,17 @@
 // docs/reference/limits.md lists those that a user can reach.
 
 /**
- * A node-wide pool has this much more than its limit, as a reserve for the users and addresses that
- * hold little of it.
+ * The reserve of a node-wide pool, as a fraction of its limit. It is for the users and addresses that hold little
+ * of the pool.
  */
 export const poolReserveShare = 0.5;
 
-/** SDK clients for administrative requests, per node: one for each user and address. One more closes the longest idle. */
+/**
+ * The most SDK clients that a node keeps for administrative requests, one for each user and address. Opening
+ * another closes the client that has been idle longest.
+ */
 export const gatewayClientsMax = 1_024;
-/** While all are in use, a request waits this long for its turn. */
+/** How long a request waits for an SDK client while all are in use. */
 export const gatewayClientWaitMs = 60_000;
 /** An unused client is closed after this long. */
 export const gatewayClientIdleMs = 60_000;
@@ -18,47 +21,53 @@ export const gatewayRequestMs = 10_000;
 /** A record that is not acknowledged after this long fails. */
 export const gatewayDeliveryMs = 20_000;
 
-/** Levels of arrays and objects in one JSON text. */
+/** The deepest nesting of arrays and objects in one JSON text. */
 export const jsonDepthMax = 128;
-/** Records in one produce request. */
+/** The most records in one produce request. */
 export const produceRecordsMax = 100_000;
-/** Headers of one record that is given as JSON. */
+/** The most headers of one record that is given as JSON. */
 export const recordHeadersMax = 1_000;
 
-/** Records in one page. */
+/** The most records in one page of a read. */
 export const pageRecordsMax = 10_000;
-/** Keys, values and headers in one page. The last record may exceed it. */
+/** The most bytes of keys, values and headers in one page of records. The last record may exceed the limit. */
 export const pageBytesMax = 2_097_152;
 /** A page stops scanning after this many fetched and decompressed bytes, and returns a cursor. */
 export const scanBytesMax = 16_777_216;
-/** The same for time. */
+/** The scan for a page of records stops after this long, and returns a cursor. */
 export const scanMsMax = 1_000;
 
-/** Characters of a filter. */
+/** The most characters in a CEL record filter. */
 export const filterLengthMax = 2_000;
-/** Operators, calls, names and literals in a filter. */
+/** The most operators, calls, names and literals in a CEL record filter. */
 export const filterTermsMax = 100;
 /**
  * A filter with at most this many terms, and no loop or pattern, is simple: any number of
  * subscribers may each have their own.
  */
 export const simpleFilterTermsMax = 20;
-/** Characters of a simple filter. A parsed literal takes up to 32 bytes for each. */
+/**
+ * The most characters in a simple filter (see `simpleFilterTermsMax`). A parsed literal takes up to 32 bytes per
+ * character.
+ */
 export const simpleFilterLengthMax = 256;
-/** Uses of `+` in a filter, each of which may copy a part of the record. */
+/** The most uses of `+` in a record filter, since each may copy a part of the record. */
 export const filterAdditionsMax = 8;
-/** Characters of a filter's regular expressions, with their repeats written out. */
+/** The most characters in a record filter's regular expressions, with their repeats written out. */
 export const filterRegexSizeMax = 200;
-/** Characters of the literal that `contains` looks for. */
+/** The most characters in the literal that a filter's `contains` looks for. */
 export const filterSubstringLengthMax = 250;
 /** A filter with a loop or a regular expression skips larger records, with a warning. */
 export const filterLoopBytesMax = 65_536;
 
-/** Estimated memory of the subscriptions of all messaging protocols. It has a reserve; see `poolReserveShare`. */
+/** The limit on the estimated memory of all subscriptions on a node. It has a reserve; see `poolReserveShare`. */
 export const subscriptionBytesMax = 536_870_912;
-/** The measured heap for each byte of that estimate, which the memory budget counts. */
+/** The measured heap per byte of a subscription's estimated memory. The memory budget counts the product. */
 export const heapPerSubscriptionByte = 1.3;
-/** What a pattern counts against that for each step that it takes per byte of a subject, which bounds the time to match. */
+/**
+ * The subscription memory that a pattern is charged for each step that it takes per byte of a subject. This charge
+ * bounds the time to match.
+ */
 export const patternSearchBytes = 32_768;
 
 /** The measured heap of a parsed schema, for each character of a schema with many short fields. */
@@ -66,5 +75,5 @@ export const parsedSchemaBytesPerCharacter = 24;
 /** The heap of the parsed schemas with which a large node decodes records. */
 export const decoderCacheBytesMax = 100_663_296;
 
-/** Of the patterns that one request runs from a JSON Schema, with their repeats written out. */
+/** The most characters of JSON Schema patterns that one request runs, with their repeats written out. */
 export const schemaPatternsSizeMax = 20_000;

@@ -13,14 +13,20 @@ export interface ProducerTail {
 /** A health finding, to which the broker adds its id. */
 export type GatewayFinding = Omit<HealthFinding, "brokerId">;
 
-/** It checks no permissions. A call for a partition fails unless this node leads it. */
+/**
+ * Direct access to this node's broker, without permission checks. A call for a partition fails unless this node
+ * leads it.
+ */
 export interface LocalBroker {
   readonly data: Pick<BrokerApi, "produce" | "fetch" | "listOffsets">;
   readonly queues: LocalQueueApi;
-  /** From this node's metadata, like `topicNames`. Undefined if the partition has no leader, or is unknown. */
+  /**
+   * A partition's leader according to this node's metadata. Undefined if the partition has no leader, or is
+   * unknown.
+   */
   leaderOf(id: PartitionId): { readonly nodeId: NodeId; readonly epoch: number } | undefined;
   topicNames(): Iterable<string>;
-  /** All ACLs in this node's metadata, for findings. A session's `permissions` decide about access. */
+  /** All ACLs in this node's metadata, for health findings only. A session's `permissions` decide about access. */
   acls(): Iterable<Acl>;
   /** Whether a user in this node's metadata has the password. Ask only for a caller who may set passwords. */
   hasPassword(user: string, password: string): Promise<boolean>;
@@ -31,7 +37,7 @@ export interface LocalBroker {
   /** Every `host:port` that any broker advertises to clients. */
   advertisedAddresses(): readonly string[];
   /**
-   * Undefined if the log does not remember the producer.
+   * Returns a producer's last batch in a partition, or undefined if the log does not remember the producer.
    * @throws {ClusterError} unless this node leads the partition in that epoch.
    */
   producerTail(id: PartitionId, leaderEpoch: number, producerId: number): ProducerTail | undefined;

@@ -17,17 +17,17 @@ export class NodeClient {
     this.#cluster = cluster;
   }
 
-  /** False while a broker may be too old to know the node's principal. Stays true. */
+  /** Whether every broker knows the node's principal, which an old broker may not. Once true, it stays true. */
   get isUsable(): boolean {
     return this.#cluster.featureLevel() >= featureLevels.protocolGateways;
   }
 
-  /** The cluster's, as far as this node knows. */
+  /** The cluster's feature level, as far as this node knows. */
   get featureLevel(): number {
     return this.#cluster.featureLevel();
   }
 
-  /** Set once `client` has resolved, until `close`. */
+  /** The node's SDK client, from when `client()` has resolved until `close`. */
   get connected(): Varve | undefined {
     return this.#connected;
   }
@@ -37,7 +37,10 @@ export class NodeClient {
     return this.#closing.signal;
   }
 
-  /** Never close it. @throws as `connect` */
+  /**
+   * Returns the SDK client that acts as this node, and connects it if needed. Never close it.
+   * @throws as `connect`
+   */
   async client(): Promise<Varve> {
     const { signal } = this;
     signal.throwIfAborted();
@@ -51,7 +54,7 @@ export class NodeClient {
     return varve;
   }
 
-  /** Unacknowledged records fail. */
+  /** Closes the node's SDK client. Unacknowledged records fail. */
   async close(): Promise<void> {
     const { signal } = this;
     this.#closing.abort(shuttingDown());

@@ -25,7 +25,7 @@ export interface GatewayOptions {
   readonly bootstrap: string;
   /** A network on which every broker treats each connection as `principal`. */
   readonly networkOf: (principal: Principal) => MessageNetwork;
-  /** For the node's own client only, since it checks no permissions. */
+  /** In-process calls to this node's broker. They check no permissions, so only the node's own client may use them. */
   readonly localCalls?: ClientPorts["localCalls"];
   readonly links: NodeLinks;
   readonly memory: StateMemory;
@@ -35,8 +35,8 @@ export interface GatewayOptions {
   readonly routes?: readonly string[] | undefined;
   /** The current permissions of a caller that is no longer connected. Call it for each use. */
   readonly permissionsOf: (principal: Principal) => Permissions;
-  /** From this node's metadata, without regard to ACLs. */
+  /** Looks up a topic in this node's metadata, without regard to ACLs. */
   readonly topicOf: (name: string) => KnownTopic | undefined;
-  /** From the same metadata. Each member is replaced when its contents change. */
+  /** Returns the topics and ACLs of this node's metadata. Each member is replaced when its contents change. */
   readonly catalog: () => { readonly topicIds: { keys(): Iterable<string> }; readonly acls: object };
 }

@@ -16,5 +16,5 @@ export interface ProtocolContext {
   readonly version: string;
 }
 
-/** Each gateway package exports one as `start`. It must not wait for the cluster. */
+/** Starts a protocol's gateway. Each gateway package exports one as `start`. It must not wait for the cluster. */
 export type StartProtocol = (context: ProtocolContext) => ProtocolServer;

@@ -1,10 +1,13 @@
 // Formats a Unix time as in RFC 3339, without `Date`, which only the ports may use.
 
 const dayMs = 86_400_000;
-/** Of the Gregorian calendar's cycle of 400 years. */
+/** The number of days in the Gregorian calendar's cycle of 400 years. */
 const cycleDays = 146_097;
 
-/** @param timeMs whole and not negative. */
+/**
+ * Formats a Unix time as RFC 3339 text.
+ * @param timeMs whole and not negative.
+ */
 export function formatTime(timeMs: number, zone: "Z" | "+00:00" = "Z"): string {
   let day = Math.floor(timeMs / dayMs) % cycleDays;
   let year = 1970 + 400 * Math.floor(timeMs / dayMs / cycleDays);

@@ -14,12 +14,12 @@ import {
 import type { BusCaller } from "./bus/contract.ts";
 import type { NamingProtocol } from "./named-queues/contract.ts";
 
-/** A queue's or a topic's name in one protocol. */
+/** The name that a protocol's client uses for a queue or topic, from which a Varve topic name is derived. */
 export interface ClientName {
   readonly protocol: NamingProtocol | "amqp";
   /** The name's parts joined as in a topic's name. It may be any text. */
   readonly wanted: string;
-  /** The input of the hash, which tells apart the names that have the same `wanted`. */
+  /** The input of the hash suffix that distinguishes names with the same `wanted`. */
   readonly identity: readonly unknown[];
 }
 
@@ -31,7 +31,10 @@ export function entryNameOf(protocol: NamingProtocol, name: string, wanted: stri
 /** The starts of the topic names and group ids that gateways derive from their clients' names. */
 export const gatewayPrefixes: readonly string[] = ["sns.", "sqs.", "pubsub.", "pulsar."];
 
-/** The topic that a name gets unless it is taken. It depends on nothing stored, so denials can name it. */
+/**
+ * The topic that a client's name gets unless that is taken (its home topic). It depends on nothing stored, so
+ * denials can name it.
+ */
 export function homeTopicOf({ protocol, wanted, identity }: ClientName): string {
   // Pulsar's clients reach every topic by its name, also those of other gateways.
   const isReserved =
@@ -58,12 +61,12 @@ export function* claimTopic(caller: BusCaller, name: ClientName): Generator<stri
   }
 }
 
-/** As `claimTopic`, for a topic that is chosen already. */
+/** Throws an audited denial unless the caller may create or adopt this topic for the name. */
 export function requireClaim(caller: BusCaller, name: ClientName, topic: string): void {
   for (const claimed of claimTopic(caller, name)) if (claimed === topic) return;
 }
 
-/** As `requireClaim`, without an audit or an error. */
+/** Whether the caller may create or adopt this topic for the name. A denial is not audited. */
 export function mayClaim(caller: BusCaller, name: ClientName, topic: string): boolean {
   const mayCreate = (one: string) => caller.session.permissions.allows("create", { type: "topic", name: one });
   return createsAnyTopic(caller, name) || [homeTopicOf(name), topic].every(mayCreate);
@@ -85,7 +88,10 @@ export function checkNamedTopic(
   return denial ?? permissions.check(operation, resource);
 }
 
-/** An AMQP queue also takes the group of its topic's name, which `create` on the cluster does not cover. */
+/**
+ * Whether `create` on the cluster lets the caller claim any topic. It does not for AMQP, whose queues also take
+ * the group of the topic's name.
+ */
 function createsAnyTopic({ session }: BusCaller, { protocol }: ClientName): boolean {
   return protocol !== "amqp" && session.permissions.isGranted("create", clusterResource);
 }
@@ -95,7 +101,7 @@ export function topicClaimKey(topic: string): string {
   return `topic\0${unifiedTopicName(topic)}`;
 }
 
-/** Two topics cannot differ in `.` and `_` only. */
+/** Normalizes `.` and `_` in a topic name, since two topics must not differ only in those characters. */
 export function unifiedTopicName(topic: string): string {
   return topic.replaceAll(".", "_");
 }

@@ -8,7 +8,10 @@ import type { Policy } from "./topology/values.ts";
 
 export interface ExchangeSpec {
   readonly name: string;
-  /** direct, fanout, topic, headers, x-consistent-hash, x-local-random, or x-delayed-message with `x-delayed-type`. */
+  /**
+   * The exchange type: direct, fanout, topic, headers, x-consistent-hash, x-local-random, or x-delayed-message
+   * with `x-delayed-type`.
+   */
   readonly type: string;
   readonly isDurable: boolean;
   readonly isAutoDelete: boolean;
@@ -18,19 +21,19 @@ export interface ExchangeSpec {
 }
 
 export interface QueueSpec {
-  /** Empty for a name that the node chooses. */
+  /** The queue's name, or empty to have the node generate one. */
   readonly name: string;
   readonly isDurable: boolean;
-  /** Only this session consumes it, and it ends with the session. */
+  /** Whether only the declaring session may consume the queue, which then ends with that session. */
   readonly isExclusive: boolean;
   readonly isAutoDelete: boolean;
-  /** RabbitMQ's, such as `x-message-ttl`. Unknown ones are kept and have no effect. */
+  /** RabbitMQ's queue arguments, such as `x-message-ttl`. Unknown ones are kept and have no effect. */
   readonly arguments: HeaderTable;
   readonly policy?: Policy | undefined;
 }
 
 export interface BindingSpec {
-  /** An exchange. */
+  /** The name of the exchange from which the binding routes messages. */
   readonly source: string;
   readonly destination: string;
   readonly destinationKind: "queue" | "exchange";
@@ -44,49 +47,63 @@ export type QueueType = "classic" | "quorum" | "stream";
 
 export interface QueueDescription extends QueueSpec {
   readonly type: QueueType;
-  /** The node that owns it or leads its messages, if there is one now. */
+  /** The node that owns the queue or leads its partition, if there is one now. */
   readonly nodeId: number | undefined;
-  /** The nodes that store its messages. */
+  /** The nodes that store the queue's messages. */
   readonly replicas: readonly number[];
 }
 
 export interface QueueCounts {
   readonly name: string;
-  /** Without those that await their ack. */
+  /** The number of messages in the queue, without those that await their ack. */
   readonly messages: number;
-  /** On all nodes. */
+  /** The number of the queue's consumers on all nodes. */
   readonly consumers: number;
 }
 
-/** A message that awaits its ack. It stays valid after its consumer is cancelled, and does not pin the body. */
+/**
+ * A delivered message that awaits its ack. It stays valid after its consumer is cancelled, and does not keep the
+ * body in memory.
+ */
 export interface Delivery {
-  /** 1 for the first delivery. A "return" is not counted. */
+  /** How often the message has been delivered: 1 for the first delivery. A "return" is not counted. */
   readonly count: number;
-  /** It was delivered before, or may have been. */
+  /** Whether the message was delivered before, or may have been. */
   readonly isRedelivered: boolean;
-  /** Only from a stream. */
+  /** The message's offset, if it comes from a stream queue. */
   readonly streamOffset?: number | undefined;
   /**
-   * "release" and "return" put it back ahead of later messages. So does "abandon", for a consumer that has closed,
-   * which counts as a last delivery only if the consumer held nothing else. A second call is ignored.
+   * Acknowledges the message. "release" and "return" put it back ahead of later messages. So does "abandon", for a
+   * consumer that has closed, which counts as a last delivery only if the consumer held nothing else. A second
+   * call is ignored.
    * @param stored called once the ack is durable, or has failed.
-   * @param isFinal the client will not hear of a failure, so the ack may be repeated. By default, without `stored`.
+   * @param isFinal whether the client will not hear of a failure, so that the ack may be repeated. True by default
+   * if there is no `stored`.
    */
   settle(ackType: DeliveryEnd, stored?: (failure: ExchangeError | undefined) => void, isFinal?: boolean): void;
 }
 
 export interface Subscriber {
-  /** How many more messages it takes now. It is asked before each one. After returning 0, call `wake`. */
+  /**
+   * How many more messages the subscriber can receive now. Called before each one. After returning 0, call
+   * `Consumer.wake` to get more.
+   */
   credit(): number;
-  /** While its socket is full, the credit that it would have otherwise. That many messages may wait for it. */
+  /**
+   * While the subscriber's socket is full, the credit that it would have otherwise. That many messages may wait
+   * for it.
+   */
   blockedCredit?(): number;
-  /** The message's bytes never change, but may be views of a whole batch. */
+  /** Receives a message. Its bytes never change, but may be views of a whole batch. */
   deliver(message: Message, delivery: Delivery): void;
-  /** The consumer has ended: its queue was deleted ("not-found"), or it may or can no longer read it. */
+  /**
+   * Reports that the consumer has ended: its queue was deleted ("not-found"), or it may or can no longer read the
+   * queue.
+   */
   cancelled(error: ExchangeError): void;
   /**
-   * A delivery has outlasted its `x-consumer-timeout`, perhaps after the consumer was cancelled. Give back all
-   * deliveries. Without this method, the consumer is cancelled with the error.
+   * Reports that a delivery has outlasted its `x-consumer-timeout`, perhaps after the consumer was cancelled. The
+   * subscriber must give back all deliveries. Without this method, the consumer is cancelled with the error.
    */
   timedOut?(error: ExchangeError): void;
 }
@@ -96,50 +113,59 @@ export interface ConsumerDetails {
   readonly tag: string;
   readonly channel: number;
   readonly needsAcks: boolean;
-  /** 0 for no limit. */
+  /** The consumer's prefetch count, or 0 for no limit. */
   readonly prefetch: number;
 }
 
 export interface ConsumerOptions {
   readonly details?: ConsumerDetails | undefined;
-  /** No other consumer may have the queue. */
+  /** Whether this must be the queue's only consumer. */
   readonly isExclusive?: boolean | undefined;
   /** A JMS message selector. Other messages stay in the queue. */
   readonly selector?: string | undefined;
-  /** It gets messages before the consumers with a lower one. By default 0. */
+  /** The consumer's priority, 0 by default. It gets messages before the consumers with a lower one. */
   readonly priority?: number | undefined;
-  /** Its acks are cumulative, so it gets the next messages of a group while it holds earlier ones. */
+  /**
+   * Whether the consumer gets the next messages of a message group while it holds earlier ones, as cumulative acks
+   * need.
+   */
   readonly followsGroups?: boolean | undefined;
-  /** Reads the ready messages, and later ones, without taking them. `settle` does nothing. */
+  /**
+   * Whether the consumer only views the ready messages, and later ones, and leaves them in the queue. `settle`
+   * then does nothing.
+   */
   readonly isBrowser?: boolean | undefined;
   /**
    * RabbitMQ's consumer arguments. `x-consumer-timeout` overrides the queue's, a stream reads those that start with
    * `x-stream-`, and `x-priority` is given as `priority`.
    */
   readonly arguments?: HeaderTable | undefined;
-  /** Of a stream, the messages that it gets. */
+  /** For a stream queue, selects the messages that the consumer gets. */
   readonly matches?: ((message: Message) => boolean) | undefined;
 }
 
-/** It gets no message until its first `wake`, so that the protocol can respond first. */
+/** A running consumer of a queue. It gets no message until its first `wake`, so that the protocol can respond first. */
 export interface Consumer {
-  /** The subscriber's credit may have risen. Cheap. */
+  /** Tells the consumer that its subscriber's credit may have risen. Cheap enough to call often. */
   wake(): void;
   /** Resolves once the credit is used up, or a look at the queue after this call has found nothing more. */
   drain(): Promise<void>;
-  /** Deliveries stop at once. Resolves once the queue no longer counts the consumer, and never rejects. */
+  /** Stops deliveries at once. Resolves once the queue no longer counts the consumer, and never rejects. */
   cancel(): Promise<void>;
 }
 
-/** "unroutable" matched no queue. */
+/** The result of publishing a message. "unroutable" means that it matched no queue. */
 export type PublishResult = "stored" | "unroutable" | ExchangeError;
 
-/** Keeps the order of its messages in each queue. An idle one is a small object, and needs no closing. */
+/**
+ * Publishes one connection's or channel's messages, and keeps their order in each queue. An idle sender is a small
+ * object, and needs no closing.
+ */
 export interface Sender {
-  /** Messages that have no result yet. */
+  /** The number of published messages that have no result yet. */
   readonly pending: number;
   /**
-   * Routes the message by the declarations that have resolved anywhere before, and stores a copy per queue.
+   * Routes a message, and stores a copy per queue. Routing sees every declaration that has completed on any node.
    * @param published called once, when every copy is durable or one has failed, in the order of the calls.
    */
   publish(message: Message, published: (result: PublishResult) => void): void;
@@ -156,39 +182,60 @@ export interface ClientConnection {
   readonly remoteAddress: string;
   readonly isTls: boolean;
   readonly properties: HeaderTable;
-  /** Or sessions, in AMQP 1.0. */
+  /** The number of the connection's open channels, or in AMQP 1.0 its sessions. */
   channels(): number;
 }
 
 export interface SessionOptions {
-  /** With it, `amqp.auto.create.virtual.hosts` applies, and the management API lists the session. */
+  /**
+   * The client's connection. If it is set, `amqp.auto.create.virtual.hosts` applies, and the management API lists
+   * the session.
+   */
   readonly connection?: ClientConnection | undefined;
   /** Pauses the connection while it is over its quota or has too much in flight. */
   hold(): () => void;
-  /** Its messages wait for a full disk, or with `undefined` no longer do. */
+  /** Reports that the session's messages wait for a full disk, or with `undefined` that they no longer do. */
   blocked?(reason: string | undefined): void;
-  /** Close the connection: this node was fenced, or an administrator has ended the session. */
+  /**
+   * Asks the protocol to close the connection, because this node was fenced or an administrator has ended the
+   * session.
+   */
   lost(error: ExchangeError): void;
 }
 
-/** One connection in one virtual host. It checks the caller's ACLs and applies its quotas. */
+/** One connection's access to a virtual host. It checks the caller's ACLs and applies its quotas. */
 export interface HostSession {
   readonly virtualHost: string;
-  /** A change resolves once it is durable and every live node routes by it. An equal one writes nothing. */
+  /**
+   * Declares an exchange. Like every change, it resolves once it is durable and every live node routes by it. An
+   * equal redeclaration writes nothing.
+   */
   declareExchange(exchange: ExchangeSpec): Promise<void>;
   checkExchange(name: string): Promise<void>;
-  /** Succeeds if there is none. */
+  /** Deletes an exchange. Succeeds if it does not exist. */
   deleteExchange(name: string, options: { readonly ifUnused: boolean }): Promise<void>;
   declareQueue(queue: QueueSpec): Promise<QueueCounts>;
-  /** Also succeeds for a reply address. */
+  /** Checks that a queue exists, and returns its counts. Also succeeds for a direct reply-to address. */
   checkQueue(name: string): Promise<QueueCounts>;
-  /** From this node's copy, without a check of ACLs. Call it after a call that has found the queue. */
+  /**
+   * Describes a queue from this node's copy of the declarations, without checking ACLs. Call it after a call that
+   * has found the queue.
+   */
   describeQueue(name: string): QueueDescription | undefined;
-  /** Takes any queue of that name as it is, or creates a lasting one that keeps groups and priorities. */
+  /**
+   * Uses any existing queue of that name as it is, or creates a durable one that honours message groups and
+   * priorities.
+   */
   ensureQueue(name: string): Promise<void>;
-  /** Succeeds if there is none. @returns its messages. */
+  /**
+   * Deletes a queue. Succeeds if it does not exist.
+   * @returns how many messages it had.
+   */
   deleteQueue(name: string, options: { readonly ifUnused: boolean; readonly ifEmpty: boolean }): Promise<number>;
-  /** Leaves those that await their ack. @returns the removed messages. */
+  /**
+   * Removes a queue's messages, except those that await their ack.
+   * @returns how many it removed.
+   */
   purgeQueue(name: string): Promise<number>;
   bind(binding: BindingSpec): Promise<void>;
   unbind(binding: BindingSpec): Promise<void>;
@@ -196,36 +243,48 @@ export interface HostSession {
   bindingsOf(name: string, kind?: BindingSpec["destinationKind"]): Promise<readonly BindingSpec[]>;
   sender(): Sender;
   consume(queue: string, subscriber: Subscriber, options: ConsumerOptions): Promise<Consumer>;
-  /** One message without waiting, and how many are left. @param timedOut as `Subscriber.timedOut`. */
+  /**
+   * Gets one message without waiting, and the number that are left.
+   * @param timedOut as `Subscriber.timedOut`.
+   */
   get(
     queue: string,
     timedOut?: (error: ExchangeError) => void,
   ): Promise<{ message: Message; delivery: Delivery; left: number } | undefined>;
   /**
-   * Direct reply-to: a queue that is declared nowhere and ends with its consumer.
-   * @returns its name, which starts with `amq.rabbitmq.reply-to.` and cannot be guessed.
+   * Starts a direct reply-to consumer, on a queue that is declared nowhere and ends with the consumer.
+   * @returns the queue's name, which starts with `amq.rabbitmq.reply-to.` and cannot be guessed.
    */
   consumeReplies(subscriber: Subscriber): Promise<{ readonly address: string; readonly consumer: Consumer }>;
   /** Whether a delivery awaits its ack. */
   readonly hasUnsettled: boolean;
   /** Resolves once every ack so far is durable or has failed. Never rejects. */
   settled(): Promise<void>;
-  /** Cancels its consumers, releases its unsettled deliveries and deletes its exclusive queues. Never rejects. */
+  /**
+   * Cancels the session's consumers, releases its unsettled deliveries and deletes its exclusive queues. Never
+   * rejects.
+   */
   close(): Promise<void>;
 }
 
-/** The model on one node, which its protocols share. */
+/** A node's exchanges, queues and bindings, which the AMQP and STOMP gateways share. */
 export interface Exchanges {
-  /** By default a virtual host needs no creation. Waits until this node knows the declarations. */
+  /**
+   * Opens a session in a virtual host, which by default need not be created first. Waits until this node knows the
+   * declarations.
+   */
   open(caller: BusCaller, virtualHost: string, options: SessionOptions): Promise<HostSession>;
   /**
    * Whether the virtual host was created, or has an exchange or queue that a client has named. Always true for `/`.
    * A host that the caller may not open counts as absent, and the denial is audited.
    */
   hasVirtualHost(caller: BusCaller, name: string): Promise<boolean>;
-  /** Whether opening a virtual host needs a right in it: ACLs are enforced, and the feature level has been reached. */
+  /**
+   * Whether a caller needs a permission in a virtual host to open it. True once ACLs are enforced and the feature
+   * level is reached.
+   */
   readonly enforcesHostRights: boolean;
-  /** The largest body that a protocol reads. A queue's topic may take less. */
+  /** The largest message body that a protocol accepts. A queue's topic may have a lower limit. */
   readonly messageBytesMax: number;
   /** Finishes the work of closed sessions, until `signal` aborts. Each protocol calls it once. */
   close(signal: AbortSignal): Promise<void>;

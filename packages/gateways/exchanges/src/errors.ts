@@ -5,19 +5,19 @@ export type ExchangeErrorKind =
   | "not-found"
   /** The queue is exclusive to another connection. */
   | "locked"
-  /** The queue has an exclusive consumer, or one was asked for beside others. */
+  /** The queue has an exclusive consumer, or an exclusive consumer was requested while it has others. */
   | "in-use"
   /** An unequal redeclaration, a bad argument, or an `ifUnused` or `ifEmpty` that does not hold. */
   | "precondition"
   /** An unknown exchange type, or a bad selector or address. */
   | "invalid"
   | "too-large"
-  /** A limit on entries or memory, or a full queue that rejects messages. */
+  /** A limit on declarations or memory was reached, or a full queue rejects messages. */
   | "limit"
-  /** The cluster cannot do it now. A message may have been stored all the same. */
+  /** The cluster cannot serve the request now. A message may have been stored anyway. */
   | "unavailable";
 
-/** Its message may be sent to the client. */
+/** A failed operation on an exchange or queue. Its message is safe to send to the client. */
 export class ExchangeError extends Error {
   readonly kind: ExchangeErrorKind;
 

@@ -2,21 +2,30 @@
 
 import { catalogEntityLimits } from "@varve/api";
 
-/** Of a virtual host, an exchange, a queue or a routing key, as UTF-8. AMQP 0-9-1 can carry no more. */
+/**
+ * The longest name of a virtual host, exchange or queue, or routing key, in UTF-8 bytes. AMQP 0-9-1 can carry no
+ * more.
+ */
 export const nameBytesMax = 255;
-/** The largest `amqp.message.bytes`, and space for the properties and headers. A dead letter needs still more. */
+/**
+ * The largest batch of a queue's topic: the highest `amqp.message.bytes`, plus space for properties and headers. A
+ * dead letter needs still more.
+ */
 export const queueBatchBytesMax = 12_320_768;
-/** Of one stored declaration, with its arguments and selector. */
+/** The largest stored declaration of an exchange, queue or binding, with its arguments and selector. */
 export const declarationBytesMax = 16_384;
 
-/** What declarations take on each node. */
+/** The resources that declared exchanges, queues and bindings take on each node. */
 export interface Usage {
   entries: number;
-  /** An estimate of their memory. */
+  /** The estimated memory of the declarations. */
   bytes: number;
-  /** Queues that have a share group. */
+  /** The number of queues that have a share group. */
   storedQueues: number;
-  /** The comparisons that no index saves a message: headers, selectors, and words after a `#`. */
+  /**
+   * The comparisons that routing a message needs despite the indexes: for headers, selectors, and words after a
+   * `#`.
+   */
   comparisons: number;
 }
 
@@ -26,26 +35,35 @@ export const usagePerUserMax: Readonly<Usage> = {
   storedQueues: 10_000,
   comparisons: 50_000,
 };
-/** Below the table's limits, so that leases, claims and deletions always fit. */
+/**
+ * The most declarations in a cluster. It is below the catalog table's limit, so that leases, claims and deletions
+ * always fit.
+ */
 export const clusterEntriesMax = 200_000;
 export const clusterBytesMax = 201_326_592;
-/** The patterns and bindings that a message's `CC` and `BCC` keys may visit together. */
+/** The most patterns and bindings that routing may visit for all of a message's `CC` and `BCC` keys. */
 export const copyKeyStepsMax = 500_000;
-/** Of one message's headers, counted each time that the selector of a binding names one. */
+/**
+ * The most header characters that binding selectors may read for one message. A header counts each time that a
+ * selector names it.
+ */
 export const selectorCharactersMax = 8_000_000;
 
 export const policiesPerHostMax: number = catalogEntityLimits.policiesPerHost;
-/** Of a policy's or a listing's regular expression, with its repeats written out. */
+/** The longest regular expression of a policy or a listing, with its repeats written out. */
 export const patternSizeMax = 1_024;
 
-/** The topics and share groups that one node creates at a time. */
+/** The most topics and share groups that one node creates at a time. */
 export const creationsInFlightMax = 64;
 
 export const operationMsMax = 30_000;
-/** How long a node routes by its copy after a renewal began. An unreachable node delays changes this long, once. */
+/**
+ * How long a node may route by its copy of the declarations after it began to renew its lease. An unreachable node
+ * delays changes this long, once.
+ */
 export const leaseMs = 4_000;
 export const leaseRenewalMs = 1_000;
 /** A node stops renewing a lease that it has not used for this long. */
 export const leaseIdleMs = 30_000;
-/** Between attempts at work that no caller waits for. */
+/** The backoff between attempts at background work that no caller waits for. */
 export const retryMs = 500;

@@ -21,7 +21,10 @@ const unreadStatusMs = 1_000;
 
 export type CreateGrpcGateway = (gateway: Gateway) => GrpcGateway;
 
-/** Imports the descriptors that reflection serves. The returned function imports nothing. */
+/**
+ * Loads the gRPC gateway, and imports the descriptors that reflection serves. The returned function imports
+ * nothing.
+ */
 export async function loadGrpcGateway(): Promise<CreateGrpcGateway> {
   const reflection = new Reflection(await loadReflectedFiles());
   return (gateway) => grpcGateway(gateway, reflection);

@@ -13,7 +13,7 @@ import { lengthTag, varintTag } from "./tags.ts";
 
 export interface PublishRequest {
   readonly topic: string;
-  /** Keys and values are views into the message. */
+  /** The records to publish. Their keys and values are views into the request message. */
   readonly records: readonly GatewayRecord[];
   readonly headerCount: number;
 }
@@ -24,7 +24,10 @@ type Header = readonly [name: string, value: Uint8Array | null];
 const sliceRecords = 64;
 const errorCharactersMax = 300;
 
-/** @throws {ClusterError} INVALID_REQUEST, or a `RecordError`. */
+/**
+ * Decodes a Publish request from protobuf.
+ * @throws {ClusterError} INVALID_REQUEST, or a `RecordError`.
+ */
 export async function decodePublishRequest(message: Uint8Array, clock: Clock): Promise<PublishRequest> {
   const reader = new WireReader(message);
   const slicer = new TimeSlicer(clock);

@@ -8,11 +8,11 @@ import { type GrpcSession, toClusterError, type UnaryHandler } from "@varve/tran
 import { namedStatus } from "./named-status.ts";
 import { decodePublishRequest, encodePublishResponse } from "./publish-codec.ts";
 
-/** The objects that hold a record or a header until the response is written. */
+/** The estimated heap of the objects that hold a record until the response is written. */
 const recordOverheadBytes = 512;
 const headerOverheadBytes = 192;
 
-/** All calls of a connection draw on one share of the request memory. */
+/** Each connection's share of the request memory, on which all its calls draw. */
 const shares = new WeakMap<IncomingConnection, MemoryShare>();
 
 export function publishHandler(
@@ -49,7 +49,10 @@ export function publishHandler(
   };
 }
 
-/** If every record failed, so does the call: a caller that sends one record need not inspect the results. */
+/**
+ * Builds the Publish response. If every record failed, so does the call: a caller that sends one record need not
+ * inspect the results.
+ */
 export function responseTo(deliveries: readonly Delivery[]): Uint8Array | StreamStatus {
   const failures = deliveries.filter((delivery) => delivery instanceof DeliveryError);
   if (failures.length < deliveries.length) return encodePublishResponse(deliveries);

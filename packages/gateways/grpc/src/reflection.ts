@@ -34,6 +34,7 @@ export class Reflection {
   }
 
   /**
+   * Handles one request of gRPC server reflection.
    * @param request a ServerReflectionRequest.
    * @returns a ServerReflectionResponse.
    * @throws {ClusterError} INVALID_REQUEST
@@ -68,7 +69,7 @@ export class Reflection {
     return writer.ldelim().finish();
   }
 
-  /** A field is found by its message. */
+  /** Finds the proto file that defines a symbol. A field is found by its message. */
   #fileContaining(symbol: string): ReflectedFile | undefined {
     const parent = this.#bySymbol.get(symbol.slice(0, symbol.lastIndexOf(".")));
     return this.#bySymbol.get(symbol) ?? parent;

@@ -15,14 +15,17 @@ export interface SubscribeRequest {
   readonly start: LogPlace;
   readonly cursor: string | undefined;
   readonly filter: string | undefined;
-  /** Infinity without a limit. */
+  /** The number of records after which the stream ends, or Infinity. */
   readonly limit: number;
   readonly asBytes: boolean;
 }
 
 const strictUtf8 = new TextDecoder("utf-8", { fatal: true });
 
-/** @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Decodes a Subscribe request from protobuf.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function decodeSubscribeRequest(message: Uint8Array, nowMs: number): SubscribeRequest {
   if (message.length > subscribeBytesMax)
     throw invalid(`the request has ${message.length} bytes, the limit is ${subscribeBytesMax}`);

@@ -32,7 +32,7 @@ export class SubscribeStream implements ServedStream {
   readonly #openedMs: number;
   #hasRequest = false;
   #subscription: Subscription | undefined;
-  /** Since when the client has not taken what was written. */
+  /** The time since which the client has not read what was written. Undefined while it keeps up. */
   #blockedMs: number | undefined;
 
   constructor(options: SubscribeStreamOptions) {

@@ -4,7 +4,7 @@ export function varintTag(field: number): number {
   return field << 3;
 }
 
-/** The tag of a string, bytes or message field. */
+/** The protobuf tag of a string, bytes or message field. */
 export function lengthTag(field: number): number {
   return (field << 3) | 2;
 }

@@ -16,7 +16,10 @@ import { upgradeRequired } from "./streams/protocol-sockets.ts";
 import { protocolAt, SelectiveUpgradeRequest } from "./streams/upgrade.ts";
 import { schemaError, schemaValidator } from "./validation.ts";
 
-/** A page may replace the policy. Under this one, a response that a browser renders can do nothing. */
+/**
+ * The security headers of every response. Their content security policy, which a page may replace, lets a rendered
+ * response do nothing.
+ */
 const securityHeaders = {
   "cache-control": "no-store",
   "content-security-policy": "default-src 'none'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'",
@@ -84,7 +87,7 @@ function addChecks(app: FastifyInstance, context: AppContext): void {
   });
 }
 
-/** Brokers audit a change under its user, which people share. This entry tells which person asked for it. */
+/** Audits which person asked for a change. Brokers audit it only under the user, which several people may share. */
 function auditPerson(request: FastifyRequest): void {
   if (request.caller?.person === undefined) return;
   const { caller, method, url, routeOptions } = request;

@@ -12,7 +12,7 @@ import { jsonBodyBytesMax } from "./limits.ts";
 import type { Reservation } from "./memory-budget.ts";
 import { HttpError } from "./problem.ts";
 
-/** A body that arrives before a login. */
+/** The largest request body that is accepted before a login. */
 const publicBodyBytesMax = 32_768;
 
 export function parseJsonBodies(app: FastifyInstance, { memory }: AppContext): void {
@@ -39,6 +39,7 @@ export function parseJsonBodies(app: FastifyInstance, { memory }: AppContext): v
 }
 
 /**
+ * Reads a request's body.
  * @param reservation grows as bytes arrive, so that a slow client holds only what it has sent.
  * @returns valid UTF-8 without a byte order mark.
  */

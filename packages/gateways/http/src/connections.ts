@@ -30,18 +30,21 @@ import { onRequestEnd } from "./request-end.ts";
 
 interface Connection {
   readonly security: ConnectionSecurity;
-  /** Created by the first request that needs a login, so that the console's files have no login deadline. */
+  /**
+   * The connection's login state. It is created by the first request that needs a login, so that the console's
+   * files have no login deadline.
+   */
   gate: Gate<unknown> | undefined;
-  /** Requests in progress. An upgraded connection keeps its request for good. */
+  /** The number of requests in progress. An upgraded connection keeps its request for good. */
   requests: number;
 }
 
-/** An idle connection with its parser. */
+/** The estimated memory of an idle connection with its parser. */
 const connectionBytes = { heap: 7_000, native: 4_000 };
 
 export class Connections {
   readonly #options: Pick<HttpGatewayOptions, "gatekeeper" | "tls">;
-  /** Oldest first. */
+  /** The open connections, oldest first. */
   readonly #open = new Map<Socket, Connection>();
   readonly #handedOver = new Set<Socket>();
   readonly #requests = new FairPool("HTTP requests and streams", httpRequestsMax);
@@ -94,8 +97,8 @@ export class Connections {
   }
 
   /**
-   * The connection's gate. A forwarded request gets one of its own, which ends with it, because the
-   * proxy's next request may be another client's.
+   * Returns the gate that holds a connection's login state. A forwarded request gets one of its own, which ends
+   * with it, because the proxy's next request may be another client's.
    * @throws {HttpError} if the socket has closed.
    */
   gateOf(response: ServerResponse, source: RequestSource): Gate<unknown> {
@@ -121,7 +124,10 @@ export class Connections {
     return clientOf(socket, security, source);
   }
 
-  /** Counts a request against its holder's share until it ends. @throws {PoolError} */
+  /**
+   * Counts a request against its user's or address's share until it ends.
+   * @throws {PoolError}
+   */
   admit(response: ServerResponse, holder: string): void {
     const lease = this.#requests.lease(holder);
     onRequestEnd(response, () => lease[Symbol.dispose]());

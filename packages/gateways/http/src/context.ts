@@ -33,20 +33,26 @@ export interface AppContext {
 
 declare module "fastify" {
   interface FastifyRequest {
-    /** Set on every route that is not public. */
+    /** The authenticated caller. Set on every route that is not public. */
     caller: Caller;
     source: RequestSource;
-    /** The caller's `holder`, or on a public route its address. */
+    /**
+     * Whose share of the node's pools the request uses: the caller's `holder`, or on a public route the client's
+     * address.
+     */
     holder: string;
   }
   interface FastifyContextConfig {
-    /** Served without a login, and without `request.caller`. */
+    /** Whether the route is served without a login, and without `request.caller`. */
     isPublic?: boolean;
-    /** Accepts a stream ticket in the query as its login. */
+    /** Whether the route accepts a stream ticket in the query as its login. */
     takesTicket?: boolean;
-    /** The body holds a password or token, which no error may quote. */
+    /** Whether the route's body holds a password or token, which no error may quote. */
     hasSecret?: boolean;
-    /** The handler reads the body from `request.raw`. Mark its body schema as `documentationOnly`. */
+    /**
+     * Whether the handler itself reads the body from `request.raw`. If so, mark its body schema as
+     * `documentationOnly`.
+     */
     readsBody?: boolean;
   }
 }

@@ -3,6 +3,7 @@
 import { ClusterError } from "@varve/model";
 
 /**
+ * Runs `work` under a time limit.
  * @param work must settle promptly after its signal aborts.
  * @throws {ClusterError} REQUEST_TIMED_OUT; the signal's reason.
  */

@@ -14,13 +14,16 @@ import type { HttpGatewayOptions } from "./options.ts";
 import { serveProtocolSockets } from "./streams/protocol-sockets.ts";
 
 export interface HttpGateway {
-  /** `host:port` with the real port. */
+  /** The address that the gateway listens on, as `host:port` with the real port. */
   readonly address: string;
   /** Stops accepting, ends streams, and finishes the requests in flight for at most `graceMs`. */
   drain(graceMs: number): Promise<void>;
 }
 
-/** @throws if the address is in use. */
+/**
+ * Starts the HTTP gateway's listener.
+ * @throws if the address is in use.
+ */
 export async function serveGateway(options: HttpGatewayOptions): Promise<HttpGateway> {
   const { gateway, address } = options;
   const draining = new AbortController();

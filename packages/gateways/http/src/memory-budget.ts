@@ -4,13 +4,19 @@ import { FairPool, PoolError } from "@varve/gateway";
 import type { Allowance } from "@varve/runtime";
 import type { FastifyInstance } from "fastify";
 
-/** One request's part of the budget, given back when it is disposed. */
+/** One request's part of the HTTP memory budget, given back when it is disposed. */
 export interface Reservation extends Disposable {
-  /** @throws {PoolError} if the holder's share is used up. */
+  /**
+   * Reserves more bytes for the request.
+   * @throws {PoolError} if its user's or address's share is used up.
+   */
   grow(bytes: number): void;
 }
 
-/** Large requests leave this part of the budget to small ones, so that uploads cannot block logins and changes. */
+/**
+ * The fraction of the memory budget that large requests leave to small ones, so that uploads cannot block logins
+ * and changes.
+ */
 const smallShare = 0.1;
 const smallRequestBytes = 65_536;
 

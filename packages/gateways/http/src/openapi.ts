@@ -4,7 +4,7 @@ import swagger from "@fastify/swagger";
 import { logRecordSchema, problemSchema } from "@varve/rest-api";
 import type { FastifyInstance } from "fastify";
 
-/** Call before any route is added. */
+/** Sets up the generation of the OpenAPI document. Call it before any route is added. */
 export async function registerOpenApi(app: FastifyInstance): Promise<void> {
   for (const [$id, schema] of Object.entries({ Problem: problemSchema, Record: logRecordSchema }))
     app.addSchema({ $id, ...schema });

@@ -8,7 +8,7 @@ import type { Gatekeeper, OidcLogins } from "@varve/security";
 import type { Monitoring } from "./monitoring/contract.ts";
 
 export interface HttpGatewayOptions {
-  /** `host:port`; port 0 picks a free one. */
+  /** The address to listen on, as `host:port`. Port 0 picks a free one. */
   readonly address: string;
   readonly gateway: Gateway;
   readonly gatekeeper: Gatekeeper<unknown>;
@@ -22,7 +22,7 @@ export interface HttpGatewayOptions {
   /** This node's host names, besides IP addresses and localhost. */
   readonly allowedHosts: readonly string[];
   readonly allowedOrigins: readonly string[];
-  /** IP addresses and CIDR ranges. */
+  /** The IP addresses and CIDR ranges of the proxies whose forwarding headers are trusted. */
   readonly trustedProxies: readonly string[];
   /** The enabled protocol gateways. Those with a WebSocket path are served on this port too. */
   readonly protocols?:

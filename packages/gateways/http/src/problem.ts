@@ -12,13 +12,13 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 import { remedyOf } from "./remedy.ts";
 
 interface ProblemExtras {
-  /** Replaces the error table's advice. */
+  /** Advice for the client, in place of that from the error table. */
   readonly advice?: string;
-  /** More members of the problem. */
+  /** Additional members of the problem's JSON. */
   readonly members?: Readonly<Record<string, unknown>>;
 }
 
-/** For a failure whose status or advice differs from that of its code. Otherwise throw a `ClusterError`. */
+/** A failure whose HTTP status or advice differs from that of its error code. For any other, throw a `ClusterError`. */
 export class HttpError extends ClusterError {
   override readonly name = "HttpError";
   readonly status: number;
@@ -35,7 +35,7 @@ export class HttpError extends ClusterError {
   }
 }
 
-/** Any other code is 503 if it is retriable, and 400 if not. */
+/** The HTTP status of each error code. A code that is not listed gives 503 if it is retriable, and 400 if not. */
 // biome-ignore format: keeps the list compact
 const codesOfStatus: Readonly<Record<number, readonly ErrorCode[]>> = {
   401: ["SASL_AUTHENTICATION_FAILED", "UNSUPPORTED_SASL_MECHANISM"],
@@ -62,7 +62,10 @@ export function statusOf(code: ErrorCode): number {
   return statusOfCode.get(code) ?? (errorTable[code].retriable ? 503 : 400);
 }
 
-/** Any thrown value. The message of an unexpected error is not revealed. */
+/**
+ * Converts any thrown value to the problem JSON of an error response. The message of an unexpected error is not
+ * revealed.
+ */
 export function problemOf(thrown: unknown): Problem {
   const error = asClusterError(thrown);
   const { code } = error;
@@ -119,7 +122,10 @@ function challengeOf({ headers }: FastifyRequest): string {
   return isScript || headers.origin ? 'Bearer realm="varve"' : 'Basic realm="varve", charset="UTF-8"';
 }
 
-/** For a socket without a request. Closes it. @param moreHeaders lines that each end with CRLF. */
+/**
+ * Writes an error response directly to a socket that has no request, and closes it.
+ * @param moreHeaders lines that each end with CRLF.
+ */
 export function writeProblem(socket: Duplex, error: HttpError, moreHeaders = ""): void {
   const problem = problemOf(error);
   const body = `${JSON.stringify(problem)}\n`;

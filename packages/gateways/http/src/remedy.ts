@@ -4,7 +4,7 @@ import { type ClusterError, type ErrorCode, errorTable } from "@varve/model";
 
 const correctIt = "Correct it and try again.";
 
-/** For the codes whose text in the error table has no remedy after its first sentence. */
+/** Advice for the error codes whose text in the error table has no remedy after its first sentence. */
 const remedies: Readonly<Partial<Record<ErrorCode, string>>> = {
   INVALID_REQUEST: correctIt,
   INVALID_CONFIG: correctIt,
@@ -30,7 +30,8 @@ export function remedyOf(error: ClusterError): string {
 }
 
 /**
- * Brokers, the released ones included, name a missing permission only in the text of a denial.
+ * Derives the `varve acl allow` command from a denial's text, which is the only place where brokers name the
+ * missing permission.
  * @returns undefined for a name that would need escapes, or that could be taken for a flag.
  */
 function grantCommand(denial: string): string | undefined {

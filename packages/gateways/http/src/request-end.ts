@@ -2,7 +2,10 @@
 
 import type { ServerResponse } from "node:http";
 
-/** Calls back once. After an upgrade, or behind a pipelined request, only the socket reports the end. */
+/**
+ * Calls back once when a request has ended. After an upgrade, or behind a pipelined request, only the socket
+ * reports that.
+ */
 export function onRequestEnd(response: ServerResponse, callback: () => void): void {
   const { socket } = response.req;
   if (socket.destroyed || response.closed) return callback();
@@ -18,7 +21,7 @@ export function onRequestEnd(response: ServerResponse, callback: () => void): vo
   socket.on("close", end);
 }
 
-/** Call it before sending. False means that the connection closed before the whole response had left the process. */
+/** Resolves with whether the whole response left the process before the connection closed. Call it before sending. */
 export function whenSent(response: ServerResponse): Promise<boolean> {
   const { socket } = response.req;
   return new Promise((resolve) => {

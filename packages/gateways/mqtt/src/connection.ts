@@ -29,14 +29,17 @@ const shutdownMessage = "the node is stopping; connect to another";
 export class MqttConnection implements ConnectionHandler, ClaimHolder {
   readonly #node: MqttNode;
   readonly #connection: Connection;
-  /** Until CONNECT is decoded, a guess from its first bytes. */
+  /** The client's version and limits, for encoding packets. Until CONNECT is decoded, a guess from its first bytes. */
   #recipient: Recipient | undefined;
-  /** Set between CONNECT and CONNACK. */
+  /** Aborts the handshake. Set only between CONNECT and CONNACK. */
   #connecting: AbortController | undefined;
   #session: Session | undefined;
-  /** The SUBSCRIBE and UNSUBSCRIBE packets in the input that a run has already handled. */
+  /**
+   * How many SUBSCRIBE and UNSUBSCRIBE packets still in the input were already handled, in a batch with an earlier
+   * one.
+   */
   #changesAhead = 0;
-  /** Of the error that `receive` has thrown. */
+  /** The MQTT reason code of the error that `receive` has thrown. */
   #reasonCode: number | undefined;
 
   constructor(node: MqttNode, connection: Connection) {
@@ -121,7 +124,10 @@ export class MqttConnection implements ConnectionHandler, ClaimHolder {
     else this.#reject(reasonCodes.serverUnavailable, evictions[cause][1], closeLabelOf(evictions[cause][0]));
   }
 
-  /** @throws {PacketError} unless it is a PUBLISH that some topic may take. */
+  /**
+   * Raises the frame limit for a large packet.
+   * @throws {PacketError} unless it is a PUBLISH that some topic may accept.
+   */
   #admitLarge(firstByte: number, length: number): void {
     const isPublish = firstByte >> 4 === packetTypes.publish;
     const bytesMax = isPublish ? this.#node.publishBytesMax : busMessageBytesMax;
@@ -190,7 +196,10 @@ export class MqttConnection implements ConnectionHandler, ClaimHolder {
   }
 }
 
-/** Before MQTT 5, any other fault in a CONNECT closes the connection without a CONNACK. */
+/**
+ * Whether a CONNACK before MQTT 5 can report this reason. Any other fault in a CONNECT closes the connection
+ * without one.
+ */
 function hasReturnCode(reasonCode: number): boolean {
   return reasonCode === reasonCodes.unsupportedProtocolVersion || reasonCode === reasonCodes.clientIdentifierNotValid;
 }

@@ -5,7 +5,7 @@ import type { Clock } from "@varve/runtime";
 import { requestTimeoutMs } from "./limits.ts";
 
 /**
- * Aborts `work` after `requestTimeoutMs`, or with `signal`. Settles only when `work` does.
+ * Runs `work`, and aborts it after `requestTimeoutMs` or with `signal`. Settles only when `work` does.
  * @param what completes "timed out while".
  */
 export async function withDeadline<Result>(

@@ -29,9 +29,9 @@ export const reasonCodes = {
   quotaExceeded: 0x97,
 } as const;
 
-/** A packet that breaks the specification. The connection must close. */
+/** The error for a packet that breaks the MQTT specification. The connection must close. */
 export class PacketError extends FrameError {
-  /** For a CONNACK or DISCONNECT. */
+  /** The reason code to send in a CONNACK or DISCONNECT. */
   readonly reasonCode: number;
 
   constructor(reasonCode: number, message: string) {
@@ -48,7 +48,10 @@ export function protocolError(message: string): PacketError {
   return new PacketError(reasonCodes.protocolError, message);
 }
 
-/** For a response that cannot be shortened. @throws {PacketError} if the client would not take it (MQTT-3.1.2-24). */
+/**
+ * Checks the size of a response that cannot be shortened.
+ * @throws {PacketError} if the client would not accept it (MQTT-3.1.2-24).
+ */
 export function checkResponseSize(name: string, response: Uint8Array, maximumPacketSize: number | undefined): void {
   if (maximumPacketSize === undefined || response.length <= maximumPacketSize) return;
   const limit = `the client's Maximum Packet Size is ${maximumPacketSize}`;
@@ -70,7 +73,7 @@ const codeOfError: { readonly [Code in ErrorCode]?: number } = {
   UNSUPPORTED_VERSION: reasonCodes.implementationSpecificError,
 };
 
-/** The result is valid in CONNACK, PUBACK, PUBREC, SUBACK and DISCONNECT alike. */
+/** Maps an error to an MQTT 5 reason code that is valid in CONNACK, PUBACK, PUBREC, SUBACK and DISCONNECT alike. */
 export function reasonCodeOf(error: ClusterError): number {
   return codeOfError[error.code] ?? reasonCodes.unspecifiedError;
 }
@@ -90,7 +93,7 @@ export function closeLabelOf(reasonCode: number): CloseLabel {
   return labelOfCode[reasonCode] ?? "protocol";
 }
 
-/** For the DISCONNECT that precedes a close by the host. */
+/** The reason code of the DISCONNECT that precedes a close, for each reason why the listener closes a connection. */
 export const closeReasonCodes: { readonly [Kind in CloseReason["kind"]]: number } = {
   malformed: reasonCodes.malformedPacket,
   "too-large": reasonCodes.packetTooLarge,
@@ -121,7 +124,7 @@ export function returnCodeOf(reasonCode: number): number {
   }
 }
 
-/** For a `catch` that turns a `ClusterError` into a value. Rethrows any other error. */
+/** Returns a caught `ClusterError` as a value, and rethrows any other error. */
 export function clusterErrorOf(error: unknown): ClusterError {
   if (error instanceof ClusterError) return error;
   throw error;

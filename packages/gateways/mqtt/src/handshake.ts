@@ -22,7 +22,7 @@ export interface Request {
 export interface Accepted {
   readonly session: Session;
   readonly isPresent: boolean;
-  /** Of CONNACK. */
+  /** The properties to send in the CONNACK. */
   readonly properties: Properties;
 }
 
@@ -31,7 +31,8 @@ const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 
 /**
- * Has no deadline, since a fleet that connects at once waits in line for its passwords to be checked.
+ * Logs in the client of a CONNECT. There is no deadline, since a fleet that connects at once waits in line for its
+ * passwords to be checked.
  * @throws {PacketError} or {ClusterError} to reject the connection.
  */
 export async function authenticate(node: MqttNode, { connection, connect }: Request): Promise<MqttCaller> {
@@ -41,7 +42,10 @@ export async function authenticate(node: MqttNode, { connection, connect }: Requ
   return { protocol: "mqtt", session: await logIn(connection, connect), clientId };
 }
 
-/** @throws as `authenticate`; the signal's reason. */
+/**
+ * Starts or resumes the session of a CONNECT.
+ * @throws {PacketError} or {ClusterError} to reject the connection; the signal's reason.
+ */
 export async function handshake(
   node: MqttNode,
   request: Request,
@@ -73,7 +77,7 @@ export async function handshake(
   const own = { principal, expiryMs, will: will && { delayMs, publication: encodePublication(will) } };
   signal.throwIfAborted();
   const claim = await node.store.reserve(sessionKey(principal.user, clientId), holder, signal);
-  /** What to store if the connection is rejected after the claim has taken the session. */
+  /** The session to store if the connection is rejected after it has taken the session over. */
   let fallback: StoredSession | undefined;
   try {
     let plan!: Plan;
@@ -188,7 +192,10 @@ function planOf(
   };
 }
 
-/** False if the user was removed and its name used again. A token or a certificate has only the name. */
+/**
+ * Whether two sessions belong to the same user. False if the user was removed and its name used again. A token or
+ * a certificate has only the name.
+ */
 function isSameUser(one: Pick<StoredSession, "principal">, other: Pick<StoredSession, "principal">): boolean {
   const [oneId, otherId] = [one.principal.userId, other.principal.userId];
   return oneId === undefined || otherId === undefined || oneId === otherId;

@@ -3,29 +3,32 @@
 export const clientIdBytesMax = 1_024;
 /** The Receive Maximum in CONNACK. */
 export const receiveMaximum = 1_024;
-/** Unacknowledged messages to one client, whatever its own Receive Maximum. A stored session lists them in one write. */
+/**
+ * The most unacknowledged messages to one client, whatever its own Receive Maximum. A stored session lists them in
+ * one write.
+ */
 export const inFlightMax = 4_096;
-/** Of what a session stores about them. */
+/** The most bytes that a session stores about its unacknowledged messages. */
 export const inFlightBytesMax = 131_072;
-/** While a user is over its share of the sessions' bytes: messages to each client, and QoS 2 messages from it. */
+/** The most unacknowledged messages to each client of a user who is over its share of the sessions' bytes. */
 export const reducedInFlightMax = 1;
 export const reducedReceiveMaximum = 100;
 /** The Topic Alias Maximum in CONNACK, and the most aliases that the server assigns. */
 export const topicAliasesMax = 64;
-/** Of all topic names that have an alias, in each direction. */
+/** The most bytes of all a connection's topic names that have an alias, in each direction. */
 export const aliasBytesMax = 65_536;
 
-/** Of a session's filters, each counted with `subscriptionOverheadBytes`. */
+/** The most bytes of a session's topic filters, each counted with `subscriptionOverheadBytes`. */
 export const subscriptionBytesMax = 1_048_576;
 export const subscriptionOverheadBytes = 32;
 export const sharedSubscriptionsMax = 100;
 
-/** Beyond `mqtt.sessions.bytes`, for users who have little of it. */
+/** The reserve beyond `mqtt.sessions.bytes`, as a fraction of it, for users who hold little. */
 export const sessionReserveShare = 0.25;
-/** Each session counts with this much besides its entry. */
+/** The bytes that each session is charged in addition to its stored entry. */
 export const sessionOverheadBytes = 1_000;
 
-/** The CONNECTs that a node works on at once. One that takes longer than `admittedMsMax` no longer counts. */
+/** The most CONNECTs that a node works on at once. One that takes longer than `admittedMsMax` no longer counts. */
 export const admittedMax = 500;
 export const admittedMsMax = 5_000;
 

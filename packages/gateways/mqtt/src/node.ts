@@ -17,9 +17,9 @@ import { Wills } from "./store/wills.ts";
 export class MqttNode {
   readonly gateway: Gateway;
   readonly expiryMsMax: number;
-  /** 0 for no limit. */
+  /** The longest keep-alive that a client may have, or 0 for no limit. */
   readonly keepAliveSecondsMax: number;
-  /** For a client that states no Receive Maximum. */
+  /** The most unacknowledged messages to a client that states no Receive Maximum. */
   readonly inFlightDefault: number;
   readonly copiesPerIdentifier: boolean;
   readonly admission: Admission;
@@ -29,13 +29,13 @@ export class MqttNode {
   readonly wills: Wills;
   readonly checkpoints: Checkpoints;
   readonly skipped: Counter<"reason">;
-  /** Denied messages of clients before MQTT 5, which cannot be told. */
+  /** Counts the denied messages of clients before MQTT 5, which cannot be told of a denial. */
   readonly denied: Counter;
   readonly denialLog: LimitedLog;
   readonly #lost: Counter;
   readonly #lossLog: LimitedLog;
   readonly #offline: OfflineQueues;
-  /** Ends the work for other nodes' sessions. */
+  /** Aborts at shutdown, to end this node's work on other nodes' sessions. */
   readonly #draining = new AbortController();
   readonly #closed = new AbortController();
 

@@ -17,10 +17,11 @@ import { PacketError } from "./errors.ts";
 
 export type ChangePacket = SubscribePacket | UnsubscribePacket;
 
-/** Comparisons of a filter with a topic, which bounds the time to find a run. */
+/** The most comparisons of a filter with a topic that are spent on finding a batch of subscription packets. */
 const comparisonsMax = 10_000;
 
 /**
+ * Collects consecutive subscription packets to handle as one batch.
  * @param from where the packet after `first` starts.
  * @returns `first` and the next such packets. They have distinct filters, and one subscription identifier.
  */
@@ -67,7 +68,10 @@ function filtersOf(packet: ChangePacket): readonly TopicFilter[] {
   return packet.type === "subscribe" ? packet.subscriptions : packet.filters.map((text) => parseTopicFilter(text)!);
 }
 
-/** Ends before an incomplete packet, or an invalid one, which fails in its own turn. */
+/**
+ * Yields the packets in the input. Ends before an incomplete packet, or an invalid one, which fails in its own
+ * turn.
+ */
 function* packetsOf(bytes: Uint8Array, recipient: Recipient): Generator<ClientPacket> {
   try {
     for (let at = 0, length = packetLength(bytes, 0); length > 0 && at + length <= bytes.length; ) {

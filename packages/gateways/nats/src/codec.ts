@@ -42,7 +42,7 @@ const lf = 0x0a;
 /** The start and end of each field of the line being parsed. No operation has more than five. */
 const fields = new Int32Array(12);
 
-/** A `FrameError` from the parser has the text for `-ERR` as its message. */
+/** Parses a NATS client's operations. A `FrameError` from it has the text for `-ERR` as its message. */
 export class OperationParser {
   /** The size of the parsed operation, or the least size of an incomplete one. */
   frameBytes = 0;
@@ -110,7 +110,10 @@ export class OperationParser {
   }
 }
 
-/** Fills `fields`. @returns their number, at most 6. */
+/**
+ * Splits an operation's line into the module's `fields` array.
+ * @returns the number of fields, at most 6.
+ */
 function splitFields(bytes: Uint8Array, start: number, end: number): number {
   let count = 0;
   for (let at = start; at < end && 2 * count < fields.length; at += 1) {
@@ -131,7 +134,10 @@ function isName(bytes: Uint8Array, count: number, name: string): boolean {
   return count > 0 && fields[1]! - fields[0]! === name.length && startsWith(bytes, fields[0]!, name);
 }
 
-/** Ignores case. @param name is in lower case. */
+/**
+ * Whether the line starts with an operation's name, ignoring case.
+ * @param name is in lower case.
+ */
 function startsWith(bytes: Uint8Array, start: number, name: string): boolean {
   for (let at = 0; at < name.length; at += 1) if ((bytes[start + at]! | 0x20) !== name.charCodeAt(at)) return false;
   return true;

@@ -23,7 +23,10 @@ export const errorTexts = {
   stale: "Stale Connection",
 } as const;
 
-/** Either subject may be the cause. Clients find the failed request by the first. */
+/**
+ * The error text for a denied publish. It names both subjects, since either may be the cause; clients find the
+ * failed request by the first.
+ */
 export function publishDenial(subject: Subject, replyTo: Subject | undefined): string {
   return `Permissions Violation for Publish to "${subject}"${replyTo === undefined ? "" : ` with Reply of "${replyTo}"`}`;
 }
@@ -39,7 +42,10 @@ export function closingText({ kind, message }: CloseReason): string | undefined 
   return kind === "overloaded" ? errorTexts.connections : undefined;
 }
 
-/** @param text has one character per byte, and no line break. */
+/**
+ * Encodes an `-ERR` line.
+ * @param text has one character per byte, and no line break.
+ */
 export function encodeError(text: string): Uint8Array {
   return bytesOfSubject(`-ERR '${text}'\r\n`);
 }

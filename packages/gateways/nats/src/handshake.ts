@@ -15,8 +15,8 @@ export interface ServerIdentity {
 }
 
 /**
- * It has no `connect_urls`. A node cannot know by which address a client reaches the others, and
- * clients would spend their reconnection attempts on wrong ones.
+ * Encodes the server's INFO, without `connect_urls`. A node cannot know by which address a client reaches the
+ * others, and clients would spend their reconnection attempts on wrong ones.
  */
 export function encodeInfo(
   server: ServerIdentity,
@@ -52,11 +52,11 @@ export interface ClientOptions {
   readonly wantsEcho: boolean;
   readonly hasHeaders: boolean;
   readonly wantsNoResponders: boolean;
-  /** It accepts INFO at any time. */
+  /** Whether the client accepts INFO at any time. */
   readonly takesInfo: boolean;
 }
 
-/** For a client that sends no CONNECT, such as a person at a terminal. */
+/** The options of a client that sends no CONNECT, such as a person at a terminal. */
 export const defaultOptions: ClientOptions = {
   isVerbose: true,
   isPedantic: true,
@@ -75,10 +75,13 @@ export interface Handshake {
 }
 
 const nameLengthMax = 256;
-/** They describe the client, and ask for nothing. */
+/** The CONNECT fields that only describe the client, and so need no warning when they are ignored. */
 const descriptiveFields = ["lang", "version", "tls_required"];
 
-/** @throws {FrameError} */
+/**
+ * Parses the JSON of a CONNECT.
+ * @throws {FrameError}
+ */
 export function parseConnect(json: Uint8Array): Handshake {
   const fields = parseObject(json);
   const known = new Set(descriptiveFields);

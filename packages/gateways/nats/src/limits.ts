@@ -1,14 +1,14 @@
 // The limits of the NATS gateway.
 // docs/reference/limits.md lists those that a user can reach.
 
-/** An operation's line, as in nats-server. */
+/** The longest control line of an operation, as in nats-server. */
 export const controlLineBytesMax = 4_096;
-/** The line of CONNECT, which may hold a JWT. */
+/** The longest CONNECT line, which may hold a JWT. */
 export const connectLineBytesMax = 32_768;
 
 /** The least `max_payload`. It is larger if the topic `nats` takes larger messages. */
 export const payloadBytesMin = 1_048_576;
-/** What a record may need besides its payload. */
+/** The bytes that a record may need in addition to its payload. */
 export const recordOverheadBytes = 262_144;
 
 /** The node sends PING to each connection this often. */
@@ -18,19 +18,28 @@ export const pingsOutstandingMax = 2;
 /** At shutdown, clients have this long after the lame duck notice to drain or to move to another node. */
 export const lameDuckMs = 500;
 
-/** Messages that wait on a node for their queue group's view, and per group, for another node to take them. */
+/**
+ * The most messages that wait on a node for the nodes to agree on their queue group's members, and per group, for
+ * another node to take them.
+ */
 export const groupBacklogMax = 16_384;
 export const groupBacklogBytesMax = 4_194_304;
-/** The members of one connection that leave their groups together. */
+/** The most queue group members of one connection that leave in one batch. */
 export const leavingBatchMax = 500;
-/** The live NATS nodes with the lowest ids are the arbiters. */
+/**
+ * The number of arbiters, which decide the membership of queue groups for each record. They are the live NATS
+ * nodes with the lowest ids.
+ */
 export const arbitersMax = 3;
-/** The time for one call to an arbiter, and the backoff after a failed one. */
+/** The time limit of one call to an arbiter of queue groups. */
 export const arbiterCallMs = 1_000;
 export const arbiterBackoffMs = 50;
 /** A node waits this much longer than `broker.session.timeout.ms` for an arbiter to respond or be fenced. */
 export const arbiterGraceMs = 5_000;
-/** A call is full at this size. With one more history, and as JSON, it stays below the links' 4 MiB. */
+/**
+ * The size at which a call to an arbiter is full. With one more history, and as JSON, it stays below the 4 MiB
+ * limit of calls between nodes.
+ */
 export const arbiterCallBytes = 524_288;
 /** What an arbiter remembers of a group's changes in one partition, for nodes that are behind. */
 export const groupHistoryBytesMax = 1_048_576;
@@ -38,9 +47,12 @@ export const groupHistoryBytesMax = 1_048_576;
 export const arbiterMemoryMsMax = 3_600_000;
 export const arbiterMemoryMsMin = 120_000;
 export const arbiterBytesMax = 67_108_864;
-/** A longer view goes by its digest. A node keeps `longViewsBytesMax` of their texts. */
+/**
+ * The longest queue group membership (view) that is sent as text. A longer one is sent as a digest, and a node
+ * keeps `longViewsBytesMax` of their texts.
+ */
 export const inlineViewBytesMax = 512;
 export const longViewsBytesMax = 67_108_864;
-/** Messages that one call offers to another node, and the time that it may take. */
+/** The most queue group messages that one call offers to another node. */
 export const offerMessagesMax = 256;
 export const offerCallMs = 5_000;

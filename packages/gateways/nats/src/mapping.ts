@@ -9,11 +9,11 @@ import { isExpressible } from "./subjects.ts";
 export type Headers = (readonly [name: string, value: Uint8Array | string])[];
 
 const ownPrefix = `${protocolHeaderPrefix}nats.`;
-/** What follows `NATS/1.0` on the first line of the headers. */
+/** The record header that stores what follows `NATS/1.0` on the first line of a message's headers. */
 const statusHeader = `${ownPrefix}status`;
-/** How the client spelled `content-type`. */
+/** The record header that stores how the client spelled `content-type`. */
 const spellingHeader = `${ownPrefix}content-type`;
-/** The publishing connection, if it has `echo: false`. */
+/** The record header that names the publishing connection, if that has `echo: false`. */
 export const originHeader: string = `${ownPrefix}origin`;
 
 const versionLine = "NATS/1.0";
@@ -21,7 +21,10 @@ const cr = 0x0d;
 const lf = 0x0a;
 const noBytes = new Uint8Array(0);
 
-/** The values are views of `block`. @throws {FrameError} */
+/**
+ * Parses the header block of an HPUB. The values are views of `block`.
+ * @throws {FrameError}
+ */
 export function parseHeaders(block: Uint8Array): Headers {
   const invalid = () => new FrameError(errorTexts.headers);
   const lineEnd = (start: number) => {
@@ -60,7 +63,7 @@ function trimmed(bytes: Uint8Array, from: number, to: number): Uint8Array {
   return bytes.subarray(start, end);
 }
 
-/** Printable ASCII without a colon. */
+/** Whether NATS can carry this header name: printable ASCII without a colon. */
 function isHeaderName(name: string): boolean {
   for (let at = 0; at < name.length; at += 1) {
     const code = name.charCodeAt(at);
@@ -79,12 +82,12 @@ export interface MessageFrame {
   readonly tail: Uint8Array;
 }
 
-/** MSG, which has no headers. The subject must be expressible. */
+/** Encodes a message as MSG, which has no headers. NATS must be able to carry its subject. */
 export function encodePlain(message: BusMessage): MessageFrame {
   return encodeFrame(message, "");
 }
 
-/** HMSG, or MSG if the record has no header that NATS can carry. */
+/** Encodes a message as HMSG, or as MSG if the record has no header that NATS can carry. */
 export function encodeWithHeaders(message: BusMessage): MessageFrame {
   // Clients take the first three characters as the code without checking that they are there.
   const status = ownHeader(message, statusHeader)?.match(/^\d{3}.*/s)?.[0];
@@ -103,7 +106,7 @@ export function originOf(message: BusMessage): string | undefined {
   return ownHeader(message, originHeader);
 }
 
-/** Any producer can write these, so they are checked like the others. */
+/** Reads one of the gateway's own record headers. Any producer can write these, so they are checked like the others. */
 function ownHeader({ record }: BusMessage, name: string): string | undefined {
   const value = record.headers.findLast(({ key }) => key === name)?.value ?? undefined;
   return value === undefined || hasLineBreak(value) ? undefined : subjectOfBytes(value);

@@ -59,7 +59,7 @@ export class NatsNode {
     return Math.max(payloadBytesMin, recordBytesMax - recordOverheadBytes);
   }
 
-  /** Counts a delivery that is dropped because NATS cannot carry the subject. */
+  /** Whether NATS can carry a message's subject. If not, the delivery is counted as dropped. */
   canDeliver({ subject }: BusMessage): boolean {
     if (subject !== this.#lastSubject) this.#isLastExpressible = isExpressible(subject);
     this.#lastSubject = subject;
@@ -67,7 +67,10 @@ export class NatsNode {
     return this.#isLastExpressible;
   }
 
-  /** A routed subject may have a responder that speaks another protocol. JetStream's API never has. */
+  /**
+   * Whether a request certainly has no responder. A routed subject may have one that speaks another protocol, but
+   * JetStream's API never has.
+   */
   hasNoResponder(subject: Subject): boolean {
     if (this.interest.match(subject).length > 0) return false;
     return subject.startsWith("$JS.") || this.gateway.routes.route("nats", subject).topic === "nats";

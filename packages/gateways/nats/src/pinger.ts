@@ -12,7 +12,7 @@ const checksPerTurn = 200;
 
 export class Pinger {
   readonly #clock: Clock;
-  /** When each is due, in that order. Monotonic. */
+  /** The monotonic time at which each connection's next PING is due, in that order. */
   readonly #dueMs = new Map<Pinged, number>();
   #timer: Timer | undefined;
 

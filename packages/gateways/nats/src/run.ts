@@ -15,7 +15,7 @@ export class Run {
   readonly ending: Set<Subscription> = new Set();
   /** Messages and replies, in the order of their operations. */
   readonly steps: (ClientMessage | Uint8Array)[] = [];
-  /** What the messages may send to this connection's subscriptions. */
+  /** The subjects on which the batch's messages may reach this connection's own subscriptions. */
   readonly subjects: Set<Subject> = new Set();
   hasPing = false;
   #operations = 0;

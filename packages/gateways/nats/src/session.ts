@@ -29,7 +29,7 @@ import { Subscriber } from "./subscriber.ts";
 import type { Subscription } from "./subscription.ts";
 
 interface Publication extends ClientMessage {
-  /** It is a request that nothing subscribed to when it arrived, and the client wants to know. */
+  /** Whether this is a request that nothing subscribed to when it arrived, and the client wants to be told so. */
   readonly lacksResponder: boolean;
 }
 
@@ -50,9 +50,9 @@ export class NatsSession implements ConnectionHandler, SequenceOwner<Publication
   #subscriber: Subscriber | undefined;
   /** The pipelined commands that are collected to run together, until they start. */
   #run: Run | undefined;
-  /** This node has ended the connection, so the messages of a waiting run must not be stored. */
+  /** Whether this node has ended the connection, so that the messages of a waiting batch must not be stored. */
   #hasFailed = false;
-  /** Other nodes may not know of a change to the subscriptions yet. PONG waits for that. */
+  /** Whether other nodes may not know of a change to the subscriptions yet. PONG waits until they do. */
   #hasUnannounced = false;
   /** Ping intervals that have ended since the last input. */
   #silentIntervals = 0;
@@ -158,7 +158,11 @@ export class NatsSession implements ConnectionHandler, SequenceOwner<Publication
     this.#connection.close(cause, label);
   }
 
-  /** @returns false if the operation must be passed again, after a login, a run or others' subscriptions. @throws {FrameError} */
+  /**
+   * Handles one operation.
+   * @returns false if it must be passed again, after a login, a batch or others' subscriptions.
+   * @throws {FrameError}
+   */
   #handle(operation: Operation): boolean {
     if (this.#run !== undefined && !this.#extendsRun(this.#run, operation)) return false;
     if (operation.kind === "connect") {
@@ -231,7 +235,10 @@ export class NatsSession implements ConnectionHandler, SequenceOwner<Publication
     });
   }
 
-  /** @returns as `#handle`. */
+  /**
+   * Handles a SUB.
+   * @returns false if it must be passed again later.
+   */
   #subscribe(request: Subscribe): boolean {
     this.#subscriber ??= new Subscriber(this.#node, {
       connection: this.#connection,

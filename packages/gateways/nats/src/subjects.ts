@@ -7,16 +7,16 @@ import { controlLineBytesMax } from "./limits.ts";
 export const separator: string = protocols.nats.separator;
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 
-/** Undefined if a token is empty, or `>` is not the last. */
+/** Parses a subscription's subject into a filter. Undefined if a token is empty, or `>` is not the last. */
 export const filterOf: (subject: Subject) => SubjectFilter | undefined = filterSyntaxes.nats.parse;
 
-/** Whether a pedantic client may publish to it. */
+/** Whether a subject is a valid literal, to which a pedantic client may publish. */
 export function isLiteral(subject: Subject): boolean {
   const filter = filterOf(subject);
   return filter?.rest === "none" && !filter.levels.includes(null);
 }
 
-/** Whether a MSG line can carry it: UTF-8 without spaces, control characters or empty tokens. */
+/** Whether a MSG line can carry a subject: UTF-8 without spaces, control characters or empty tokens. */
 export function isExpressible(subject: Subject): boolean {
   if (subject.length > controlLineBytesMax) return false;
   const dot = 0x2e;
@@ -51,7 +51,7 @@ export function memberKey(queue: string, subject: Subject): string {
   return `${groupSubject(queue)} ${subject}`;
 }
 
-/** Undefined unless the key is a `memberKey`. */
+/** Returns the subject in a queue group member's key (`memberKey`), or undefined for any other key. */
 export function subjectOfMemberKey(key: string): Subject | undefined {
   return key.startsWith(" ") ? key.slice(key.lastIndexOf(" ") + 1) : undefined;
 }

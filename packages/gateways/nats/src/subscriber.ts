@@ -35,7 +35,7 @@ export class Subscriber implements BusSubscriber<Subscription>, Recipient<Subscr
   readonly #set: SubscriptionSet<Subscription>;
   readonly #quota: RateQuota;
   readonly #bySid = new Map<string, Subscription>();
-  /** Built when the first request finds no responder. */
+  /** An index of the connection's subscriptions, built when the first request finds no responder. */
   #bySubject: SubjectTrie<Subscription> | undefined;
   /** Subscriptions with a queue name that have not ended. */
   #memberCount = 0;
@@ -59,7 +59,10 @@ export class Subscriber implements BusSubscriber<Subscription>, Recipient<Subscr
     return this.#bySid.get(sid);
   }
 
-  /** @returns a subscription to pass to `start`, or the text of an error. The id must be free. */
+  /**
+   * Creates a subscription for a SUB, whose id must be free.
+   * @returns a subscription to pass to `start`, or the text of an error.
+   */
   create(request: Subscribe): Subscription | string {
     const filter = filterOf(request.subject);
     if (filter === undefined) return errorTexts.invalidSubject;
@@ -73,7 +76,10 @@ export class Subscriber implements BusSubscriber<Subscription>, Recipient<Subscr
     return subscription;
   }
 
-  /** They get every message that is published afterwards. @throws {ClusterError} if a topic is unavailable. */
+  /**
+   * Starts subscriptions, which get every message that is published afterwards.
+   * @throws {ClusterError} if a topic is unavailable.
+   */
   async start(subscriptions: readonly Subscription[]): Promise<void> {
     const { gateway, groups } = this.#node;
     const plain = subscriptions.filter(({ queue, isEnded }) => queue === undefined && !isEnded);
@@ -183,7 +189,7 @@ export class Subscriber implements BusSubscriber<Subscription>, Recipient<Subscr
     if (subscription.delivered >= subscription.messagesMax) this.#end(subscription);
   }
 
-  /** The members that end in one turn leave together. */
+  /** Schedules an ended member to leave its queue group. The members that end in one turn leave together. */
   #leaveSoon(member: Subscription): void {
     if (this.#ended.push(member) > 1) return;
     void Promise.resolve().then(() => this.#node.groups.leave(takeMembers(this.#ended.splice(0))));
@@ -202,7 +208,7 @@ export class Subscriber implements BusSubscriber<Subscription>, Recipient<Subscr
   }
 }
 
-/** Yields those that are still members of their groups. The caller must then have them leave. */
+/** Yields the subscriptions that are still members of their queue groups. The caller must then have them leave. */
 function* takeMembers(subscriptions: Iterable<Subscription>): Iterable<Subscription> {
   for (const subscription of subscriptions) {
     if (!subscription.isMember) continue;

@@ -9,7 +9,7 @@ import { filterOfKey, memberKey } from "./subjects.ts";
 /** The connection's side of a queue group's member. */
 export interface SubscriptionOwner {
   readonly isBehind: boolean;
-  /** All its subscriptions have ended. */
+  /** Whether all the connection's subscriptions have ended. */
   readonly isClosed: boolean;
   accepts(message: BusMessage): boolean;
   takeForGroup(subscription: Subscription, message: BusMessage): void;
@@ -23,9 +23,9 @@ export class Subscription implements CountedSubscription, Member {
   readonly sidBytes: Uint8Array;
   readonly bytes: number;
   delivered = 0;
-  /** It ends once `delivered` reaches this. */
+  /** The subscription ends once `delivered` reaches this number. */
   messagesMax: number = Number.POSITIVE_INFINITY;
-  /** It has joined its group and has not begun to leave. */
+  /** Whether the subscription has joined its queue group and has not begun to leave. */
   isMember = false;
   #isEnded = false;
   readonly #owner: SubscriptionOwner;

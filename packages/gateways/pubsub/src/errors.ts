@@ -7,7 +7,10 @@ import { errorStatus } from "@varve/transport-grpc";
 export class StatusError extends Error {
   readonly status: StreamStatus;
 
-  /** @param details an encoded `google.rpc.Status`. */
+  /**
+   * Creates an error with a gRPC status.
+   * @param details an encoded `google.rpc.Status`.
+   */
   constructor(status: StatusName, message: string, details?: Uint8Array) {
     super(message);
     this.status = { status, message, ...(details && { details }) };
@@ -30,7 +33,7 @@ export function unimplemented(what: string): StatusError {
   return new StatusError("UNIMPLEMENTED", `Varve does not support ${what}`);
 }
 
-/** Rethrows invariant and corruption errors, which must end the process. */
+/** Converts an error to a gRPC status. Rethrows invariant and corruption errors, which must end the process. */
 export function statusOf(error: unknown): StreamStatus {
   if (error instanceof StatusError) return error.status;
   const status = errorStatus(error);

@@ -14,7 +14,10 @@ const tokenPattern = /\s*("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|\w[\w-]*|!=|\S)/gs
 const escapePattern = /\\(?:u([0-9a-fA-F]{4})|x([0-9a-fA-F]{2})|(.))/gs;
 const escapes: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", "\\": "\\", '"': '"', "'": "'" };
 
-/** @throws {StatusError} INVALID_ARGUMENT */
+/**
+ * Translates a Pub/Sub subscription filter into a job filter.
+ * @throws {StatusError} INVALID_ARGUMENT
+ */
 export function parseFilter(text: string): JobFilter {
   if (text.length > filterBytesMax || new TextEncoder().encode(text).length > filterBytesMax)
     throw invalidArgument(`the filter may have at most ${filterBytesMax} bytes`);

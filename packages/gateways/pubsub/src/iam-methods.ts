@@ -16,7 +16,10 @@ type PolicyMessage = Decoded<typeof wire.policy>;
 interface Resource {
   readonly policy: StoredPolicy | undefined;
   allows(access: NamedAccess): boolean;
-  /** @param change called again after a conflict. */
+  /**
+   * Changes the resource's IAM policy.
+   * @param change called again after a conflict.
+   */
   update(change: (current: StoredPolicy | undefined) => StoredPolicy): Promise<StoredPolicy | undefined>;
 }
 

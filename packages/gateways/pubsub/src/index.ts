@@ -28,7 +28,7 @@ const noMemory: StreamStatus = {
   message: "the node's memory for requests is in use; nothing was changed, so retry shortly",
 };
 
-/** Both share a port. Closing `grpc` stops the background work. */
+/** The gRPC and REST servers of Pub/Sub, which share a port. Closing `grpc` stops the background work. */
 export interface PubSubServer {
   readonly grpc: GrpcProtocol;
   readonly rest: ProtocolServer;

@@ -3,7 +3,7 @@
 
 import { catalogEntityLimits } from "@varve/api";
 
-/** An encoded Publish request, and so a message. */
+/** The largest encoded Publish request, which also bounds a message. */
 export const publishBytesMax = 10_485_760;
 export const publishMessagesMax = 1_000;
 /** The `max.message.bytes` of a topic that the gateway creates. It leaves space for a dead letter's headers. */
@@ -17,20 +17,20 @@ export const filterBytesMax = 256;
 
 export const schemaBytesMax = 307_200;
 export const schemaRevisionsMax: number = catalogEntityLimits.pubsubSchemaRevisions;
-/** A schema's revisions are one value of the catalog. */
+/** The most bytes of all a schema's revisions, which are stored as one value of the catalog. */
 export const schemaTotalBytesMax: number = catalogEntityLimits.pubsubSchemaBytes;
-/** Bindings of an IAM policy, and members of a binding. */
+/** The most bindings of an IAM policy, and the most members of a binding. */
 export const policyEntriesMax = 1_500;
-/** Of a policy's bindings, as JSON. */
+/** The most characters of an IAM policy's bindings, as JSON. */
 export const policyLengthMax = 65_536;
 
-/** The largest Publish request in base64, with its attributes. */
+/** The largest REST request body, which fits the largest Publish request in base64 with its attributes. */
 export const restBodyBytesMax = 16_777_216;
-/** A full Publish request has about 104,000. */
+/** The most JSON values in a REST request. A full Publish request has about 104,000. */
 export const restJsonValuesMax = 120_000;
 export const restParametersMax = 32;
 
-/** Topics, subscriptions, snapshots and schemas of a cluster, each. */
+/** The most topics in a cluster. Subscriptions, snapshots and schemas each have the same limit. */
 export const resourcesMax = 10_000;
 export const pageSizeDefault = 100;
 export const pageSizeMax = 1_000;
@@ -47,28 +47,28 @@ export const snapshotLifetimeMs = 604_800_000;
 /** A snapshot records this many acked messages behind unacked ones. A seek delivers any others again. */
 export const snapshotAcksMax = 10_000;
 
-/** Elements of any repeated field, such as ack ids. */
+/** The most elements of any repeated field, such as ack ids. */
 export const elementsMax = 10_000;
-/** Messages per Pull response, and per request of a stream to the partitions' leaders. */
+/** The most messages per Pull response, and per request of a stream to the partitions' leaders. */
 export const pullMessagesMax = 1_000;
-/** Below gRPC's default limit of 4 MiB. A larger message gets a response of its own. */
+/** The size limit of a response, below gRPC's default of 4 MiB. A larger message gets a response of its own. */
 export const responseBytesMax = 4_000_000;
 /** How long a Pull waits for a first message. */
 export const pullWaitMs = 5_000;
-/** Consecutive messages of one ordering key that a subscriber gets at once. */
+/** The most consecutive messages of one ordering key that a subscriber gets at once. */
 export const messagesPerKeyMax = 100;
 /** How long an ack waits for that of the previous message of its ordering key. */
 export const orderedAckWaitMs = 3_000;
-/** Replaces a higher `max_outstanding_messages`, since the node tracks each message. */
+/** The cap on a client's `max_outstanding_messages`, since the node tracks each message. */
 export const outstandingMessagesMax = 100_000;
 /** A stream gets no more messages while this much waits for its client. */
 export const streamUnsentBytesMax = 1_048_576;
 
-/** Requests in flight per push subscription and node. */
+/** The most push requests in flight per subscription and node. */
 export const pushWindowMax = 32;
-/** Requests in flight per node. The subscriptions share them equally, and each gets at least one. */
+/** The most push requests in flight per node. The subscriptions share them equally, and each gets at least one. */
 export const pushesMax = 1_000;
-/** Message bytes in flight per node. */
+/** The most bytes of pushed messages in flight per node. */
 export const pushBytesMax = 67_108_864;
 export const pushBackoffMsMin = 100;
 export const pushBackoffMsMax = 60_000;

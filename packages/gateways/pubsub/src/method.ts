@@ -6,7 +6,7 @@ import { empty } from "./wire/messages.ts";
 import type { Decoded, Encodable, Schema } from "./wire/schema.ts";
 
 export interface UnaryMethod {
-  /** In metrics. */
+  /** The method's label in metrics. */
   readonly label: "admin" | "publish" | "pull" | "acknowledge";
   readonly request: Schema;
   readonly response: Schema;

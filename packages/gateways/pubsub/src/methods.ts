@@ -132,7 +132,7 @@ export const methodsByName: ReadonlyMap<string, UnaryMethod> = new Map(
   byService.flatMap(([, methods]) => Object.entries(methods)),
 );
 
-/** By gRPC's path. */
+/** The unary Pub/Sub methods, by gRPC path. */
 export const unaryMethods: ReadonlyMap<string, UnaryMethod> = new Map(
   byService.flatMap(([service, methods]) =>
     Object.entries(methods).map(([name, one]) => [`/${service}/${name}`, one] as const),

@@ -12,7 +12,7 @@ export interface ResourceName {
 
 export type Labels = Readonly<Record<string, string>>;
 
-/** The topic of a subscription or a snapshot that has outlived it. */
+/** The topic name that a subscription or a snapshot shows once its topic has been deleted. */
 export const deletedTopicName = "_deleted-topic_";
 
 const projectPattern = /^projects\/[!-.0-~]{1,255}$/;
@@ -21,7 +21,10 @@ const idPattern = /^(?!goog)[A-Za-z][\w.~+%-]{2,254}$/;
 const labelKeyPattern = /^[\p{Ll}\p{Lo}][\p{Ll}\p{Lo}\p{N}_-]{0,62}$/u;
 const labelValuePattern = /^[\p{Ll}\p{Lo}\p{N}_-]{0,63}$/u;
 
-/** @throws {StatusError} INVALID_ARGUMENT, as do the other functions. */
+/**
+ * Parses a resource name such as `projects/p/topics/t`.
+ * @throws {StatusError} INVALID_ARGUMENT
+ */
 export function parseName(name: string, collection: Collection): ResourceName {
   const [, project, found, id = ""] = namePattern.exec(name) ?? [];
   if (project === undefined || found !== collection)
@@ -64,7 +67,10 @@ export function requireRange(field: string, value: number, min: number, max: num
   return value;
 }
 
-/** @returns whole milliseconds. */
+/**
+ * Checks that a duration is within a range.
+ * @returns it in whole milliseconds.
+ */
 export function requireDuration(field: string, ms: number, minMs: number, maxMs: number): number {
   requireRange(`${field} in seconds`, ms / 1_000, minMs / 1_000, maxMs / 1_000);
   return Math.ceil(ms);

@@ -10,7 +10,11 @@ import type { Decoded } from "./wire/schema.ts";
 
 type Request = Decoded<typeof publishRequest>;
 
-/** @returns the messages' ids. @throws if any message failed; others may have been stored. */
+/**
+ * Handles a Publish request.
+ * @returns the messages' ids.
+ * @throws if any message failed; others may have been stored.
+ */
 export async function publish(services: Services, call: Call, request: Request): Promise<string[]> {
   const { registries, topics } = services;
   const { gateway, topics: registry } = registries;
@@ -31,7 +35,10 @@ export async function publish(services: Services, call: Call, request: Request):
   });
 }
 
-/** Only the topic's current settings may reject a message: another node may just have changed them. */
+/**
+ * Validates messages against the topic's schema. Only its current settings may reject a message, since another
+ * node may just have changed them.
+ */
 async function validated({ topics, schemas }: Services, call: Call, cached: Topic, { messages }: Request) {
   const validate = async ({ attributes: { schemaSettings } }: Topic) =>
     schemaSettings ? schemas.validate(call, schemaSettings, messages) : messages;

@@ -19,7 +19,10 @@ const paddedPartitions: string[] = [];
 const encoder = new TextEncoder();
 const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** @throws {StatusError} INVALID_ARGUMENT */
+/**
+ * Validates published messages, and converts them to records.
+ * @throws {StatusError} INVALID_ARGUMENT
+ */
 export function toRecords(messages: readonly Message[], { topicId, attributes }: Topic): NamedRecord[] {
   const { generation } = attributes;
   const controlHeaders: RecordHeader[] = generation === 0 ? [] : [[generationHeader, `${topicId} ${generation}`]];
@@ -47,7 +50,7 @@ function exceeds(text: string, bytesMax: number): boolean {
   return text.length > bytesMax || (3 * text.length > bytesMax && encoder.encode(text).length > bytesMax);
 }
 
-/** Digits, as Google's ids are. Unique within a topic. */
+/** Derives a message id from a record's position. It is all digits, as Google's ids are, and unique within a topic. */
 export function messageIdOf({ partition, offset }: { readonly partition: number; readonly offset: number }): string {
   paddedPartitions[partition] ??= String(partition).padStart(5, "0");
   return `${offset + 1}${paddedPartitions[partition]}`;
@@ -96,7 +99,7 @@ function addDeadLetterAttributes(attributes: Map<string, string>, origin: Readon
   attributes.set("CloudPubSubDeadLetterSourceTopicPublishTime", formatTime(publishedMs, "+00:00"));
 }
 
-/** Protobuf's strings must be UTF-8, so other bytes become base64. */
+/** Decodes bytes as a protobuf string, which must be UTF-8. Other bytes become base64. */
 function textOf(bytes: Uint8Array | null): string {
   if (bytes === null) return "";
   try {

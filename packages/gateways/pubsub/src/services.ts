@@ -25,7 +25,7 @@ export class Services {
   readonly #watch: Disposable;
   readonly #refreshes: Disposable;
   readonly #closing = new AbortController();
-  /** End the waits of the running Pull calls. */
+  /** The controllers that end the waits of the running Pull calls. */
   readonly pulls: Set<AbortController> = new Set();
 
   constructor(context: ProtocolContext, ports: PushPorts) {

@@ -8,27 +8,33 @@ export interface Client {
   readonly caller: BusCaller;
   /** The remote `host:port`. */
   readonly address: string;
-  /** Whose share of the node's memory it uses. */
+  /** The user or address whose share of the node's memory this client uses. */
   readonly holder: string;
-  /** The client has not read what it was sent. Its consumers are woken once it has. */
+  /** Whether the client has yet to read what it was sent. Its consumers are woken once it has. */
   readonly isBehind: boolean;
   readonly dialect: ErrorDialect;
-  /** Its library numbers messages before it queues them, so a skipped sequence id may still come. */
+  /**
+   * Whether the client's library numbers messages before it queues them, so that a skipped sequence id may still
+   * come.
+   */
   readonly reordersSends: boolean;
-  /** It may be sent batches, and its library acknowledges single messages of one by default. */
+  /** Whether the client may be sent batches, and its library acknowledges single messages of one by default. */
   readonly acksBatchIndexes: boolean;
   reply<Name extends CommandName>(name: Name, command: Command<Name>): void;
   /** Sends whole frames. Leased bytes are borrowed. */
   send(frames: Uint8Array): void;
   /** Writes the queued frames now instead of at the end of the turn. */
   flush(): void;
-  /** Adds to the memory of its unfinished commands, or takes from it. Too much pauses the connection. */
+  /** Adds to the memory of the client's unfinished commands, or subtracts from it. Too much pauses the connection. */
   account(bytes: number): void;
 }
 
 /** A producer, consumer or reader of one partition. */
 export interface Endpoint {
-  /** Resolves once its sends or acks are stored, or have failed. Idempotent. */
+  /**
+   * Closes the producer, consumer or reader, and resolves once its sends or acks are stored or have failed.
+   * Idempotent.
+   */
   close(): Promise<void>;
 }
 

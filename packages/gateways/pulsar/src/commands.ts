@@ -66,7 +66,10 @@ export class Commands {
     return this.#consuming.consumers.size;
   }
 
-  /** @throws {FrameError} */
+  /**
+   * Handles one command of a logged-in client.
+   * @throws {FrameError}
+   */
   handle({ command, rest }: Frame): void {
     const name = namesByType.get(command.type);
     const handler = name && (this.#handlers[name] as ((body: object, rest: Uint8Array) => void) | undefined);
@@ -80,7 +83,7 @@ export class Commands {
     for (const { endpoint } of this.#consuming.consumers.all()) endpoint.wake();
   }
 
-  /** Resolves once the sends and acks so far are stored, or have failed. */
+  /** Closes all producers and consumers, and resolves once their sends and acks are stored or have failed. */
   async close(): Promise<void> {
     this.#leaderCheck.cancel();
     this.#context.requests.abortAll();
@@ -88,7 +91,10 @@ export class Commands {
     this.#context.account.close();
   }
 
-  /** An idle producer or consumer makes no call that would fail. */
+  /**
+   * Schedules a check that this node still leads the client's partitions. An idle producer or consumer makes no
+   * call that would fail.
+   */
   #scheduleLeaderCheck(): Timer {
     const { gateway } = this.#context.node;
     return gateway.ports.clock.setTimer(leaderCheckMs, () => {

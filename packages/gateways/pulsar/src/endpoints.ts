@@ -13,7 +13,7 @@ export interface Opened<Value> {
 }
 
 interface Slot<Value> {
-  /** Undefined while it is being opened. */
+  /** The open producer or consumer. Undefined while it is being opened. */
   opened: Opened<Value> | undefined;
 }
 
@@ -22,7 +22,10 @@ export class Endpoints<Value extends Endpoint> {
   readonly #account: SubscriptionAccount;
   readonly #disconnected: (id: Long, opened: Opened<Value>, cause: string) => void;
 
-  /** @param disconnected tells the client. */
+  /**
+   * Creates a connection's table of producers or consumers.
+   * @param disconnected tells the client that one was closed.
+   */
   constructor(account: SubscriptionAccount, disconnected: (id: Long, opened: Opened<Value>, cause: string) => void) {
     this.#account = account;
     this.#disconnected = disconnected;
@@ -40,7 +43,10 @@ export class Endpoints<Value extends Endpoint> {
     for (const [id, { opened }] of this.#slots) if (opened !== undefined) yield { id, ...opened };
   }
 
-  /** Replaces any earlier one with that id, whose request the client has given up on. */
+  /**
+   * Opens a producer or consumer. It replaces any earlier one with that id, whose request the client has given up
+   * on.
+   */
   async open(id: Long, create: (disconnect: Disconnect) => Promise<Opened<Value>>): Promise<Value> {
     void this.close(id);
     if (this.size >= pulsarEndpointsMax)
@@ -63,7 +69,7 @@ export class Endpoints<Value extends Endpoint> {
     }
   }
 
-  /** Closes it, and has the client connect it again. */
+  /** Closes a producer or consumer, and has the client connect it again. */
   disconnect(id: Long, cause: string): void {
     const opened = this.get(id);
     void this.close(id);

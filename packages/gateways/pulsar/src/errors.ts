@@ -30,7 +30,7 @@ export class PulsarError extends Error {
     this.code = code;
   }
 
-  /** As most responses name them. */
+  /** The error's code and message, under the field names that most responses use. */
   get fields(): { readonly error: number; readonly message: string } {
     return { error: serverErrors[this.code], message: this.message };
   }
@@ -50,7 +50,7 @@ const codes: { readonly [Code in ErrorCode]?: ServerError } = {
   UNSUPPORTED_COMPRESSION_TYPE: "NotAllowedError",
 };
 
-/** Rethrows anything but a `PulsarError` or a `ClusterError`. */
+/** Converts a caught error to a `PulsarError`. Rethrows anything but a `PulsarError` or a `ClusterError`. */
 export function pulsarErrorOf(error: unknown): PulsarError {
   if (error instanceof PulsarError) return error;
   if (!(error instanceof ClusterError)) throw error;
@@ -75,7 +75,10 @@ const cppDialect: ErrorDialect = {
   ofRequest: (error) => (error.code === "InvalidTopicName" ? notAllowed(error.message) : error),
 };
 
-/** @param clientVersion as in CONNECT. */
+/**
+ * Chooses the error codes that suit a client library.
+ * @param clientVersion as in CONNECT.
+ */
 export function dialectOf(clientVersion: string): ErrorDialect {
   return clientVersion.startsWith("Pulsar-CPP") ? cppDialect : standardDialect;
 }

@@ -12,13 +12,16 @@ import type { MessageId } from "./wire/metadata.ts";
 
 export type CursorTarget = "latest" | { readonly timeMs: number } | { readonly id: MessageId; readonly skips: boolean };
 
-/** "disconnect" and "move" concern one subscription, whose consumers reconnect. */
+/**
+ * What the admin API asks of a partition's leader. "disconnect" and "move" concern one subscription, whose
+ * consumers reconnect.
+ */
 export type LeaderAction =
   | { readonly kind: "describe" }
   | { readonly kind: "disconnect"; readonly subscription: string }
   | { readonly kind: "move"; readonly subscription: string; readonly target: CursorTarget };
 
-/** Of one partition, after the action. */
+/** The producers and consumers that are connected to one partition, after a leader's action. */
 export interface ConnectedClients {
   readonly partition: number;
   readonly publishers: readonly { readonly producerName: string; readonly accessMode: AccessMode }[];

@@ -18,11 +18,14 @@ export interface ReadRecords {
 export interface ReadOptions {
   readonly maxBytes: number;
   readonly waitMs: number;
-  /** Does not stop at an open transaction. */
+  /** Whether the read continues past an open transaction. */
   readonly isUncommitted?: boolean;
 }
 
-/** @throws {ClusterError} */
+/**
+ * Returns the value of a broker's outcome.
+ * @throws {ClusterError} for a failure.
+ */
 export function unwrap<Value>(outcome: Outcome<Value> | undefined): Value {
   if (outcome?.kind === "ok") return outcome.value;
   throw new ClusterError(outcome?.failure.code ?? "UNKNOWN_SERVER_ERROR", outcome?.failure.message ?? "no response");
@@ -35,10 +38,13 @@ export class LedPartition {
   readonly id: PartitionId;
   readonly epoch: number;
   readonly messageIds: MessageIds;
-  /** For log lines and errors. */
+  /** The partition's name in log lines and errors. */
   readonly name: string;
 
-  /** @throws {PulsarError} ServiceNotReady unless this node leads the partition. */
+  /**
+   * Opens a partition that this node leads.
+   * @throws {PulsarError} ServiceNotReady if it does not.
+   */
   constructor(gateway: Gateway, broker: LocalBroker, place: Place) {
     this.gateway = gateway;
     this.broker = broker;
@@ -57,12 +63,16 @@ export class LedPartition {
     return leader?.nodeId === this.gateway.nodeId && leader.epoch === this.epoch;
   }
 
-  /** Distinguishes something of this partition from that of any other. */
+  /** Returns a map key for a name within this partition, which differs from that in any other partition. */
   keyOf(name: string): string {
     return `${this.id.topicId} ${this.id.partition} ${name}`;
   }
 
-  /** Undefined if no record is that recent. The end leaves out trailing transaction markers. @throws {ClusterError} */
+  /**
+   * Looks up an offset by position or time. Undefined if no record is that recent. The end leaves out trailing
+   * transaction markers.
+   * @throws {ClusterError}
+   */
   async offsetAt(position: OffsetPosition, signal: AbortSignal): Promise<number | undefined> {
     const lookup = { id: this.id, leaderEpoch: this.epoch, position, isolation: "read-committed" } as const;
     const { offset, recordsEnd } = unwrap((await this.broker.data.listOffsets([lookup], signal))[0]);
@@ -80,7 +90,10 @@ export class LedPartition {
     return (await this.offsetAt({ kind: "latest" }, signal)) ?? 0;
   }
 
-  /** Skips what retention has deleted, and corrupt ranges. @throws {ClusterError} */
+  /**
+   * Reads records from an offset. Skips what retention has deleted, and corrupt ranges.
+   * @throws {ClusterError}
+   */
   async read(
     from: number,
     { maxBytes, waitMs, isUncommitted }: ReadOptions,

@@ -12,12 +12,15 @@ export interface Owner {
   readonly usesServiceUrl: boolean;
 }
 
-/** A listener's setting also names the service that responds with its advertised address. */
+/**
+ * The key of a listener's setting, which also names the node-to-node service that responds with its advertised
+ * address.
+ */
 const keyOf = (isExternal: boolean) => (isExternal ? "pulsar.external.listener" : "pulsar.listener");
 
 export class Lookup {
   readonly #context: ProtocolContext;
-  /** By node and listener. Each is valid for one incarnation. */
+  /** The cached addresses, by node and listener. Each is valid for one incarnation of its node. */
   readonly #known = new Map<string, { readonly incarnation: string | undefined; readonly address: string }>();
   readonly #serving: Disposable[] = [];
 
@@ -25,7 +28,10 @@ export class Lookup {
     this.#context = context;
   }
 
-  /** @param bound the listener's address. */
+  /**
+   * Makes a listener's advertised address known to the other nodes.
+   * @param bound the listener's address.
+   */
   advertise(bound: string, isExternal: boolean): void {
     const { config, broker, gateway } = this.#context;
     const key = keyOf(isExternal);
@@ -35,6 +41,7 @@ export class Lookup {
   }
 
   /**
+   * Finds the node that a client must connect to for a partition.
    * @param place without one, this node is the owner.
    * @throws {PulsarError} ServiceNotReady
    * @throws {ClusterError} if the leader does not respond.

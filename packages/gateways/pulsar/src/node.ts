@@ -13,7 +13,7 @@ export interface PulsarNode {
   readonly catalog: ProtocolContext["catalog"];
   /** The name and release that clients are told. */
   readonly server: string;
-  /** The setting `pulsar.shared.batches`. */
+  /** Whether shared subscriptions are sent batches, from the setting `pulsar.shared.batches`. */
   readonly sendsBatches: boolean;
   readonly topics: Topics;
   readonly lookup: Lookup;

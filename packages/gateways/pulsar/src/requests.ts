@@ -23,12 +23,15 @@ export class Requests {
     this.#client = client;
   }
 
-  /** As `run`, for a request that fails with the command ERROR. */
+  /** Runs a request whose failure is reported with the command ERROR. */
   serve(requestId: Long, work: Work): void {
     this.run(work, (error) => this.#client.reply("error", { requestId, ...error.fields }));
   }
 
-  /** @param work starts at once, and sends the response. */
+  /**
+   * Runs a client's request.
+   * @param work starts at once, and sends the response.
+   */
   run(work: Work, failed: (error: PulsarError) => void): void {
     const request = new AbortController();
     const timer = this.#ports.clock.setTimer(pulsarRequestMsMax, () =>

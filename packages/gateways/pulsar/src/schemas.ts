@@ -20,7 +20,7 @@ export const schemasTable: CatalogTable = {
 
 export interface StoredSchema {
   readonly type: number;
-  /** In base64. */
+  /** The schema's definition, in base64. */
   readonly definition: string;
   readonly properties: readonly Property[];
   readonly createdAtMs: number;
@@ -37,12 +37,15 @@ export interface DatedSchema {
   readonly createdAtMs: number;
 }
 
-/** JSON, PROTOBUF and AVRO, whose definitions are all Avro schemas. */
+/** The numbers of the schema types JSON, PROTOBUF and AVRO, whose definitions are all Avro schemas. */
 const avroTypes = [2, 3, 4];
-/** NONE and AUTO_CONSUME, which fit any topic. */
+/** The numbers of the schema types NONE and AUTO_CONSUME, which fit any topic. */
 const absentTypes = [0, 21];
 const noVersion = new Uint8Array(0);
-/** Younger rows may belong to a successor of the topic that this node knows. */
+/**
+ * The age from which another topic's stored schemas may be deleted. Younger rows may belong to a successor of the
+ * topic that this node knows.
+ */
 const staleRowMs = 60_000;
 
 export class Schemas {
@@ -80,13 +83,19 @@ export class Schemas {
     }
   }
 
-  /** For a consumer, which registers nothing. @throws {PulsarError} IncompatibleSchema */
+  /**
+   * Checks a consumer's schema against the topic's, without registering it.
+   * @throws {PulsarError} IncompatibleSchema
+   */
   async check(place: Place, schema: Schema | undefined, signal: AbortSignal): Promise<void> {
     if (schema === undefined || absentTypes.includes(schema.type)) return;
     await this.#findOrCheck(place, this.#storedFormOf(schema), await this.#versions(place, signal), true);
   }
 
-  /** Checks as `add` does, but registers nothing. @throws {PulsarError} IncompatibleSchema */
+  /**
+   * Checks whether a producer's schema could be added, without registering it.
+   * @throws {PulsarError} IncompatibleSchema
+   */
   async test(place: Place, schema: Schema, signal: AbortSignal): Promise<void> {
     await this.#findOrCheck(place, this.#storedFormOf(schema), await this.#versions(place, signal), false);
   }
@@ -117,7 +126,11 @@ export class Schemas {
     return undefined;
   }
 
-  /** @param wanted by default the latest version. @throws {PulsarError} TopicNotFound, as Pulsar does. */
+  /**
+   * Returns a version of the topic's schema.
+   * @param wanted by default the latest version.
+   * @throws {PulsarError} TopicNotFound, as Pulsar does.
+   */
   async get(place: Place, wanted: Uint8Array | undefined, signal: AbortSignal): Promise<VersionedSchema> {
     const number = wanted?.length === 8 ? readInt64(wanted, 0) : (await this.#versions(place, signal)).length - 1;
     const lowest = wanted?.length === 8 ? 0 : place.config["pulsar.schema.min.version"];
@@ -126,7 +139,7 @@ export class Schemas {
     return { schema: schemaOf(place, row.value), version: encodeVersion(number) };
   }
 
-  /** By their number, also those that count as deleted. */
+  /** All versions of the topic's schema by their number, including those that count as deleted. */
   async all(place: Place, signal: AbortSignal): Promise<DatedSchema[]> {
     const versions = await this.#versions(place, signal);
     return versions.map((one, number) => ({ schema: schemaOf(place, one), number, createdAtMs: one.createdAtMs }));
@@ -169,7 +182,7 @@ function encodeVersion(version: number): Uint8Array {
   return bytes;
 }
 
-/** Only the latest version is parsed, to find one that differs in spelling. */
+/** Finds a schema among a topic's versions. Only the latest is parsed, to find one that differs in spelling. */
 function indexOf(schema: StoredSchema, versions: readonly StoredSchema[]): number {
   const index = versions.findIndex(({ type, definition }) => type === schema.type && definition === schema.definition);
   const latest = versions.at(-1);
@@ -177,7 +190,10 @@ function indexOf(schema: StoredSchema, versions: readonly StoredSchema[]): numbe
   return parseAvro(latest).normalForm === parseAvro(schema).normalForm ? versions.length - 1 : -1;
 }
 
-/** Each service names the record after its own class, so the names of records do not count. */
+/**
+ * Says why a schema is incompatible with a topic's versions, if it is. The names of records do not count, since
+ * each service names them after its own class.
+ */
 function conflictOf(
   kind: number,
   type: AvroType | undefined,

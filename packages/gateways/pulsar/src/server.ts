@@ -13,7 +13,7 @@ import { Schemas, schemasTable } from "./schemas.ts";
 import { PulsarSession } from "./session.ts";
 import { type NamespaceConfig, Topics } from "./topics.ts";
 
-/** What a session takes beyond the connection host's estimate. */
+/** The memory that a Pulsar session takes beyond the listener's estimate for a connection. */
 const sessionBytes = { heap: 4_000, native: 0 };
 
 export function pulsarNodeOf(context: ProtocolContext, namespaceConfig?: NamespaceConfig): PulsarNode {

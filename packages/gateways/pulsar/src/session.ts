@@ -23,14 +23,14 @@ import { decodeFrame, encodeCommand, type Frame, frameBytesOf } from "./wire/fra
 /** The mean frame size from which a large read holds no more frames than an ordinary read of the smallest sends. */
 const largeFrameBytesMin = 512;
 const logIntervalMs = 10_000;
-/** With any other, a client logs in as if it had no credentials. */
+/** The supported authentication methods. With any other, a client logs in as if it had no credentials. */
 const authMethods = ["", "none", "basic", "token", "tls"];
 
 export class PulsarSession implements ConnectionHandler {
   prefersLargeReads = false;
   readonly #node: PulsarNode;
   readonly #connection: Connection;
-  /** Set by the login. */
+  /** The handler of the client's commands. Undefined before the login. */
   #commands: Commands | undefined;
   readonly #open: Set<PulsarSession>;
   #ended: Promise<void> | undefined;
@@ -39,7 +39,10 @@ export class PulsarSession implements ConnectionHandler {
   #resume: (() => void) | undefined;
   #keepAlive: Timer | undefined;
 
-  /** @param open has this session until its connection closes. */
+  /**
+   * Starts a session on a new connection.
+   * @param open the set that has this session until its connection closes.
+   */
   constructor(node: PulsarNode, connection: Connection, open: Set<PulsarSession>) {
     this.#open = open.add(this);
     this.#node = node;
@@ -73,7 +76,7 @@ export class PulsarSession implements ConnectionHandler {
     this.#commands?.wakeConsumers();
   }
 
-  /** The client repeats the sends that are ignored from now on. */
+  /** Prepares for shutdown. Sends are ignored from now on, and the client repeats them. */
   drain(): void {
     // Lets the last ack receipts go first.
     void this.#end().then(() => this.#node.gateway.ports.clock.defer(() => this.#connection.close()));
@@ -187,7 +190,10 @@ export class PulsarSession implements ConnectionHandler {
   }
 }
 
-/** @throws {ClusterError} for a login on another's behalf, whose proxy would otherwise lend its own permissions. */
+/**
+ * Extracts the credentials of a CONNECT.
+ * @throws {ClusterError} for a login on another's behalf, whose proxy would otherwise lend its own permissions.
+ */
 function credentialsOf({ authMethod, authData = "", originalPrincipal }: Command<"connect">): Credentials {
   if (originalPrincipal) throw new ClusterError("SASL_AUTHENTICATION_FAILED", "Varve does not support Pulsar's proxy");
   if (authMethod === "token") return { kind: "token", token: authData };

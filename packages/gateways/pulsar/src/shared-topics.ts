@@ -7,14 +7,17 @@ import { isShareable, ownerOf, type TopicName } from "./topic-names.ts";
 
 export class SharedTopics {
   readonly #logger: Logger;
-  /** By topic. Its names differ in their namespace. */
+  /** For each Varve topic, the namespaces of the Pulsar names that have reached it. */
   readonly #seen = new Map<string, { readonly topicId: TopicId; readonly namespaces: Set<string> }>();
 
   constructor(logger: Logger) {
     this.#logger = logger;
   }
 
-  /** Logs each name once. Of other nodes' clients, it knows only the first producer's namespace. */
+  /**
+   * Records the use of a Pulsar name, and warns once if it shares its topic with another namespace. Of other
+   * nodes' clients, only the first producer's namespace is known.
+   */
   noteUse(place: TopicName & KnownTopic): void {
     const { topic, topicId, namespace, fullName, config } = place;
     if (!isShareable(place) || ownerOf(place) !== undefined) return;

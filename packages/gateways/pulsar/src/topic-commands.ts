@@ -9,8 +9,8 @@ import { type Command, lookupOutcomes } from "./wire/commands.ts";
 const nonPersistentMode = 1;
 
 /**
- * A topic with one partition is not partitioned in Pulsar's terms. Clients ask this first, so creating the topic
- * now lets their lookup find its leader.
+ * Tells a client a topic's number of partitions. One with a single partition is unpartitioned in Pulsar's terms.
+ * Clients ask this first, so creating the topic now lets their lookup find its leader.
  */
 export function countPartitions({ node, client, requests }: CommandContext, command: Command<"partitions">): void {
   const { requestId, mayCreate = true } = command;
@@ -42,7 +42,7 @@ export function lookUp(
   );
 }
 
-/** The client applies its pattern itself. */
+/** Lists a namespace's topics for a pattern subscription. The client applies its pattern itself. */
 export function listTopics({ node, client, requests }: CommandContext, command: Command<"listTopics">): void {
   const { requestId, namespace, mode } = command;
   requests.serve(requestId, async () => {

@@ -10,21 +10,21 @@ import { noTransactions, notAllowed, PulsarError } from "./errors.ts";
 import { pulsarTopicNameLengthMax } from "./limits.ts";
 
 export interface TopicName {
-  /** In the cluster. */
+  /** The name of the Varve topic that this Pulsar name stands for. */
   readonly topic: string;
-  /** From the suffix `-partition-N`. */
+  /** The partition that the name's suffix `-partition-N` selects, if it has one. */
   readonly partition: number | undefined;
-  /** As in `persistent://public/default/orders`, without that suffix. */
+  /** The full Pulsar name without a partition suffix, as in `persistent://public/default/orders`. */
   readonly fullName: string;
-  /** As in `public/default`. */
+  /** The tenant and namespace, as in `public/default`. */
   readonly namespace: string;
   /** The name as the gateway core maps and authorizes it. */
   readonly clientName: ClientName;
-  /** The topic is not the plain one. */
+  /** Whether the Varve topic has another name than the plain one that the Pulsar name would normally get. */
   readonly isRenamed: boolean;
 }
 
-/** This node's metadata. */
+/** The topic lookups of this node's metadata. */
 export interface TopicCatalog {
   topicOf(topic: string): KnownTopic | undefined;
   topicNames(): Iterable<string>;
@@ -77,7 +77,7 @@ export function ownerOf(known: KnownTopic | undefined): string | undefined {
   return name ? fullPulsarName(name) : undefined;
 }
 
-/** Undefined unless the topic's settings name one. */
+/** The Pulsar namespace that a topic's settings name, if any. */
 export function namespaceOf(known: KnownTopic | undefined): string | undefined {
   const owner = ownerOf(known);
   return owner?.slice(scheme.length).split("/", 2).join("/") ?? (known?.config["pulsar.namespace"] || undefined);

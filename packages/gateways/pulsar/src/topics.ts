@@ -29,7 +29,7 @@ export interface Place extends TopicName, KnownTopic {}
 
 export interface ListedTopic {
   readonly topic: string;
-  /** Its full Pulsar name. */
+  /** The topic's full Pulsar name. */
   readonly name: string;
   readonly known: KnownTopic;
 }
@@ -42,7 +42,10 @@ export type NamespaceConfig = (namespace: string, signal: AbortSignal) => Promis
 /** A producer waits this long for the controller to record its namespace. */
 const namespaceWaitMs = 1_000;
 
-/** Audits a denial. @throws {ClusterError} */
+/**
+ * Requires an ACL operation on a Pulsar topic.
+ * @throws {ClusterError} a denial, which is audited.
+ */
 export function requireAccess(caller: BusCaller, operation: AclOperation, { clientName, topic }: TopicName): void {
   const denial = checkNamedTopic(caller, operation, clientName, topic);
   if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
@@ -61,12 +64,15 @@ export class Topics {
     this.#catalog = { topicOf: gateway.topicOf, topicNames: () => broker.topicNames() };
   }
 
-  /** @throws {PulsarError} */
+  /**
+   * Maps a Pulsar topic name to its Varve topic.
+   * @throws {PulsarError}
+   */
   resolve(text: string): TopicName {
     return resolveTopicName(text, this.#catalog);
   }
 
-  /** Undefined if the topic does not exist. */
+  /** Looks up a topic. Undefined if it does not exist. */
   async #find(caller: BusCaller, name: TopicName): Promise<Place | undefined> {
     requireAccess(caller, "describe", name);
     try {
@@ -77,7 +83,10 @@ export class Topics {
     }
   }
 
-  /** @throws {PulsarError} TopicNotFound */
+  /**
+   * Looks up a topic that must exist.
+   * @throws {PulsarError} TopicNotFound
+   */
   async get(caller: BusCaller, name: TopicName): Promise<Place> {
     const place = await this.#find(caller, name);
     if (place === undefined)
@@ -86,7 +95,10 @@ export class Topics {
     return place;
   }
 
-  /** Undefined also for a name that no topic can have: Java's client looks up its topic patterns too. */
+  /**
+   * Looks up a topic by a client's text. Undefined if it is missing, or no topic can have the name: Java's client
+   * looks up its topic patterns too.
+   */
   async locate(caller: BusCaller, text: string): Promise<Place | undefined> {
     try {
       const name = this.resolve(text);
@@ -114,14 +126,20 @@ export class Topics {
     return place;
   }
 
-  /** Call `requireClaim` first. @returns false if the topic exists. */
+  /**
+   * Creates a topic. Call `requireClaim` first.
+   * @returns false if it exists.
+   */
   async createNew(name: TopicName, partitions: number, signal: AbortSignal): Promise<boolean> {
     const { busTopics } = this.#gateway;
     const ensure = (config: NewConfig) => busTopics.ensureCurrent(name.topic, config, signal, partitions);
     return (await this.#create(name, ensure, signal)).isNew === true;
   }
 
-  /** Below the feature level of its settings, names share their plain topic, as they do on the older nodes. */
+  /**
+   * Creates a topic that is reserved for one Pulsar name. Below the feature level for that, names share their
+   * plain topic, as on the older nodes.
+   */
   async #create<Topic>(name: TopicName, ensure: (config: NewConfig) => Promise<Topic>, signal: AbortSignal) {
     const isMissing = this.#gateway.topicOf(name.topic) === undefined;
     const policies = isMissing ? await this.#namespaceConfig?.(name.namespace, signal) : undefined;
@@ -164,7 +182,7 @@ export class Topics {
     );
   }
 
-  /** Those that the caller may describe. */
+  /** The namespace's topics that the caller may describe. */
   described({ session }: BusCaller, namespace: string): ListedTopic[] {
     const { permissions } = session;
     return [...this.inNamespace(namespace)].filter(({ topic: name }) =>

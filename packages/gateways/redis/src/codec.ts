@@ -10,18 +10,21 @@ const cr = 0x0d;
 const lf = 0x0a;
 const star = 0x2a;
 const dollar = 0x24;
-/** A length line has a type, a sign, digits and CR LF. */
+/** The longest RESP length line, with its type, sign, digits and CR LF. */
 const lengthLineBytesMax = 20;
-/** `$0\r\n\r\n` */
+/** The size of the smallest encoded argument, `$0\r\n\r\n`. */
 const argumentBytesMin = 6;
 
 /** A command's name and arguments. Text has one character per byte. */
 export interface Command {
-  /** Counts the name. 0 for an empty line or array, which has no reply. */
+  /** The number of the command's words, including its name. 0 for an empty line or array, which has no reply. */
   readonly length: number;
   /** The size of an argument, in bytes. */
   size(index: number): number;
-  /** @param likely is returned if it is that text. */
+  /**
+   * Returns an argument as text.
+   * @param likely is returned if it equals that text.
+   */
   text(index: number, likely?: string): string;
   bytes(index: number): Uint8Array;
 }
@@ -101,7 +104,7 @@ export class CommandParser implements Command {
     return this.#source!.subarray(start, start + this.size(index));
   }
 
-  /** The command in memory of its own. */
+  /** Copies the parsed command, so that it no longer refers to the input. */
   copy(): Command {
     const copy = new CommandParser();
     copy.length = this.length;
@@ -148,7 +151,10 @@ function lineEnd(bytes: Uint8Array, start: number, kind: string): number {
 
 export type RespVersion = 2 | 3;
 
-/** A string is a bulk string with one character per byte. RESP2 sends the other forms as arrays or bulk strings. */
+/**
+ * A reply to encode. A string is a bulk string with one character per byte. RESP2 sends the other forms as arrays
+ * or bulk strings.
+ */
 export type Reply =
   | string
   | number
@@ -184,7 +190,10 @@ function isList(reply: Reply): reply is readonly Reply[] {
   return Array.isArray(reply);
 }
 
-/** @param text starts with the error's code, such as ERR. */
+/**
+ * Encodes an error reply.
+ * @param text starts with the error's code, such as ERR.
+ */
 export function encodeError(text: string): Uint8Array {
   return bytesOfSubject(`-${printable(text, 1_000)}\r\n`);
 }
@@ -199,7 +208,7 @@ export function encodeArrayStart(length: number): Uint8Array {
   return bytesOfSubject(`*${length}\r\n`);
 }
 
-/** A bulk string, after any text that is already encoded. */
+/** Encodes a bulk string, after any text that is already encoded. */
 export function encodeBulk(before: string, value: Uint8Array): Uint8Array {
   const head = `$${value.length}\r\n`;
   const frame = allocateFrame(before.length + head.length + value.length + 2);

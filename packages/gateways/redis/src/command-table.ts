@@ -2,15 +2,15 @@
 
 export interface CommandSpec {
   readonly name: CommandName;
-  /** Counts the name. Negative means at least that many. */
+  /** The number of the command's words, including its name. Negative means at least that many. */
   readonly arity: number;
   readonly summary: string;
   readonly group: "connection" | "pubsub" | "server" | "transactions";
-  /** Allowed before a login. */
+  /** Whether the command is allowed before a login. */
   readonly isOpen?: true;
-  /** Allowed on a RESP2 connection that has subscriptions. */
+  /** Whether the command is allowed on a RESP2 connection that has subscriptions. */
   readonly isForSubscribers?: true;
-  /** After MULTI, it runs at once or is rejected. Other commands are queued. */
+  /** Whether the command runs at once or is rejected after MULTI. Commands without this field are queued. */
   readonly inTransaction?: "runs" | "rejected";
 }
 

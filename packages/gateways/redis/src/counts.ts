@@ -16,7 +16,7 @@ export class SubscriberCounts {
     this.table = gateway.interest.table("redis", filterOfKey);
   }
 
-  /** The reply to PUBLISH, which counts patterns too, or to SPUBLISH. */
+  /** Counts a channel's subscribers for the reply to PUBLISH, which includes patterns, or to SPUBLISH. */
   receivers(caller: BusCaller, channel: Subject, isShard: boolean): number {
     let count = 0;
     for (const { key, total } of this.table.match(channel)) if ((kindOfKey(key) === "s") === isShard) count += total;

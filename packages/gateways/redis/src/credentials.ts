@@ -5,10 +5,14 @@ import { textOfSubject } from "@varve/model";
 import type { Command } from "./codec.ts";
 import { errorTexts, ReplyError } from "./errors.ts";
 
-/** A user name or a password. Longer ones cannot be right. */
+/** The longest user name or password. Longer ones cannot be right. */
 const credentialBytesMax = 65_536;
 
-/** @param hasUser whether the user's name precedes the password. @throws {ReplyError} */
+/**
+ * Reads the credentials in an AUTH or HELLO.
+ * @param hasUser whether the user's name precedes the password.
+ * @throws {ReplyError}
+ */
 export function credentialsOf(command: Command, passwordAt: number, hasUser: boolean): Credentials {
   const text = (index: number) => {
     if (command.size(index) > credentialBytesMax) throw new ReplyError(errorTexts.wrongPassword);

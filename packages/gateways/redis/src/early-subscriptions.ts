@@ -10,14 +10,17 @@ import { changeOf, type Step } from "./run.ts";
 
 export class EarlySubscriptions {
   readonly #starting: StartingSubscriptions;
-  /** End the waits for commands that the session has yet to read. */
+  /** The functions that end publishers' waits for subscribe commands that the session has yet to read. */
   #unread: (() => void)[] = [];
 
   constructor(starting: StartingSubscriptions) {
     this.#starting = starting;
   }
 
-  /** @returns a function to call once the steps' subscriptions have started or failed. */
+  /**
+   * Makes publishers wait for the subscriptions in these steps.
+   * @returns a function to call once those have started or failed.
+   */
   add(steps: readonly Step[]): () => void {
     const filters: SubjectFilter[] = [];
     for (const step of steps) {
@@ -43,13 +46,13 @@ export class EarlySubscriptions {
     if (steps.length > 0) this.#unread.push(this.add(steps));
   }
 
-  /** The session reads its input again, or has closed. */
+  /** Ends the waits that `peek` has started, because the session reads its input again or has closed. */
   forgetUnread(): void {
     if (this.#unread.length > 0) for (const end of this.#unread.splice(0)) end();
   }
 }
 
-/** An invalid command fails in its own turn. */
+/** Runs an action on commands that were read ahead, and ignores errors. An invalid command fails in its own turn. */
 function ignoringErrors(action: () => void): void {
   try {
     action();

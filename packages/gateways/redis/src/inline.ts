@@ -8,7 +8,10 @@ function isSpace(character: string | undefined): boolean {
   return character === " " || (character !== undefined && character >= "\t" && character <= "\r");
 }
 
-/** @throws {FrameError} if a quote is not closed, or is closed in the middle of a word. */
+/**
+ * Splits an inline command into its words.
+ * @throws {FrameError} if a quote is not closed, or is closed in the middle of a word.
+ */
 export function splitInline(line: string): string[] {
   const words: string[] = [];
   for (let at = 0; at < line.length; ) {

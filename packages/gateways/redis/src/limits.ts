@@ -1,17 +1,17 @@
 // The limits of the Redis gateway.
 // docs/reference/limits.md lists those that a user can reach.
 
-/** One command: the largest `max.message.bytes`, and its framing. */
+/** The largest command: the highest `max.message.bytes`, plus its framing. */
 export const commandBytesMax = 12_648_448;
-/** A command that is a line of text, as from telnet. */
+/** The longest inline command, which is a line of text as from telnet. */
 export const inlineBytesMax = 65_536;
 export const argumentsMax = 65_536;
-/** A channel or a pattern. */
+/** The longest channel name or pattern. */
 export const channelBytesMax = 4_096;
-/** The name, library and version that a client gives itself. */
+/** The longest name, library or version that a client may give itself. */
 export const clientLabelBytesMax = 1_024;
 
-/** The commands between MULTI and EXEC, with an allowance for each. */
+/** The most bytes of commands between MULTI and EXEC, including an overhead for each. */
 export const transactionBytesMax = 16_777_216;
-/** The same for all connections of a node. It has a reserve; see `poolReserveShare`. */
+/** The most bytes of the open transactions of all a node's connections. It has a reserve; see `poolReserveShare`. */
 export const nodeTransactionBytesMax = 67_108_864;

@@ -13,7 +13,7 @@ import * as queries from "./queries.ts";
 export interface LoginClient extends queries.ClientState {
   version: RespVersion;
   send(reply: Uint8Array): void;
-  /** A login has succeeded, and its user is not the previous one. */
+  /** Reports that a login has succeeded with another user than before. */
   userChanged(): void;
 }
 
@@ -28,7 +28,10 @@ export class Login {
     this.#sequence = sequence;
   }
 
-  /** @throws {ReplyError} */
+  /**
+   * Handles the AUTH command.
+   * @throws {ReplyError}
+   */
   auth(command: Command): void {
     if (command.length > 3) throw new ReplyError(errorTexts.syntax);
     const credentials = credentialsOf(command, command.length - 1, command.length === 3);
@@ -38,7 +41,10 @@ export class Login {
     });
   }
 
-  /** @throws {ReplyError} */
+  /**
+   * Handles the HELLO command.
+   * @throws {ReplyError}
+   */
   hello(command: Command): void {
     const version =
       command.length > 1 ? queries.integerAt(command, 1, errorTexts.versionNotInteger) : this.#client.version;
@@ -69,7 +75,10 @@ export class Login {
     this.#client.connection.close(error, error.startsWith(errorTexts.wrongPassword) ? "denied" : "unavailable");
   }
 
-  /** @returns the error reply, if it failed. */
+  /**
+   * Logs the client in.
+   * @returns the error reply, if that failed.
+   */
   async #login(credentials: Credentials): Promise<string | undefined> {
     const previous = this.#sequence.caller?.session.principal;
     try {

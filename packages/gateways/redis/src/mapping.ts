@@ -23,13 +23,13 @@ export type Kind = "" | "p" | "s";
 export interface Subscription extends CountedSubscription {
   readonly kind: Kind;
   readonly name: Subject;
-  /** How its messages start in RESP2 and RESP3, once it has had one. */
+  /** The cached start of this subscription's messages in RESP2 and RESP3, once it has had one. */
   heads: readonly [Uint8Array, Uint8Array] | undefined;
 }
 
 export interface Publication extends OutgoingMessage {
   readonly subject: Subject;
-  /** The reply. */
+  /** The number of subscribers to report in the reply to the publish. */
   readonly receivers: number;
 }
 
@@ -38,7 +38,10 @@ const shardHeader = `${protocolHeaderPrefix}redis.shard`;
 export const shardHeaders: OutgoingMessage["headers"] = [[shardHeader, "1"]];
 const noPayload = new Uint8Array(0);
 
-/** @throws {ReplyError} */
+/**
+ * Checks the length of a channel name or pattern.
+ * @throws {ReplyError}
+ */
 export function checkChannelSize(bytes: number): void {
   if (bytes > channelBytesMax) throw new ReplyError(`ERR a channel or pattern has at most ${channelBytesMax} bytes`);
 }
@@ -51,14 +54,20 @@ export function kindOfKey(interestKey: string): Kind {
   return interestKey[0] === "c" ? "" : (interestKey[0] as Kind);
 }
 
-/** @throws {ReplyError} */
+/**
+ * Compiles a subscription's pattern.
+ * @throws {ReplyError}
+ */
 export function globOf(pattern: Subject): Glob {
   const glob = compileGlob(pattern);
   if (glob !== undefined) return glob;
   throw new ReplyError(`ERR a part between two * has at most ${globRunLengthMax} characters if it contains ? or [`);
 }
 
-/** @throws {ReplyError} for a pattern that is too complex. */
+/**
+ * Converts a subscription's key to its subject filter.
+ * @throws {ReplyError} for a pattern that is too complex.
+ */
 export function filterOfKey(interestKey: string): SubjectFilter {
   const name = interestKey.slice(1);
   if (kindOfKey(interestKey) !== "p") return exactFilter(name, separator);
@@ -69,7 +78,10 @@ export function filterOfKey(interestKey: string): SubjectFilter {
   return { ...prefixFilter(glob.prefix, separator, test), stepsPerByte: glob.stepsPerByte };
 }
 
-/** @throws {ReplyError} */
+/**
+ * Creates a subscription to a channel, pattern or shard channel.
+ * @throws {ReplyError}
+ */
 export function subscriptionOf(kind: Kind, name: Subject): Subscription {
   const interestKey = interestKeyOf(kind, name);
   const filter = filterOfKey(interestKey);
@@ -101,7 +113,7 @@ export function headOf(subscription: Subscription, version: RespVersion): Uint8A
   return subscription.heads[version === 2 ? 0 : 1];
 }
 
-/** The channel and the payload, which are the same for all subscribers. */
+/** Encodes a message's channel and payload, which are the same for all subscribers. */
 export function encodeTail({ subject, record }: BusMessage): Uint8Array {
   return encodeBulk(`$${subject.length}\r\n${subject}\r\n`, record.value ?? noPayload);
 }

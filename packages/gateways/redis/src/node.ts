@@ -10,7 +10,7 @@ export class RedisNode {
   readonly counts: SubscriberCounts;
   readonly starting: StartingSubscriptions;
   readonly version: string;
-  /** Monotonic. */
+  /** The monotonic time at which the Redis gateway started. */
   readonly startedMs: number;
   connectionCount = 0;
   readonly transactionMemory: FairPool;

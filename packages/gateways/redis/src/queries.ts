@@ -31,7 +31,10 @@ function rest<Item>(command: Command, from: number, read: (index: number) => Ite
   return Array.from({ length: Math.max(command.length - from, 0) }, (_, at) => read(from + at));
 }
 
-/** @throws {ReplyError} */
+/**
+ * Reads the channel names or patterns in a command, from an argument on.
+ * @throws {ReplyError}
+ */
 export function channelsOf(command: Command, from: number): string[] {
   return rest(command, from, (index) => {
     checkChannelSize(command.size(index));
@@ -39,14 +42,20 @@ export function channelsOf(command: Command, from: number): string[] {
   });
 }
 
-/** @throws {ReplyError} */
+/**
+ * Reads an integer argument.
+ * @throws {ReplyError}
+ */
 export function integerAt(command: Command, index: number, error: string = errorTexts.notInteger): number {
   const text = keyword(command, index);
   if (!/^-?\d{1,15}$/.test(text)) throw new ReplyError(error);
   return Number(text);
 }
 
-/** @throws {ReplyError} */
+/**
+ * Reads a name, library or version that a client gives itself.
+ * @throws {ReplyError}
+ */
 export function labelAt(command: Command, index: number, what: string): string {
   if (command.size(index) > clientLabelBytesMax)
     throw new ReplyError(`ERR ${what} cannot exceed ${clientLabelBytesMax} bytes.`);
@@ -59,7 +68,7 @@ function expectCount(command: Command, name: string, min: number, max = min): vo
   if (command.length < min || command.length > max) throw arityError(name);
 }
 
-/** A function if the reply takes a search, which then runs in steps. */
+/** Handles the PUBSUB command. Returns a function if the reply needs a search, which then runs in steps. */
 export function pubsub({ counts }: RedisNode, caller: BusCaller, command: Command): Reply | (() => Promise<Reply>) {
   const subcommand = keyword(command, 1);
   const kind = subcommand.startsWith("shard") ? "s" : "";
@@ -118,7 +127,7 @@ export function client(state: ClientState, caller: BusCaller, command: Command):
   }
 }
 
-/** Redis would filter these listings by the further arguments. */
+/** Warns that a listing's further arguments are ignored. Redis would filter by them. */
 export function warnOfIgnoredFilter({ gateway }: RedisNode, command: Command): void {
   if (command.length > 2 && keyword(command, 1) === "list")
     gateway.ignoredOptions.warn("redis", `${keyword(command, 0).toUpperCase()} LIST filter`, keyword(command, 2));
@@ -155,7 +164,10 @@ export function info(node: RedisNode, command: Command): Reply {
   return { verbatim: texts.join("\r\n") };
 }
 
-/** Redis's own persistence is not in use, and there is no keyspace to report on. */
+/**
+ * The settings that CONFIG GET reports. Redis's own persistence is not in use, and there is no keyspace to report
+ * on.
+ */
 const settings = { save: "", appendonly: "no", databases: "16", "notify-keyspace-events": "" };
 
 export function config(command: Command): Reply {
@@ -188,7 +200,10 @@ export function describeCommands(command: Command): Reply {
   }
 }
 
-/** The name, arity, flags, key positions, ACL categories, tips, key specifications and subcommands. */
+/**
+ * Describes a command for COMMAND: its name, arity, flags, key positions, ACL categories, tips, key specifications
+ * and subcommands.
+ */
 function describe({ name, arity, group, isOpen }: CommandSpec): Reply {
   const flags = [...(group === "pubsub" ? ["pubsub"] : []), ...(isOpen ? ["no_auth"] : [])];
   const none = { set: [] };

@@ -14,14 +14,18 @@ export interface Change {
   readonly names: readonly Subject[];
 }
 
-/** @param name of a command that ends in "subscribe". @throws {ReplyError} */
+/**
+ * Parses a command that subscribes or unsubscribes.
+ * @param name the command's name, which ends in "subscribe".
+ * @throws {ReplyError}
+ */
 export function changeOf(name: string, command: Command): Change {
   const isAdding = !name.endsWith("unsubscribe");
   const kind = name.slice(0, -(isAdding ? "subscribe" : "unsubscribe").length) as Kind;
   return { isAdding, kind, names: channelsOf(command, 1) };
 }
 
-/** A function publishes a message. */
+/** One command in a batch of pipelined commands: a subscription change, or a function that publishes a message. */
 export type Step = Change | (() => void);
 
 type Action = "subscribe" | "unsubscribe" | "publish";
@@ -29,14 +33,17 @@ type Action = "subscribe" | "unsubscribe" | "publish";
 export class Run {
   readonly steps: Step[] = [];
   readonly #actions = new Set<Action>();
-  /** The last command on each name. */
+  /** The batch's last action on each channel or pattern. */
   readonly #actionOf = new Map<Subject, Action>();
-  /** A command concerns channels that it does not name, so it cannot be reordered. */
+  /** Whether a command in the batch concerns channels that it does not name, and so cannot be reordered. */
   #hasWildcard = false;
   #size = 0;
   #bytes = 0;
 
-  /** The first change is always added. @returns false if the change must wait for the next run. */
+  /**
+   * Adds a subscription change to the batch. The first always fits.
+   * @returns false if it must wait for the next batch.
+   */
   addChange(change: Change, frameBytes: number): boolean {
     const { isAdding, kind, names } = change;
     const action = isAdding ? "subscribe" : "unsubscribe";
@@ -45,7 +52,10 @@ export class Run {
     return this.#add(change, action, names, frameBytes);
   }
 
-  /** @returns false if the message must wait for the next run. */
+  /**
+   * Adds a publish to the batch.
+   * @returns false if it must wait for the next batch.
+   */
   addMessage(channel: Subject, publish: () => void, frameBytes: number): boolean {
     return this.#add(publish, "publish", [channel], frameBytes);
   }

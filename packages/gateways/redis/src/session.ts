@@ -47,7 +47,7 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
   /** The pipelined commands that are collected to run together, until they start. */
   #run: Run | undefined;
   readonly #early: EarlySubscriptions;
-  /** Input waits for a run or the implicit login. */
+  /** Whether input waits for a batch of commands or the implicit login. */
   #isPreparing = false;
   #lastName = "";
   #lastSpec: CommandSpec | undefined;
@@ -138,13 +138,16 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
     this.send(failure === undefined ? encodeInteger(receivers) : encodeError(failureText(failure)));
   }
 
-  /** The subscriptions have the former user's permissions. */
+  /** Closes a subscribed connection after a change of user, since its subscriptions have the former's permissions. */
   userChanged(): void {
     if (this.#subscriber?.count) this.connection.close("another user logged in on a subscribed connection");
     this.#dropSubscriber();
   }
 
-  /** @returns false if the command must be passed again, after a run or other subscriptions have started. */
+  /**
+   * Handles one command.
+   * @returns false if it must be passed again, after a batch or other subscriptions have started.
+   */
   #handle(command: CommandParser): boolean {
     const name = command.size(0) > 128 ? "(too long)" : command.text(0, this.#lastName);
     if (name !== this.#lastName) this.#lastSpec = commandTable.get(name.toLowerCase());
@@ -175,13 +178,20 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
     return this.#sequence.caller && starting.whenStarted(this.#channelOf(command));
   }
 
-  /** A web page can make a browser send a request here, with commands in its body. Its first lines give it away. */
+  /**
+   * Handles an unknown command, and detects HTTP by its first lines. A web page can make a browser send a request
+   * here, with commands in its body.
+   */
   #rejectUnknown(name: string): void {
     if (!/^(post|host:)$/i.test(name)) throw unknownCommand(name);
     this.#closeInOrder(undefined, "an HTTP request arrived on the Redis port, possibly from a web page");
   }
 
-  /** @returns whether to run the command now. @throws {ReplyError} */
+  /**
+   * Checks a command against the connection's state.
+   * @returns whether to run it now.
+   * @throws {ReplyError}
+   */
   #admit(spec: CommandSpec, command: CommandParser): boolean {
     if (!acceptsCount(spec, command.length)) throw arityError(spec.name);
     if (this.#sequence.caller === undefined && !spec.isOpen) throw new ReplyError(errorTexts.noLogin);
@@ -202,7 +212,10 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
     return this.version === 2 && this.#subscriber !== undefined && this.#subscriber.count > 0;
   }
 
-  /** @throws {ReplyError} */
+  /**
+   * Executes a command.
+   * @throws {ReplyError}
+   */
   #dispatch({ name }: CommandSpec, command: Command): void {
     const sequence = this.#sequence;
     switch (name) {
@@ -295,7 +308,11 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
     this.#run.addChange(change, this.#parser.frameBytes);
   }
 
-  /** @returns as `#handle`. @throws {ReplyError} */
+  /**
+   * Adds a command to the current batch.
+   * @returns false if it must be passed again later.
+   * @throws {ReplyError}
+   */
   #extendRun(run: Run, spec: CommandSpec | undefined, command: CommandParser): boolean {
     if (spec === undefined || !acceptsCount(spec, command.length)) return false;
     if (spec.name.endsWith("subscribe")) return run.addChange(changeOf(spec.name, command), command.frameBytes);

@@ -24,7 +24,7 @@ export class Subscriber implements BusSubscriber<Subscription> {
   readonly #client: ClientState;
   readonly #sequence: CommandSequence<Publication>;
   readonly #set: SubscriptionSet<Subscription>;
-  /** The confirmed ones, by interest key. */
+  /** The connection's confirmed subscriptions, by their key in the interest table. */
   readonly #subscriptions = new Map<string, Subscription>();
   #shardCount = 0;
 
@@ -108,7 +108,10 @@ export class Subscriber implements BusSubscriber<Subscription> {
     return keepsUp;
   }
 
-  /** A command without names ends all subscriptions of its kind. @returns whether any has ended. */
+  /**
+   * Ends subscriptions. A command without names ends all of its kind.
+   * @returns whether any has ended.
+   */
   async #end(changes: readonly Change[]): Promise<boolean> {
     const ending = new Set<Subscription>();
     const wholeKinds = new Set(changes.filter(({ names }) => names.length === 0).map(({ kind }) => kind));
@@ -124,7 +127,10 @@ export class Subscriber implements BusSubscriber<Subscription> {
     return ending.size > 0;
   }
 
-  /** @param listedKinds those whose subscriptions an earlier command of the run has all confirmed as ended. */
+  /**
+   * Sends the confirmations of an unsubscribe command.
+   * @param listedKinds the kinds whose subscriptions an earlier command of the batch has all confirmed as ended.
+   */
   async #confirmEnded(change: Change, listedKinds: Set<Kind>): Promise<void> {
     const { kind } = change;
     const isListed = change.names.length > 0 || listedKinds.has(kind);

@@ -11,7 +11,7 @@ const commandOverheadBytes = 256;
 const argumentOverheadBytes = 16;
 
 export class Transaction {
-  /** Undefined once a command was rejected, so that EXEC fails. */
+  /** The commands queued since MULTI. Undefined once one was rejected, so that EXEC fails. */
   commands: (readonly [CommandSpec, Command])[] | undefined = [];
   readonly #memory: FairPool;
   readonly #holder: string;
@@ -22,7 +22,10 @@ export class Transaction {
     this.#holder = holderOf(session.principal);
   }
 
-  /** @throws {ReplyError} if there is no memory for it. */
+  /**
+   * Queues a command until EXEC.
+   * @throws {ReplyError} if there is no memory for it.
+   */
   add(spec: CommandSpec, command: CommandParser): void {
     if (this.commands === undefined) return;
     const bytes = command.frameBytes + commandOverheadBytes + command.length * argumentOverheadBytes;
@@ -37,7 +40,7 @@ export class Transaction {
     this.commands.push([spec, command.copy()]);
   }
 
-  /** Idempotent. */
+  /** Drops the queued commands, and frees their memory. Idempotent. */
   discard(): void {
     this.#memory.release(this.#holder, this.#bytes);
     this.#bytes = 0;

@@ -7,14 +7,14 @@ export function listQuery(rowsMax: number) {
   return object({}, listFields(rowsMax));
 }
 
-/** For a row of a list whose figures are measured. */
+/** The schema field that gives the age of a list row's measured figures. */
 export const figureAge = {
   figuresAgeMs: integer("Present if the figures could not be measured in time, and are this old."),
 };
 
 export const lastKnown = boolean("A row that is not measured in time keeps its last figures.", { default: false });
 
-/** For a list that can also be sorted by its figures. */
+/** The query fields of a list that can also be sorted by its figures. */
 export function orderedListFields(rowsMax: number, orders: readonly string[]) {
   return {
     ...listFields(rowsMax),
@@ -24,7 +24,7 @@ export function orderedListFields(rowsMax: number, orders: readonly string[]) {
   };
 }
 
-/** For a list whose query has more fields. */
+/** The common query fields of a list, for a schema that adds more. */
 export function listFields(rowsMax: number) {
   return {
     search: text("Only ids that contain this text, in any case.", { default: "" }),
@@ -33,5 +33,5 @@ export function listFields(rowsMax: number) {
   };
 }
 
-/** Follows the rows in a response. */
+/** The paging fields that follow the rows in a list's response. */
 export const pageFields = { total: integer("Matches in all pages."), next: nullable(text("Null on the last page.")) };

@@ -2,7 +2,10 @@
 
 import { array, boolean, integer, object, type Static, text, unchecked } from "./schema.ts";
 
-/** Text if the bytes are UTF-8. The JSON that `values=json` embeds is not part of this type. */
+/**
+ * A key, value or header value in JSON: text if the bytes are UTF-8, and base64 if not. The JSON that
+ * `values=json` embeds is not part of this type.
+ */
 export type Field = string | { readonly b64: string } | null;
 
 const decodedField = unchecked<string>({ description: "JSON in a string. With values=json, the JSON itself." });

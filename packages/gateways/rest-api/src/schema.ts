@@ -65,7 +65,7 @@ export function anyOf<Options extends readonly Schema[]>(...options: Options): S
   return { anyOf: options };
 }
 
-/** For a schema that the other functions cannot build. Nothing checks that it agrees with `Value`. */
+/** Types a schema that the other functions cannot build. Nothing checks that it agrees with `Value`. */
 export function unchecked<Value>(schema: Keywords): Schema<Value> {
   return schema;
 }

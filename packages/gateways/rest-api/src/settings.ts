@@ -17,7 +17,7 @@ export const settingValues = unchecked<Readonly<Record<string, SettingValue>>>({
   additionalProperties: { type: valueTypes },
 });
 
-/** Null resets a setting to its default. */
+/** New values for settings, by key. Null resets a setting to its default. */
 export type SettingChanges = Readonly<Record<string, SettingValue | null>>;
 export function settingChanges(example: SettingChanges): Schema<SettingChanges> {
   return { type: "object", additionalProperties: { type: [...valueTypes, "null"] }, examples: [example] };

@@ -22,7 +22,7 @@ const streamOptionsSchema = object({}, streamOptions);
 
 export const streamPartitions = { ...array(partitionNumber, "Only with one named topic. Default: all."), minItems: 1 };
 
-/** Chosen by the client, and repeated in the responses. */
+/** The id of a WebSocket message, which the client chooses and the responses repeat. */
 export type MessageId = string | number;
 
 type ClientMessages = ReturnType<typeof clientMessageSchemas>;
@@ -30,7 +30,10 @@ export type ClientMessage = Static<ClientMessages[keyof ClientMessages]>;
 export type SubscribeMessage = Static<ClientMessages["subscribe"]>;
 export type ProduceMessage = Static<ClientMessages["produce"]>;
 
-/** By type. The gateway checks `id` first, and keeps `records` as JSON text, since parsing it would round numbers. */
+/**
+ * The schemas of a WebSocket client's messages, by type. The gateway checks `id` first, and keeps `records` as
+ * JSON text, since parsing it would round numbers.
+ */
 export function clientMessageSchemas(topics: Schema<readonly string[]>) {
   const head = <Type extends string>(type: Type) => ({
     type: unchecked<Type>({ const: type }),

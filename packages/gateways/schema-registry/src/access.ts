@@ -12,7 +12,10 @@ import type { Permissions } from "@varve/security";
 import type { VersionEntry } from "./store/entries.ts";
 import type { RegistryIndex } from "./store/registry-index.ts";
 
-/** Each `check` throws an authorization error, and audits it. */
+/**
+ * Checks a caller's permissions in the schema registry. Each `check` method throws an authorization error, and
+ * audits it.
+ */
 export class Access {
   readonly #session: { readonly permissions: Permissions };
 
@@ -28,12 +31,15 @@ export class Access {
     throwIfFailed(this.#session.permissions.check(operation, resourceOf(subject)));
   }
 
-  /** For what affects other subjects too: the global settings, and the choice of ids. */
+  /** Requires the permission for what affects other subjects too: the global settings, and the choice of ids. */
   checkOperator(): void {
     throwIfFailed(this.#session.permissions.check("alter-configs", clusterResource));
   }
 
-  /** @returns the version. A caller without permission does not learn whether it exists. */
+  /**
+   * Looks up a subject's version that the caller may read. A caller without permission does not learn whether it
+   * exists.
+   */
   checkVersion(
     index: RegistryIndex,
     subject: string,
@@ -69,7 +75,10 @@ export class Access {
     }
   }
 
-  /** A caller that may read a schema may read all that it references. */
+  /**
+   * Whether the caller may read any of these versions. A caller that may read a schema may read all that it
+   * references.
+   */
   #mayReadAny(index: RegistryIndex, versions: readonly VersionEntry[]): boolean {
     const [reached, referrers] = [[...versions], new Set<number>()];
     for (const version of reached) {

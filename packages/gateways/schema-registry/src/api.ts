@@ -45,7 +45,7 @@ import { checkSubject, checkVersionNumber, isValidNumber, pinReferences } from "
 type Session = Pick<BusCaller["session"], "principal" | "permissions">;
 type VersionQuery = SubjectQuery & { readonly version: number | "latest" };
 
-/** Works on any broker, also without `registry.listener`. */
+/** Returns the schema registry's API for a session. It works on any broker, even without `registry.listener`. */
 export function schemaApiOf(context: ProtocolContext, session: Session): SchemaImportApi {
   return new CallerApi(registryOf(context), session);
 }
@@ -241,7 +241,7 @@ export class CallerApi implements SchemaImportApi {
     return this.#writeAsOperator(() => decideReservation(highestId), signal);
   }
 
-  /** As `RegistryIndex.unqualified`. */
+  /** Removes Confluent's default context `:.:` from a subject, unless a subject has that very name. */
   async unqualified(subject: string, signal: AbortSignal): Promise<string> {
     return subject.startsWith(":.:") ? this.#read(signal, (index) => index.unqualified(subject)) : subject;
   }
@@ -258,7 +258,10 @@ export class CallerApi implements SchemaImportApi {
     );
   }
 
-  /** Slow work happens between the decisions, so that it delays no other write and a conflict does not repeat it. */
+  /**
+   * Registers a schema. Slow work happens outside the write, so that it delays no other write and a conflict does
+   * not repeat it.
+   */
   async #register(request: RegisterRequest, candidate: Candidate, signal: AbortSignal): Promise<Registered> {
     const { store, loader } = this.#registry;
     const progress: Progress = { isValidated: false, compatible: new Set(), inherited: undefined };

@@ -9,7 +9,7 @@ import type { Decision } from "./store/store.ts";
 
 export interface Deleted {
   readonly versions: readonly number[];
-  /** The subject has more versions than one write can delete. */
+  /** Whether the subject has more versions than one write can delete. */
   readonly hasMore: boolean;
 }
 
@@ -56,7 +56,10 @@ function oneVersion(
   return entry;
 }
 
-/** A soft-deleted schema stays readable by id, so it keeps its references from being removed. */
+/**
+ * Rejects the deletion of versions that other schemas reference. A soft-deleted schema counts, since it stays
+ * readable by id.
+ */
 export function checkUnreferenced(index: RegistryIndex, versions: readonly VersionEntry[], permanent: boolean): void {
   const leaving = new Set(versions);
   const stays = (use: VersionEntry): boolean => !leaving.has(use) && (permanent || !use.isDeleted);

@@ -12,12 +12,12 @@ export function allVersionsOf(index: RegistryIndex): VersionEntry[] {
   return [...index.subjects()].flatMap((subject) => index.versionsOf(subject, true));
 }
 
-/** As {@link SchemaImportApi.reserveIds}. */
+/** Plans the write that reserves schema ids for a mirror. See {@link SchemaImportApi.reserveIds}. */
 export function decideReservation(highestId: number): Decision<void> {
   return { result: undefined, changes: [], id: Math.min(highestId, numberMax) };
 }
 
-/** As {@link SchemaImportApi.removeImported}. */
+/** Plans the write that removes an imported version. See {@link SchemaImportApi.removeImported}. */
 export function decideRemoval(index: RegistryIndex, { subject, version, id, source }: ImportedVersion): Decision<void> {
   const found = index
     .versionsOf(subject, true)
@@ -28,7 +28,7 @@ export function decideRemoval(index: RegistryIndex, { subject, version, id, sour
   return { result: undefined, changes: purge(index, found) };
 }
 
-/** As {@link SchemaImportApi.markImported}, for one version. */
+/** Plans the write that marks one version as imported. See {@link SchemaImportApi.markImported}. */
 export function decideMarking(
   index: RegistryIndex,
   { subject, version, id }: ImportedVersion,

@@ -15,17 +15,20 @@ export interface Registered {
   readonly isNew: boolean;
 }
 
-/** What must be done outside the write, before the next decision. */
+/** Slow work that must be done outside the write, before a registration can be decided again. */
 export type Prerequisite =
   | { readonly kind: "validate" }
   | { readonly kind: "compare"; readonly level: CompatibilityLevel; readonly versions: readonly VersionEntry[] }
   /** As in Confluent's registry, a schema without metadata and rules takes those of the latest version. */
   | { readonly kind: "inherit"; readonly from: SchemaEntry };
 
-/** What has been established about a candidate. Ids never change their meaning, so all of it stays true. */
+/**
+ * What has been established about a schema that is being registered. Ids never change their meaning, so all of it
+ * stays true.
+ */
 export interface Progress {
   isValidated: boolean;
-  /** By `comparisonKey`. */
+  /** The versions that the schema was found compatible with, by `comparisonKey`. */
   readonly compatible: Set<string>;
   inherited: Pick<Candidate, "contractJson" | "contractFingerprint"> | undefined;
 }
@@ -132,7 +135,7 @@ function add(index: RegistryIndex, entry: VersionEntry, candidate: Candidate): D
   return { result: { kind: "registered", entry, isNew: true }, changes, id };
 }
 
-/** A referenced version may have been deleted since the candidate was parsed. */
+/** Checks that a new schema's references still exist, since one may have been deleted after it was parsed. */
 function checkReferences(index: RegistryIndex, { references }: Candidate, includeDeleted: boolean): void {
   for (const { subject, version, id } of references) {
     if (!index.versionsOf(subject, includeDeleted).some((entry) => entry.version === version && entry.id === id))

@@ -51,7 +51,10 @@ export class SchemaLoader {
     return { id, format, references: named, dependencies, ...body, ...(protobufMapEntries && { protobufMapEntries }) };
   }
 
-  /** @throws {SchemaError} "invalidSchema" */
+  /**
+   * Parses and validates a schema that a caller has sent.
+   * @throws {SchemaError} "invalidSchema"
+   */
   async candidateOf(
     index: RegistryIndex,
     { format, text: sent, contractJson, normalize }: SchemaDefinition,
@@ -82,8 +85,8 @@ export class SchemaLoader {
   }
 
   /**
-   * What only a new schema must pass. An old registry may have stored schemas that do not: those may go to other
-   * subjects, and a subject's next version may keep their flaws.
+   * Runs the checks that only a new schema must pass. An old registry may have stored schemas that do not: those
+   * may go to other subjects, and a subject's next version may keep their flaws.
    */
   async checkNew(index: RegistryIndex, subject: string, candidate: Candidate, signal: AbortSignal): Promise<void> {
     const { format, text, references, fingerprint } = candidate;
@@ -94,7 +97,10 @@ export class SchemaLoader {
     await this.#queue.step(() => parseSchema({ format, text, dependencies }, { isNew: true, predecessor }), signal);
   }
 
-  /** @returns the conflicts with the first of `versions` that has any. */
+  /**
+   * Checks a schema's compatibility with earlier versions.
+   * @returns the conflicts with the first of `versions` that has any.
+   */
   async compare(
     index: RegistryIndex,
     candidate: Candidate,
@@ -135,7 +141,10 @@ export class SchemaLoader {
   }
 }
 
-/** Each name once, after those that it needs. A direct reference takes precedence over an indirect one. */
+/**
+ * Lists a schema's direct and indirect references, each name once and after those that it needs. A direct
+ * reference takes precedence over an indirect one.
+ */
 function closureOf(index: RegistryIndex, direct: readonly PinnedReference[]): PinnedReference[] {
   const preferred = new Map(direct.map((reference) => [reference.name, reference]));
   const [ordered, seen] = [[] as PinnedReference[], new Set<string>()];

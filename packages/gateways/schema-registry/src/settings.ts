@@ -22,7 +22,10 @@ export const configKeys: readonly (keyof RegistrySettings)[] = [
   "protobufMapEntries",
 ];
 
-/** @param subject undefined for the global settings. */
+/**
+ * Throws if the registry's mode forbids changes to a subject.
+ * @param subject undefined for the global settings.
+ */
 export function checkWritable(index: RegistryIndex, subject: string | undefined): void {
   if (index.settingsOf(subject).mode.startsWith("READONLY"))
     throw new SchemaError("notPermitted", `${describe(subject)} is in read-only mode.`);

@@ -23,7 +23,10 @@ export function checkVersionNumber(version: number | "latest" | undefined): void
     throw new SchemaError("invalidVersion", `a version is a number from 1 to ${numberMax}, or "latest"`);
 }
 
-/** @throws {SchemaError} "invalidSchema" for a reference to a version that does not exist. A soft-deleted one does. */
+/**
+ * Resolves a schema's references to schema ids.
+ * @throws {SchemaError} "invalidSchema" for a version that does not exist. A soft-deleted one does.
+ */
 export function pinReferences(
   index: RegistryIndex,
   references: readonly SchemaReference[],

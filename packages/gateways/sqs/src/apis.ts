@@ -23,6 +23,6 @@ export const apis: Apis = {
   STS: new Map([["GetCallerIdentity", getCallerIdentity]]),
 };
 
-/** SQS, unless only another service has the action. */
+/** The AWS service that an action belongs to: SQS, unless only another service has it. */
 export const apiOf = (action: string): ApiName =>
   (["SQS", "SNS", "STS"] as const).find((api) => apis[api].has(action)) ?? "SQS";

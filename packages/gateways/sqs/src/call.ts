@@ -29,7 +29,7 @@ export interface SqsNode {
   readonly sequencer: GroupSequencer;
   readonly outbox: Outbox;
   readonly stalls: Stalls;
-  /** The first call opens SNS's tables. */
+  /** Returns the node's SNS state. The first call opens its tables. */
   sns(): Sns;
   /** Warns once about something that a client has set, and that has no effect. */
   ignore(kind: string, name: string): void;
@@ -46,10 +46,13 @@ export interface Call {
   readonly region: string;
   /** The request's X-Amzn-Trace-Id. */
   readonly traceHeader: string | undefined;
-  /** As in `HttpRequest`. */
+  /** Aborts when the HTTP request's own signal does. */
   readonly signal: AbortSignal;
   readonly draining: AbortSignal;
 }
 
-/** @throws {SqsError | ClusterError} */
+/**
+ * The handler of one SQS or SNS action.
+ * @throws {SqsError | ClusterError}
+ */
 export type Action = (call: Call) => Promise<Output | undefined>;

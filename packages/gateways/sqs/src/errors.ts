@@ -6,7 +6,7 @@ import { ClusterError } from "@varve/model";
 
 interface ErrorKind {
   readonly status: number;
-  /** Defaults to the name. */
+  /** The error's code on the wire. By default it is the error's name. */
   readonly code?: string;
 }
 
@@ -75,13 +75,16 @@ export class SqsError extends Error {
 
 export const invalidValue = (message: string): SqsError => new SqsError("InvalidParameterValue", message);
 
-/** Some frameworks look for this sentence. */
+/** The error for a missing queue, in AWS's exact words, which some frameworks look for. */
 export const noSuchQueue = (): SqsError => new SqsError("QueueDoesNotExist", "The specified queue does not exist.");
 
 /** A client's text, shortened for an error message. */
 export const quoted = (text: string): string => JSON.stringify(text.slice(0, 100));
 
-/** @throws the error, if it is neither SQS's nor the cluster's. */
+/**
+ * Converts an error to an `SqsError`.
+ * @throws the error, if it is neither SQS's nor the cluster's.
+ */
 export function sqsErrorOf(error: unknown): SqsError {
   if (error instanceof SqsError) return error;
   if (!(error instanceof ClusterError)) throw error;

@@ -19,7 +19,10 @@ export function compileRange(range: string): ((text: string) => boolean) | undef
   };
 }
 
-/** @returns undefined unless the text is IPv4 in decimal, or IPv6 in hexadecimal. */
+/**
+ * Parses an IP address.
+ * @returns undefined unless the text is IPv4 in decimal, or IPv6 in hexadecimal.
+ */
 function parseAddress(text: string): IpAddress | undefined {
   if (text.length > lengthMax) return undefined;
   if (!text.includes(":")) {

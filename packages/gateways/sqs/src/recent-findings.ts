@@ -13,7 +13,7 @@ interface Noted {
 
 export class RecentFindings {
   readonly #clock: Clock;
-  /** Ordered by the time of the last event. */
+  /** The current health findings by key, ordered by the time of their last event. */
   readonly #noted = new Map<string, Noted>();
 
   constructor(clock: Clock) {

@@ -22,7 +22,7 @@ export interface SqsServiceOptions {
   readonly metrics: Metrics;
   readonly allowedHosts: readonly string[];
   readonly isSecure: (request: HttpRequest) => boolean;
-  /** False while access control is off. */
+  /** Whether requests' signatures are verified. False while access control is off. */
   readonly checksSignatures: boolean;
 }
 

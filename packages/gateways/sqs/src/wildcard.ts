@@ -1,6 +1,9 @@
 // Matches text against a pattern in which `*` stands for any characters.
 
-/** Each `*` matches any text. The earliest place of each part is the best, so it never backtracks. */
+/**
+ * Compiles a pattern in which each `*` matches any text. The earliest place of each part is the best, so matching
+ * never backtracks.
+ */
 export function wildcard(pattern: string): (text: string) => boolean {
   const [first = "", ...parts] = pattern.split("*");
   const last = parts.pop();

@@ -27,10 +27,13 @@ export interface Client {
   readonly account: SubscriptionAccount;
   readonly steps: Steps;
   readonly version: Version;
-  /** Random. Every message id starts with it. */
+  /** The connection's random id, with which every message id starts. */
   readonly id: string;
   readonly output: {
-    /** False while the client is behind with reading, and once the connection is ending. */
+    /**
+     * Whether the client can receive messages. False while it is behind with reading, and once the connection is
+     * ending.
+     */
     readonly takesMessages: boolean;
     send(frame: Uint8Array): void;
     /** Sends ERROR after the receipts that are due, and closes. */

@@ -11,13 +11,13 @@ export const commands = [
   "SEND", "ACK", "NACK", "SUBSCRIBE", "UNSUBSCRIBE", "BEGIN", "COMMIT", "ABORT", "CONNECT", "STOMP", "DISCONNECT",
 ] as const;
 
-/** In order. The first of a repeated header counts. */
+/** A frame's headers, in order. The first of a repeated header counts. */
 export type Headers = ReadonlyMap<string, string>;
 
 export interface Frame {
   readonly command: (typeof commands)[number];
   readonly headers: Headers;
-  /** A view of the input. */
+  /** The frame's body, as a view of the input. */
   readonly body: Uint8Array;
 }
 
@@ -42,13 +42,13 @@ export function skipLineEnds(bytes: Uint8Array, from: number): number {
   return at;
 }
 
-/** It looks at each byte once, however the input is split. */
+/** Parses STOMP frames. It looks at each byte once, however the input is split. */
 export class FrameParser {
   version: Version = "1.0";
   /** The size of the frame that `parse` returned, or the least size of the incomplete one. */
   frameBytes = 0;
   readonly #bodyBytesMax: number;
-  /** Of the incomplete frame. */
+  /** The command of the incomplete frame. */
   #command: Frame["command"] | undefined;
   #head: Head | undefined;
   #scannedBytes = 0;
@@ -57,7 +57,11 @@ export class FrameParser {
     this.#bodyBytesMax = bodyBytesMax;
   }
 
-  /** @returns undefined if the frame is incomplete; pass it again with more bytes. @throws {FrameError} */
+  /**
+   * Parses the frame at `start`.
+   * @returns undefined if it is incomplete; pass it again with more bytes.
+   * @throws {FrameError}
+   */
   parse(bytes: Uint8Array, start: number): Frame | undefined {
     this.frameBytes = bytes.length - start + 1;
     this.#command ??= commandAt(bytes, start);
@@ -105,7 +109,7 @@ function commandAt(bytes: Uint8Array, start: number): Frame["command"] | undefin
   return command;
 }
 
-/** CONNECT is read as 1.0, which has no escapes. */
+/** Parses a frame's headers. CONNECT is read as 1.0, which has no escapes. */
 function parseHeaders(head: Uint8Array, version: Version): Headers {
   let lines: string[];
   try {
@@ -128,7 +132,10 @@ function parseHeaders(head: Uint8Array, version: Version): Headers {
   return headers;
 }
 
-/** A substring keeps its whole string in memory, so a long head is decoded line by line. */
+/**
+ * Splits a frame's head into lines. A substring keeps its whole string in memory, so a long head is decoded line
+ * by line.
+ */
 function linesOf(head: Uint8Array, countMax: number): string[] {
   if (head.length <= sharedHeadBytesMax) return decoder.decode(head).split("\n", countMax);
   const lines: string[] = [];
@@ -156,7 +163,7 @@ function contentLengthOf(headers: Headers): number | undefined {
   throw new FrameError(`content-length is "${printable(text, 20)}", not a number of bytes`);
 }
 
-/** STOMP 1.0 clients may put spaces around a value, as the examples of its specification do. */
+/** Trims a frame's header values. STOMP 1.0 clients may put spaces around them, as its specification's examples do. */
 export function trimmed(frame: Frame): Frame {
   return { ...frame, headers: new Map(Array.from(frame.headers, ([name, value]) => [name, value.trim()])) };
 }
@@ -166,7 +173,10 @@ export function expressible(value: string, version: Version): string {
   return value.replace(version === "1.0" ? /[\0\r\n]/g : /\0/g, "\ufffd");
 }
 
-/** Leaves out a header that this version cannot express. A body, even an empty one, gets a `content-length`. */
+/**
+ * Encodes a frame, without the headers that this version cannot express. A body, even an empty one, gets a
+ * `content-length`.
+ */
 export function encodeFrame(
   command: string,
   headers: Iterable<readonly [name: string, value: string]>,

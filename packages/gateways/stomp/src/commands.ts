@@ -19,7 +19,7 @@ export class Commands {
     this.subscriptions = new Subscriptions(client);
   }
 
-  /** Adds the frame's steps, unless it throws. */
+  /** Handles a client's frame by queueing its work, unless it throws. */
   handle(frame: Frame, receipt: string | undefined): void {
     const { steps } = this.#client;
     const isBuffered = frame.headers.has("transaction");
@@ -69,7 +69,10 @@ export class Commands {
     return this.#transactions;
   }
 
-  /** @throws {StompError} */
+  /**
+   * Returns the function that applies an ACK or NACK frame.
+   * @throws {StompError}
+   */
   #settlementOf(frame: Frame): () => Promise<ExchangeError | undefined> {
     const { subscription, number } = this.subscriptions.messageOf(frame);
     const ackType =
@@ -79,7 +82,10 @@ export class Commands {
     return async () => (ackType === "release" ? undefined : new ExchangeError("precondition", cause));
   }
 
-  /** The acks follow the messages, so that a failure between them repeats work and loses none. */
+  /**
+   * Commits a transaction's frames. The acks follow the messages, so that a failure between them repeats work and
+   * loses none.
+   */
   async #commit(frames: readonly Frame[]): Promise<void> {
     const sends = frames.filter(({ command }) => command === "SEND");
     const acks = frames.filter(({ command }) => command !== "SEND").map((frame) => this.#settlementOf(frame));

@@ -15,9 +15,9 @@ import { flag, wholeNumber } from "./headers.ts";
 
 export type Destination =
   | Extract<Address, { kind: "exchange" }>
-  /** `ifMissing` says what happens to a message for a queue that does not exist. */
+  /** A named queue. `ifMissing` says what happens to a message if the queue does not exist. */
   | { readonly kind: "queue"; readonly name: string; readonly ifMissing: "create" | "fail" | "drop" }
-  /** Its name has a meaning only in this connection. */
+  /** A temporary queue, whose name has a meaning only in this connection. */
   | { readonly kind: "temporary"; readonly name: string };
 
 export const temporaryPrefix = "/temp-queue/";
@@ -28,13 +28,17 @@ const numberArguments = [
   "x-message-ttl", "x-expires", "x-max-length", "x-max-length-bytes", "x-max-priority", "x-delivery-limit",
 ];
 const textArguments = ["x-dead-letter-exchange", "x-dead-letter-routing-key", "x-overflow", "x-queue-type"];
-/** Those that `queueSpecOf` reads. */
+/** The queue headers that `queueSpecOf` reads. */
 // biome-ignore format: keeps the list compact
 export const queueHeaders: readonly string[] = [
   "durable", "exclusive", "auto-delete", "x-single-active-consumer", ...numberArguments, ...textArguments,
 ];
 
-/** @param isTopic what a bare name is. @throws {StompError | ExchangeError} */
+/**
+ * Parses a STOMP destination.
+ * @param isTopic whether a bare name means a topic.
+ * @throws {StompError | ExchangeError}
+ */
 export function parseDestination(text: string, isTopic: boolean): Destination {
   if (text.startsWith(temporaryPrefix)) return { kind: "temporary", name: text };
   const isReply = text.startsWith(replyPrefix);
@@ -60,19 +64,28 @@ export function destinationOf(
   return (/^(\/topic\/|topic:\/\/|\/exchanges?\/[^/]*\/)/.exec(subscribed)?.[0] ?? "") + routingKey;
 }
 
-/** A queue becomes its bare name, to which an AMQP 0-9-1 responder can publish. */
+/**
+ * Converts a `reply-to` destination to a message's reply address. A queue becomes its bare name, to which an AMQP
+ * 0-9-1 responder can publish.
+ */
 export function replyAddressOf(text: string): string {
   const prefix = /^(\/queue\/|\/amq\/queue\/|\/reply-queue\/|queue:\/\/)(?=[^/])/.exec(text);
   return text.slice(prefix?.[0].length ?? 0);
 }
 
-/** A reply must not create a queue that its requester had declared and has since given up. */
+/**
+ * Converts a message's reply address to a STOMP destination. A reply must not create a queue that its requester
+ * had declared and has since given up.
+ */
 export function replyDestinationOf(replyTo: string, { original }: Message): string {
   if (/^(\/|queue:\/\/|topic:\/\/)/.test(replyTo)) return replyTo;
   return (original === undefined && !replyTo.startsWith("amq.") ? "/queue/" : replyPrefix) + replyTo;
 }
 
-/** RabbitMQ's headers for a queue's properties and arguments. @throws {StompError} */
+/**
+ * Builds a queue's declaration from RabbitMQ's headers for its properties and arguments.
+ * @throws {StompError}
+ */
 export function queueSpecOf(name: string, headers: Headers, defaults: { readonly isLasting: boolean }): QueueSpec {
   const given: (readonly [string, HeaderValue])[] = [];
   for (const [header, value] of headers) {
@@ -90,7 +103,7 @@ export function queueSpecOf(name: string, headers: Headers, defaults: { readonly
   };
 }
 
-/** Whether any queue of that name will do. */
+/** Whether a declaration asks for nothing special, so that any queue of that name will do. */
 export function isPlain({ isDurable, isExclusive, isAutoDelete, arguments: given }: QueueSpec): boolean {
   return isDurable && !isExclusive && !isAutoDelete && given.length === 0;
 }

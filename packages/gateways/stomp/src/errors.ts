@@ -6,7 +6,7 @@ import { ClusterError } from "@varve/model";
 
 export class StompError extends Error {
   override readonly name = "StompError";
-  /** The `message` header. The error's own message is the body. */
+  /** The `message` header of the ERROR frame. The error's own message is the frame's body. */
   readonly summary: string;
 
   constructor(summary: string, detail: string) {
@@ -20,7 +20,7 @@ export class StompError extends Error {
   }
 }
 
-/** RabbitMQ's, where it has one. */
+/** The `message` header of an ERROR frame for each kind of error, in RabbitMQ's words where it has some. */
 const summaries: Record<ExchangeErrorKind, string> = {
   denied: "access_refused",
   "not-found": "not_found",
@@ -54,7 +54,7 @@ export function closingError({ kind, message }: CloseReason): StompError {
   return new StompError(kind === "too-large" ? summaries[kind] : "Connection closed", message);
 }
 
-/** Undefined for an error that is a fault of this node's code. */
+/** Converts an error to its STOMP form. Undefined for an error that is a bug. */
 export function stompErrorOf(error: unknown): StompError | undefined {
   if (error instanceof StompError) return error;
   if (error instanceof FrameError) return closingError(error);

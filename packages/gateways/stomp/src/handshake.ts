@@ -7,21 +7,24 @@ import { stompHeartbeatMsMin } from "./limits.ts";
 
 export interface Handshake {
   readonly version: Version;
-  /** Between this node's heart-beats; 0 for none. */
+  /** The interval between this node's heart-beats; 0 for none. */
   readonly sendMs: number;
-  /** Between the client's; 0 for none. */
+  /** The interval between the client's heart-beats; 0 for none. */
   readonly receiveMs: number;
   readonly credentials: Credentials;
   readonly clientId: string;
   readonly host: string;
 }
 
-/** The newest first. */
+/** The supported STOMP versions, newest first. */
 export const versions: readonly Version[] = ["1.2", "1.1", "1.0"];
 
 const clientIdLengthMax = 255;
 
-/** @throws {StompError} */
+/**
+ * Negotiates a connection from the headers of its CONNECT frame.
+ * @throws {StompError}
+ */
 export function parseConnect(headers: Headers): Handshake {
   const accepted = (headers.get("accept-version") ?? "1.0").split(",").map((text) => text.trim());
   const version = versions.find((known) => accepted.includes(known));

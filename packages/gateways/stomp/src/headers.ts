@@ -3,14 +3,20 @@
 import type { Frame, Headers } from "./codec.ts";
 import { invalidFrame, quoted } from "./errors.ts";
 
-/** @throws {StompError} */
+/**
+ * Reads a header that must be present.
+ * @throws {StompError}
+ */
 export function required({ command, headers }: Frame, name: string): string {
   const value = headers.get(name);
   if (value === undefined || value === "") throw invalidFrame(`${command} needs the header ${name}`);
   return value;
 }
 
-/** The first of these headers that is present. @throws {StompError} */
+/**
+ * Reads a whole number from the first of these headers that is present.
+ * @throws {StompError}
+ */
 export function wholeNumber(headers: Headers, ...names: readonly string[]): number | undefined {
   for (const name of names) {
     const text = headers.get(name);
@@ -21,7 +27,10 @@ export function wholeNumber(headers: Headers, ...names: readonly string[]): numb
   return undefined;
 }
 
-/** Python clients write `True`. @throws {StompError} */
+/**
+ * Reads a boolean header. It also accepts `True`, which Python clients write.
+ * @throws {StompError}
+ */
 export function flag(headers: Headers, name: string): boolean | undefined {
   const text = headers.get(name);
   if (text === undefined) return undefined;

@@ -7,7 +7,7 @@ const lineEnd = Uint8Array.of(0x0a);
 const checkMsMax = 3_600_000;
 
 export class Heartbeat {
-  /** Set it with each frame. */
+  /** Whether a frame was sent since the last heart-beat check. Set it with each frame. */
   hasSent = false;
   readonly #clock: Clock;
   readonly #connection: Connection;

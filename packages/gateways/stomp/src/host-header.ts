@@ -6,12 +6,12 @@ import { ExchangeError, type Exchanges, hostResourceOf } from "@varve/gateway-ex
 import { featureLevels, hostOf, principalOf } from "@varve/model";
 import { quoted } from "./errors.ts";
 
-/** As in AMQP 1.0. */
+/** The prefix that marks a `host` header as a virtual host's name, as in AMQP 1.0. */
 const virtualHostPrefix = "vhost:";
-/** Clients choose the names, so health remembers only this many. */
+/** The most unclear `host` headers that health remembers, since clients choose the names. */
 const findingsMax = 100;
 const ipAddress = /^(?:\d{1,3}(?:\.\d{1,3}){3}|\[?[\da-f]*:[\da-f]*:[\da-f:.]*\]?)$/;
-/** Only a right on all topics covers it. */
+/** A prefix that no topic has, so that only a permission on all topics covers it. */
 const prefixOfNoTopic = "\0";
 const unknown = "is neither a known server name nor a virtual host that the user may open";
 const remedy = `if it names the server, add it to stomp.server.names or send "/"; otherwise prefix it with "${virtualHostPrefix}"`;
@@ -31,8 +31,9 @@ export class HostHeaders {
   }
 
   /**
-   * Where tenants are kept apart, a plain name must be a known name of the server, or a virtual host that the user may
-   * open. A guess could send messages to the wrong tenant.
+   * Determines the virtual host from a CONNECT's `host` header. Where tenants are kept apart, a plain name must be
+   * a known name of the server, or a virtual host that the user may open. A guess could send messages to the wrong
+   * tenant.
    * @param dialledName the server name of the client's TLS handshake.
    * @throws {ExchangeError} the same for a denied virtual host as for an absent one.
    */
@@ -75,7 +76,10 @@ export class HostHeaders {
     this.#unclear.set(quoted(header), { finding, isUnknown });
   }
 
-  /** Once an unknown name is rejected, its client gets the advice itself. */
+  /**
+   * Yields the health findings about unclear `host` headers. Unknown names are left out once they are rejected,
+   * since their clients then get the advice.
+   */
   *#findings(): Iterable<GatewayFinding> {
     for (const { finding, isUnknown } of this.#unclear.values())
       if (!isUnknown || !this.#exchanges.enforcesHostRights) yield finding;

@@ -4,7 +4,7 @@ import type { StompNode } from "./client.ts";
 import type { Frame } from "./codec.ts";
 import { queueHeaders } from "./destinations.ts";
 
-/** ActiveMQ's, Artemis's, and the older spellings of both. */
+/** The headers of ActiveMQ and Artemis, with their older spellings, that have no effect here. */
 // biome-ignore format: keeps the list compact
 export const durableNameHeaders: readonly string[] = [
   "activemq.subscriptionName", "durable-subscription-name", "activemq.subcriptionName", "durable-subscriber-name",

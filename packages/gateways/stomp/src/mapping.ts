@@ -18,7 +18,7 @@ const textProperties = [
   ["JMSXGroupID", "groupId"],
 ] as const;
 
-/** They steer the protocol. An application's header of such a name is not passed on. */
+/** The headers that steer the STOMP protocol. An application's header of such a name is not passed on. */
 // biome-ignore format: keeps the list compact
 const frameHeaders = new Set([
   "destination", "destination-type", "receipt", "transaction", "content-length", "subscription", "message-id", "ack",
@@ -35,7 +35,10 @@ const repeatHeaders = ["AMQ_SCHEDULED_CRON", "AMQ_SCHEDULED_REPEAT"];
 const priorityMax = 255;
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** @throws {StompError} */
+/**
+ * Converts a SEND frame to a message.
+ * @throws {StompError}
+ */
 export function messageOfFrame(
   { headers, body }: Frame,
   route: { readonly exchange: string; readonly routingKey: string; readonly replyTo: string | undefined },
@@ -84,7 +87,10 @@ export function addMessageHeaders(headers: Map<string, string>, message: Message
   for (const [name, value] of message.headers) if (!frameHeaders.has(name.trim())) add(name, textOf(value));
 }
 
-/** Undefined for null. Bytes that are not UTF-8 become base64, and lists and tables JSON. */
+/**
+ * Formats a header value as text, or undefined for null. Bytes that are not UTF-8 become base64, and lists and
+ * tables JSON.
+ */
 function textOf(value: HeaderValue): string | undefined {
   if (value === null) return undefined;
   const plain = plainOf(value);

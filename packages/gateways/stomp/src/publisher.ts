@@ -11,7 +11,7 @@ import { messageOfFrame } from "./mapping.ts";
 import type { Finish } from "./steps.ts";
 import { declare, lasting, type Subscriptions } from "./subscriptions.ts";
 
-/** Queues that a connection remembers to exist. */
+/** The most queues that a connection remembers to exist. */
 const knownQueuesMax = 1_000;
 
 export class Publisher {
@@ -19,7 +19,10 @@ export class Publisher {
   readonly #subscriptions: Subscriptions;
   readonly #sender: Sender;
   readonly #knownQueues = new Set<string>();
-  /** Messages whose queue was deleted are published again in this order. */
+  /**
+   * The chain of retries, which keeps messages in order when they are published again because their queue was
+   * deleted.
+   */
   #retries: Promise<void> = Promise.resolve();
   #lastText = "";
   #lastDestination: Destination | undefined;
@@ -30,7 +33,10 @@ export class Publisher {
     this.#sender = client.host.sender();
   }
 
-  /** @throws {StompError | ExchangeError} */
+  /**
+   * Publishes the message of a SEND frame.
+   * @throws {StompError | ExchangeError}
+   */
   send(frame: Frame, receipt: string | undefined): void {
     const { steps } = this.#client;
     const destination = this.#destinationOf(frame);
@@ -52,7 +58,7 @@ export class Publisher {
     if (error !== undefined) throw error;
   }
 
-  /** Stores all messages or none. */
+  /** Stores a transaction's messages, all or none. */
   async commit(frames: readonly Frame[]): Promise<void> {
     const messages: Message[] = [];
     const slicer = new TimeSlicer(this.#client.node.ports.clock);
@@ -109,7 +115,7 @@ export class Publisher {
     this.#knownQueues.add(destination.name);
   }
 
-  /** Another connection's exclusive queue takes messages too. */
+  /** Throws unless a queue exists. Another connection's exclusive queue is a valid destination too. */
   async #requireQueue(name: string): Promise<void> {
     await this.#client.host.checkQueue(name).catch((error) => {
       if (!(error instanceof ExchangeError) || error.kind !== "locked") throw error;
@@ -135,7 +141,10 @@ function mustExist(destination: Destination): destination is Extract<Destination
   return destination.kind === "queue" && destination.ifMissing !== "drop";
 }
 
-/** A message to an exchange or a reply queue may reach no queue. */
+/**
+ * Returns the error for a publish's result, if any. A message to an exchange or a reply queue may reach no queue
+ * without failing.
+ */
 function failureOf(result: PublishResult, destination: Destination): ExchangeError | undefined {
   if (result instanceof ExchangeError) return result;
   if (result === "stored" || !mustExist(destination)) return undefined;

@@ -27,11 +27,14 @@ export class StompSession implements ConnectionHandler, StepOwner {
   #commands: Commands | undefined;
   #heartbeat: Heartbeat | undefined;
   #closing: Promise<void> | undefined;
-  /** "draining" waits for acks, and handles the input that has arrived. "ending" handles no more. */
+  /**
+   * The connection's state. "draining" waits for acks, and handles the input that has arrived. "ending" handles no
+   * more.
+   */
   #state: "open" | "draining" | "ending" = "open";
   #awaitsAcks = false;
   #isBehind = false;
-  /** `receive` will be called again without further input. */
+  /** Whether `receive` will be called again without further input. */
   #hasWaitingInput = false;
 
   constructor(node: StompNode, connection: Connection) {
@@ -189,7 +192,7 @@ export class StompSession implements ConnectionHandler, StepOwner {
     if (sendMs > 0) this.#heartbeat = new Heartbeat(node.ports.clock, connection, sendMs);
   }
 
-  /** The receipt follows once the connection's messages are back in their queues. */
+  /** Handles DISCONNECT. The receipt follows once the connection's messages are back in their queues. */
   #disconnect(receipt: string | undefined): void {
     this.#state = "ending";
     this.#steps.alone(receipt, () => this.#closeHost());

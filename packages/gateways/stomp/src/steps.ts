@@ -5,18 +5,18 @@ import { stompStepBytesMax } from "./limits.ts";
 
 export interface StepOwner {
   receipt(id: string): void;
-  /** No later step is reported. */
+  /** Reports that a frame's work has failed. No later frame is reported. */
   fail(error: unknown, receipt: string | undefined): void;
-  /** No step is left. */
+  /** Reports that the work of all frames has ended. */
   idle(): void;
 }
 
-/** Ends a step. Call it once. */
+/** Ends the work of one frame (a step). Call it once. */
 export type Finish = (error?: unknown) => void;
 
 interface Step {
   readonly receipt: string | undefined;
-  /** Starts once the earlier steps have ended. */
+  /** The function that starts the step once the earlier steps have ended. */
   start: (() => void) | undefined;
   isDone: boolean;
   error: unknown;
@@ -26,7 +26,7 @@ interface Step {
 const stepBytes = ({ receipt }: Step) => 128 + (receipt?.length ?? 0);
 
 export class Steps {
-  /** A step has failed, so no further frame may be handled. */
+  /** Whether a step has failed, so that no further frame may be handled. */
   hasFailed = false;
   readonly #connection: Pick<Connection, "hold">;
   readonly #owner: StepOwner;

@@ -11,19 +11,19 @@ import { stompPrefetchMax } from "./limits.ts";
 import { addMessageHeaders } from "./mapping.ts";
 
 export interface SubscriptionOptions {
-  /** Unique in the connection. */
+  /** A number that is unique among the connection's subscriptions. */
   readonly serial: number;
-  /** STOMP 1.0 needs none. */
+  /** The client's id for the subscription. STOMP 1.0 needs none. */
   readonly id: string | undefined;
   readonly destination: string;
   readonly kind: Destination["kind"];
   readonly headers: Headers;
-  /** The heap of the selector that it applies itself, if any. */
+  /** The heap of the selector that the subscription applies itself, if any. */
   readonly selectorBytes?: number;
 }
 
 const ackModes = ["auto", "client", "client-individual"];
-/** Bounds what a queue acquires ahead for one subscription. */
+/** The most messages that a queue acquires ahead for one subscription. */
 const creditMax = 1_000;
 
 export class Subscription implements Subscriber {
@@ -32,20 +32,26 @@ export class Subscription implements Subscriber {
   readonly destination: string;
   readonly isBrowser: boolean;
   readonly selectorBytes: number;
-  /** Set by `start`. "own" ends with the subscription, and "durable" when the client says so. */
+  /**
+   * The queue that the subscription reads, set by `start`. "own" ends with the subscription, and "durable" when
+   * the client says so.
+   */
   queue: { readonly name: string; readonly lifetime: "own" | "durable" | "other" } | undefined;
   readonly #client: Client;
   readonly #kind: Destination["kind"];
   readonly #ackMode: string;
   readonly #prefetch: number;
   readonly #priority: number | undefined;
-  /** By number, in the order of delivery. Undefined if the client does not acknowledge. */
+  /** The unacknowledged messages by number, in the order of delivery. Undefined if the client does not acknowledge. */
   readonly #unsettled: Map<number, Delivery> | undefined;
   #consumer: Consumer | undefined;
   #delivered = 0;
   #isDraining = false;
 
-  /** @throws {StompError} */
+  /**
+   * Creates a subscription from a SUBSCRIBE frame's headers.
+   * @throws {StompError}
+   */
   constructor(client: Client, { serial, id, destination, kind, headers, selectorBytes = 0 }: SubscriptionOptions) {
     this.#client = client;
     this.serial = serial;
@@ -65,7 +71,7 @@ export class Subscription implements Subscriber {
     if (this.#ackMode !== "auto" && !this.isBrowser) this.#unsettled = new Map();
   }
 
-  /** Messages follow after the next `wake`. */
+  /** Starts consuming from a queue. Messages follow after the next `wake`. */
   async start(queue: NonNullable<Subscription["queue"]>, selector: string | undefined): Promise<void> {
     this.queue = queue;
     this.#consumer = await this.#client.host.consume(queue.name, this, {
@@ -121,7 +127,10 @@ export class Subscription implements Subscriber {
     return number <= this.#delivered;
   }
 
-  /** Also settles the earlier messages in `client` mode. Resolves with the first failure to store that. */
+  /**
+   * Acknowledges a message, and in `client` mode the earlier ones too. Resolves with the first failure to store
+   * that.
+   */
   settle(number: number, ackType: AcknowledgeType): Promise<ExchangeError | undefined> {
     const unsettled = this.#unsettled;
     if (!unsettled?.has(number)) return Promise.resolve(undefined);
@@ -142,7 +151,7 @@ export class Subscription implements Subscriber {
     });
   }
 
-  /** Numbers the next message. */
+  /** Builds the STOMP headers of the next message, and gives it its number. */
   #headersOf(destination: string): Map<string, string> {
     const { version, id } = this.#client;
     const messageId = `${id}-${this.serial}-${++this.#delivered}`;
@@ -152,7 +161,7 @@ export class Subscription implements Subscriber {
     return version === "1.2" && this.#ackMode !== "auto" ? headers.set("ack", messageId) : headers;
   }
 
-  /** As in ActiveMQ, a browser ends with an empty message that has `browser:end`. */
+  /** Sends a browser the queue's messages. As in ActiveMQ, it ends with an empty message that has `browser:end`. */
   async #browse(): Promise<void> {
     const { version, output } = this.#client;
     this.#isDraining = true;

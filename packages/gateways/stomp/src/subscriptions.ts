@@ -14,25 +14,28 @@ type Source = Pick<BindingSpec, "source" | "routingKey" | "selector">;
 
 const temporary: QueueSpec = { name: "", isDurable: false, isExclusive: true, isAutoDelete: false, arguments: [] };
 const noHeaders: Headers = new Map();
-/** Of an id or a destination, which stay in memory. */
+/** The longest subscription id or destination, since these stay in memory. */
 const nameLengthMax = 1_024;
 
 export class Subscriptions {
   readonly #client: Client;
-  /** By id, or else by destination. */
+  /** The connection's subscriptions by id, or by destination if they have none. */
   readonly #byId = new Map<string, Subscription>();
   readonly #bySerial = new Map<number, Subscription>();
-  /** By destination. `implicit` reads the queue until the client subscribes itself. */
+  /**
+   * The connection's temporary queues, by destination. `implicit` reads the queue until the client subscribes
+   * itself.
+   */
   readonly #temporaries = new Map<string, { readonly name: string; implicit: Subscription | undefined }>();
   #lastSerial = 0;
-  /** Those that have not had their first `wake`. */
+  /** The subscriptions that have not had their first `wake`. */
   #started: Subscription[] = [];
 
   constructor(client: Client) {
     this.#client = client;
   }
 
-  /** Call `wakeStarted` after the receipt. */
+  /** Handles a SUBSCRIBE frame. Call `wakeStarted` after the receipt. */
   async subscribe(frame: Frame): Promise<void> {
     const { headers } = frame;
     const text = required(frame, "destination");
@@ -89,7 +92,10 @@ export class Subscriptions {
     return this.#temporaries.get(destination)?.name;
   }
 
-  /** As in RabbitMQ, its messages arrive with the destination as their subscription, and need no ack. */
+  /**
+   * Subscribes implicitly to a temporary queue. As in RabbitMQ, its messages arrive with the destination as their
+   * subscription, and need no ack.
+   */
   async subscribeTemporary(destination: string): Promise<void> {
     if (this.#temporaries.has(destination)) return;
     const implicit = this.#create({ id: destination, destination, kind: "temporary", headers: noHeaders });
@@ -141,7 +147,7 @@ export class Subscriptions {
     return subscription.stop();
   }
 
-  /** For an UNSUBSCRIBE without an id. */
+  /** Finds the subscription that an UNSUBSCRIBE without an id refers to. */
   #findUnnamed(headers: Headers, durableName: string | undefined): Subscription | undefined {
     if (headers.has("id")) return undefined;
     const destination = headers.get("destination");
@@ -211,7 +217,10 @@ function queueNameOf(...parts: readonly string[]): string {
 
 export const lasting = { isLasting: true };
 
-/** @returns the queue's name. */
+/**
+ * Declares a subscription's queue.
+ * @returns its name.
+ */
 export async function declare({ host }: Client, spec: QueueSpec): Promise<string> {
   if (!isPlain(spec)) return (await host.declareQueue(spec)).name;
   await host.ensureQueue(spec.name);

@@ -8,7 +8,7 @@ import { required } from "./headers.ts";
 import { stompTransactionBytesMax, stompTransactionsMax } from "./limits.ts";
 
 interface Transaction {
-  /** SEND, ACK and NACK. */
+  /** The transaction's SEND, ACK and NACK frames. */
   readonly frames: Frame[];
   bytes: number;
 }
@@ -25,7 +25,10 @@ export class Transactions {
     this.#client = client;
   }
 
-  /** @throws {StompError | ClusterError} */
+  /**
+   * Handles a BEGIN frame.
+   * @throws {StompError | ClusterError}
+   */
   begin(frame: Frame): void {
     const id = required(frame, "transaction");
     if (this.#open.has(id)) throw invalidFrame(`the transaction ${quoted(id)} is open already`);
@@ -34,7 +37,10 @@ export class Transactions {
     this.#open.set(id, { frames: [], bytes: this.#take(frame) });
   }
 
-  /** @throws {StompError | ClusterError} */
+  /**
+   * Adds a frame to the transaction that it names.
+   * @throws {StompError | ClusterError}
+   */
   add(frame: Frame): void {
     const transaction = this.#find(frame);
     transaction.bytes += this.#take(frame);

@@ -6,16 +6,20 @@ import { bytesOfSubject, subjectOfBytes } from "@varve/model";
 import { commandBytesMax, messageBytesMax, messageFramesMax } from "./limits.ts";
 
 export const greetingBytes = 64;
-/** The signature and the major version. A peer may wait for them before it names its mechanism. */
+/**
+ * The start of the ZMTP greeting: the signature and the major version. A peer may wait for them before it names
+ * its mechanism.
+ */
 export const greetingStart: Uint8Array = Uint8Array.of(0xff, 0, 0, 0, 0, 0, 0, 0, 1, 0x7f, 3);
 
 export interface Greeting {
-  /** ZMTP 3.1 added PING, PONG, SUBSCRIBE and CANCEL. */
+  /** Whether the peer speaks ZMTP 3.1, which added PING, PONG, SUBSCRIBE and CANCEL. */
   readonly hasCommands: boolean;
   readonly mechanism: string;
 }
 
 /**
+ * Decodes a peer's greeting.
  * @returns undefined if it is incomplete.
  * @throws {FrameError} as soon as the bytes show another protocol or an older version.
  */
@@ -29,7 +33,7 @@ export function decodeGreeting(bytes: Uint8Array): Greeting | undefined {
   return { hasCommands: bytes[10]! > 3 || bytes[11]! > 0, mechanism: mechanism! };
 }
 
-/** What follows `greetingStart`. */
+/** Encodes the part of the greeting that follows `greetingStart`. */
 export function encodeGreetingEnd(mechanism: "NULL" | "PLAIN"): Uint8Array {
   const bytes = new Uint8Array(greetingBytes - greetingStart.length);
   bytes[0] = 1;
@@ -44,21 +48,21 @@ const longFlag = 2;
 const commandFlag = 4;
 
 export interface FrameListener {
-  /** Both get views of the input. */
+  /** Receives a ZMTP command. Like `message`, it gets views of the input. */
   command(name: string, body: Uint8Array): void;
   message(frames: readonly Uint8Array[]): void;
 }
 
 /**
- * Leaves a multipart message in the input until its last frame has arrived, so that the connection's
- * memory limits cover it. A command between its frames is passed on at once.
+ * Parses ZMTP frames. It leaves a multipart message in the input until its last frame has arrived, so that the
+ * connection's memory limits cover it. A command between its frames is passed on at once.
  */
 export class FrameParser {
-  /** After `next` returned 0, the least size of what starts there. */
+  /** The least size of the incomplete command or message, after `next` has returned 0. */
   expectedBytes = 0;
   /** How much of the incomplete message has been parsed. */
   #parsed = 0;
-  /** The start and end of each of its frames, relative to its first byte. */
+  /** The start and end of each frame of the incomplete message, relative to its first byte. */
   #bounds: number[] | undefined;
 
   get isInMessage(): boolean {
@@ -129,7 +133,11 @@ export function splitShort(bytes: Uint8Array, what: string): [field: Uint8Array,
   return [bytes.subarray(1, end), bytes.subarray(end)];
 }
 
-/** @param metadata the body of READY or INITIATE. @throws {FrameError} */
+/**
+ * Reads the peer's socket type.
+ * @param metadata the body of READY or INITIATE.
+ * @throws {FrameError}
+ */
 export function decodeSocketType(metadata: Uint8Array): string {
   let type: string | undefined;
   for (let rest = metadata; rest.length > 0; ) {
@@ -147,7 +155,10 @@ export function encodeMessage(frames: readonly Uint8Array[]): Uint8Array {
   return encodeFrames(frames, 0);
 }
 
-/** @param body has one character per byte. */
+/**
+ * Encodes a ZMTP command.
+ * @param body has one character per byte.
+ */
 export function encodeCommand(name: string, body = ""): Uint8Array {
   return encodeFrames([bytesOfSubject(short(name) + body)], commandFlag);
 }
@@ -160,7 +171,10 @@ export function encodeError(reason: string): Uint8Array {
   return encodeCommand("ERROR", short(printable(reason, 255)));
 }
 
-/** @param ttlTenths the peer disconnects after this many tenths of a second of silence; 0 never. */
+/**
+ * Encodes a PING.
+ * @param ttlTenths the peer disconnects after this many tenths of a second of silence; 0 never.
+ */
 export function encodePing(ttlTenths: number, context: string): Uint8Array {
   return encodeCommand("PING", String.fromCharCode(ttlTenths >> 8, ttlTenths & 0xff) + context);
 }

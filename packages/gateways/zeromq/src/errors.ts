@@ -3,10 +3,16 @@
 import type { CloseReason } from "@varve/listener";
 import type { Failure } from "@varve/model";
 
-/** libzmq reports this status, and no other text, as a failed authentication. Source: ZeroMQ's RFC 27. */
+/**
+ * The status of a denied login. libzmq reports this, and no other text, as a failed authentication. Source:
+ * ZeroMQ's RFC 27.
+ */
 const deniedStatus = "400";
 
-/** @returns undefined if the client should try again. */
+/**
+ * The text of the ERROR for a failed handshake.
+ * @returns undefined if the client should try again.
+ */
 export function handshakeErrorOf({ code }: Failure): string | undefined {
   return code === "SASL_AUTHENTICATION_FAILED" || code === "TOPIC_AUTHORIZATION_FAILED" ? deniedStatus : undefined;
 }

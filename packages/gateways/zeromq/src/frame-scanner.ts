@@ -8,15 +8,18 @@ const isCommand = 0x04;
 export class FrameScanner {
   /** Bytes of the current frame's body that have not arrived. */
   #bodyBytes: number = greetingBytes;
-  /** Bytes of its size field that have not arrived. */
+  /** Bytes of the current frame's size field that have not arrived. */
   #sizeBytes = 0;
 
-  /** More input is on its way, unless the client has died. */
+  /** Whether the input so far ends within a frame, so that more is on its way unless the client has died. */
   get isInFrame(): boolean {
     return this.#sizeBytes > 0 || this.#bodyBytes > 0;
   }
 
-  /** Takes every read of a connection. @returns whether a command starts in this one. */
+  /**
+   * Scans one socket read; call it for every read.
+   * @returns whether a command starts in it.
+   */
   scan(chunk: Uint8Array): boolean {
     let hasCommand = false;
     for (let at = 0; at < chunk.length; ) {

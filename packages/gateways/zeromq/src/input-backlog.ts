@@ -6,7 +6,7 @@ import type { Connection } from "@varve/listener";
 import type { Clock, Timer } from "@varve/runtime";
 import { readAheadBytesMax, readAheadSendersMax } from "./limits.ts";
 
-/** What the senders of one node share. */
+/** The read-ahead state that all sending clients of one node share. */
 export interface BacklogNode {
   readonly gateway: { readonly ports: { readonly clock: Clock } };
   readingAhead: number;
@@ -14,14 +14,23 @@ export interface BacklogNode {
 
 /** A read of this size has probably left more in the kernel. */
 const fullReadBytes = 60_000;
-/** Source: the sum of Linux's default maxima in tcp_wmem and tcp_rmem. */
+/** The most input that the two kernels can buffer: the sum of Linux's default maxima in tcp_wmem and tcp_rmem. */
 const kernelBytesMax = 10_485_760;
 const checkMs = 15;
-/** Counting checks keeps a blocked event loop from looking like a calm connection. */
+/**
+ * How many checks without a sign of unread input make a connection calm. Counting checks, and not time, keeps a
+ * blocked event loop from looking calm.
+ */
 const calmChecksMin = 3;
-/** Input that stops within a frame probably waits for a retransmission, which takes Linux 200 ms or more. */
+/**
+ * How many calm checks are needed if the input stops within a frame. It then probably waits for a retransmission,
+ * which takes Linux 200 ms or more.
+ */
 const calmChecksInFrameMin = 20;
-/** A sender that stays ahead for 20 s may go on forever, and gets its PONG at some risk. */
+/**
+ * The number of checks in 20 s. A sender that stays ahead for that long may go on forever, and gets its PONG at
+ * some risk.
+ */
 const saturatedChecksMin = 20_000 / checkMs;
 /** A read of at most this size is no more than a few PINGs. */
 const idleReadBytes = 64;
@@ -33,7 +42,7 @@ export class InputBacklog {
   #calmChecks = calmChecksMin;
   /** Checks since the command began to wait. */
   #checks = 0;
-  /** Since the last check. */
+  /** Whether a large read has arrived since the last check. */
   #hasFullRead = false;
   #release: (() => void) | undefined;
   #isInFrame = false;
@@ -41,7 +50,10 @@ export class InputBacklog {
   #timer: Timer | undefined;
   /** What the read-ahead has read since it started or a command was sent. Undefined while there is none. */
   #readBytes: number | undefined;
-  /** It counts in `node.readingAhead`, from the start of a read-ahead until that input is handled. */
+  /**
+   * Whether this connection counts in `node.readingAhead`, as it does from the start of a read-ahead until that
+   * input is handled.
+   */
   #hasMemory = false;
   #isHandled = true;
   /** Consecutive checks that found the input at the end of a frame. */
@@ -52,7 +64,7 @@ export class InputBacklog {
     this.#connection = connection;
   }
 
-  /** Sends once the kernels hold no input. A later command replaces one that still waits. */
+  /** Sends a command once the kernels hold no input from the client. A later command replaces one that still waits. */
   send(command: Uint8Array): void {
     const isWaiting = this.#command !== undefined;
     this.#command = command;
@@ -74,7 +86,10 @@ export class InputBacklog {
     if (waitingBytes >= readAheadBytesMax) this.#stopReadingAhead();
   }
 
-  /** @param waitingBytes undefined if no whole message is left in the node's memory. */
+  /**
+   * Reports that the node has handled some input.
+   * @param waitingBytes undefined if no whole message is left in its memory.
+   */
   handled(waitingBytes: number | undefined): void {
     this.#isHandled = waitingBytes === undefined;
     if (waitingBytes === undefined) {

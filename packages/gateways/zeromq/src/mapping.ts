@@ -4,7 +4,10 @@ import type { BusMessage, OutgoingMessage } from "@varve/gateway";
 import { bytesOfSubject, protocolHeaderPrefix, protocols, separatorOfTopic, subjectOfBytes } from "@varve/model";
 import { encodeMessage } from "./codec.ts";
 
-/** One for each frame between the first and the last. */
+/**
+ * The record header that stores a middle frame of a message. There is one for each frame between the first and the
+ * last.
+ */
 const frameHeader = `${protocolHeaderPrefix}zeromq.frame`;
 const empty = new Uint8Array(0);
 

@@ -9,10 +9,13 @@ export class MessageWriter {
   readonly #peer: Peer;
   readonly #topic: string | undefined;
   readonly #channel: PublishChannel;
-  /** Only a connection's first failure is logged. */
+  /** Whether a write has failed before. Only a connection's first failure is logged. */
   #hasFailed = false;
 
-  /** @param topic undefined follows the routes. */
+  /**
+   * Creates the writer of a connection's messages.
+   * @param topic undefined follows the routes.
+   */
   constructor(peer: Peer, topic: string | undefined) {
     const { node, caller, connection } = peer;
     this.#peer = peer;
@@ -24,7 +27,10 @@ export class MessageWriter {
     });
   }
 
-  /** Call it before READY, until which a socket keeps its messages. @throws {ClusterError} */
+  /**
+   * Checks that the client may write. Call it before READY, until which a socket keeps its messages.
+   * @throws {ClusterError}
+   */
   checkPermission(): void {
     if (this.#topic === undefined) return;
     const denial = this.#peer.caller.session.permissions.checkKeyPrefix("write", this.#topic, "", "");

@@ -10,7 +10,10 @@ import type { Peer, Role } from "./role.ts";
 export class Requester implements Role, BusSubscriber<undefined> {
   readonly #peer: Peer;
   readonly #writer: MessageWriter;
-  /** A REQ socket would take a redelivered request's second reply for the reply to its next one. */
+  /**
+   * Whether only one reply per request is passed on. A REQ socket would take a redelivered request's second reply
+   * for the reply to its next one.
+   */
   readonly #isLockstep: boolean;
   #inbox: Inbox | undefined;
   #requestCount = 0;
@@ -51,7 +54,7 @@ export class Requester implements Role, BusSubscriber<undefined> {
     this.#inbox?.reader.resume();
   }
 
-  /** The address ends with the connection, so replies get time to arrive. */
+  /** Keeps the connection open at shutdown while replies may arrive, since the reply address ends with it. */
   drain(): boolean {
     this.#isDraining = true;
     return !this.#isLockstep || this.#awaited !== undefined;

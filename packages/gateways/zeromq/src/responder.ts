@@ -18,12 +18,15 @@ export class Responder extends Worker {
     return super.prepare();
   }
 
-  /** The first frame is the requester's address. Like a ROUTER socket, it drops a message without one. */
+  /**
+   * Publishes a reply, whose first frame is the requester's address. Like a ROUTER socket, it drops a message
+   * without one.
+   */
   message(frames: readonly Uint8Array[]): void {
     if (frames.length > 1) this.#writer.write(frames);
   }
 
-  /** The client may be working on a request, and its reply needs this connection. */
+  /** Keeps the connection open at shutdown, since the client may be working on a request whose reply needs it. */
   override drain(): boolean {
     super.drain();
     return true;

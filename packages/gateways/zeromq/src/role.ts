@@ -8,19 +8,19 @@ import type { InputBacklog } from "./input-backlog.ts";
 /** What the ZeroMQ connections of one node share. */
 export interface ZeromqNode {
   readonly gateway: Gateway;
-  /** Messages, also of closed connections, and closed workers' acks that are not stored yet. */
+  /** The number of messages, also of closed connections, and of closed workers' acks that are not stored yet. */
   unsettled: number;
-  /** Senders whose input is read ahead. */
+  /** The number of senders whose input is read ahead. */
   readingAhead: number;
 }
 
 export interface Queue {
   readonly topic: string;
-  /** Its share group. */
+  /** The id of the queue's share group. */
   readonly name: string;
 }
 
-/** ZeroMQ names a queue by its address, so each listener has its own. */
+/** The queues of one listener. ZeroMQ names a queue by its address, so each listener has its own. */
 export interface ListenerQueues {
   readonly jobs: Queue;
   readonly requests: Queue;
@@ -31,27 +31,39 @@ export interface Peer {
   readonly connection: Connection;
   readonly queues: ListenerQueues;
   readonly caller: BusCaller;
-  /** It speaks ZMTP 3.1. */
+  /** Whether the client speaks ZMTP 3.1, which has commands such as PING. */
   readonly hasCommands: boolean;
   /** Sends ERROR, logs the cause and closes. */
   fail(cause: string, label?: CloseLabel): void;
 }
 
-/** A role lacks the methods for what its socket type must not send. They may throw a `FrameError`. */
+/**
+ * The node's behaviour toward one socket type. It lacks the methods for what that type must not send. They may
+ * throw a `FrameError`.
+ */
 export interface Role {
-  /** A sender's. Every write after the handshake goes through it. */
+  /**
+   * Delays writes to a sending client until its input has left the kernels. Every write after the handshake goes
+   * through it.
+   */
   readonly backlog?: InputBacklog;
-  /** Runs before READY. @throws {ClusterError} to reject the client. */
+  /**
+   * Prepares the role before the node sends READY.
+   * @throws {ClusterError} to reject the client.
+   */
   prepare?(): Promise<void> | void;
-  /** Runs after READY. */
+  /** Starts the role after the node has sent READY. */
   start?(): void;
   message?(frames: readonly Uint8Array[]): void;
   subscription?(isAdding: boolean, prefix: Subject): void;
   pong?(context: Subject): void;
-  /** The input that has arrived so far is handled. */
+  /** Called once the input that has arrived so far is handled. */
   received?(): void;
   writable?(): void;
-  /** @returns true if it, or the client, will close the connection. */
+  /**
+   * Begins a graceful shutdown.
+   * @returns true if the role, or the client, will close the connection.
+   */
   drain?(): boolean;
   closed?(): void;
 }

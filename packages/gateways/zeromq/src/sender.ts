@@ -10,8 +10,8 @@ const subscribeMessage = encodeMessage([Uint8Array.of(1)]);
 const shortLivedPing = encodePing(1, "");
 
 /**
- * It sends nothing unasked after the handshake. A client that closes with unread input resets the
- * connection, and its kernel then drops what it has not sent.
+ * The role for a client that only sends messages. After the handshake, the node sends nothing unasked: a client
+ * that closes with unread input resets the connection, and its kernel then drops what it has not sent.
  */
 export class Sender implements Role {
   readonly backlog: InputBacklog;
@@ -19,7 +19,10 @@ export class Sender implements Role {
   readonly #isPublisher: boolean;
   readonly #writer: MessageWriter;
 
-  /** @param topic undefined for a publisher, whose messages follow the routes. */
+  /**
+   * Creates the role for a sending client.
+   * @param topic undefined for a publisher, whose messages follow the routes.
+   */
   constructor(peer: Peer, topic: string | undefined) {
     this.backlog = new InputBacklog(peer.node, peer.connection);
     this.#peer = peer;
@@ -31,7 +34,7 @@ export class Sender implements Role {
     this.#writer.checkPermission();
   }
 
-  /** A publisher sends only what a peer has subscribed to. */
+  /** Subscribes to a publisher's messages, since it sends only what a peer has subscribed to. */
   start(): void {
     const { connection, hasCommands } = this.#peer;
     if (this.#isPublisher) connection.send(hasCommands ? subscribeCommand : subscribeMessage);
@@ -41,7 +44,7 @@ export class Sender implements Role {
     this.#writer.write(frames);
   }
 
-  /** Closing here would lose what is on its way. After a PING's time to live, the client closes, and reconnects. */
+  /** Makes the client close and reconnect, by a PING's time to live. Closing here would lose what is on its way. */
   drain(): boolean {
     const { hasCommands } = this.#peer;
     if (hasCommands) this.backlog.send(shortLivedPing);

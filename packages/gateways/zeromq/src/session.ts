@@ -59,7 +59,7 @@ export const pairings: ReadonlyMap<string, Pairing> = new Map<string, Pairing>([
 /** Input that was read ahead is handled in steps of this size. */
 const stepBytes = 131_072;
 const pingContextBytesMax = 16;
-/** The PONG with the PING's context follows in its turn. */
+/** A PONG that is sent ahead of waiting input. The PONG with the PING's context follows in its turn. */
 const earlyPong = encodeCommand("PONG");
 const decoder = new TextDecoder();
 
@@ -71,7 +71,7 @@ export class ZeromqSession implements ConnectionHandler, FrameListener, Peer {
   hasCommands = false;
   readonly #parser = new FrameParser();
   readonly #scanner = new FrameScanner();
-  /** In capitals, the command that the handshake needs next. */
+  /** The stage of the handshake. A value in capitals is the command that it needs next. */
   #stage: "greeting" | "HELLO" | "INITIATE" | "READY" | "open" = "greeting";
   #role: Role | undefined;
   #drainTimer: Timer | undefined;
@@ -158,7 +158,10 @@ export class ZeromqSession implements ConnectionHandler, FrameListener, Peer {
     this.#role?.closed?.();
   }
 
-  /** @returns how many bytes it took. */
+  /**
+   * Handles the client's greeting.
+   * @returns how many bytes it took.
+   */
   #greet(bytes: Uint8Array): number {
     const greeting = decodeGreeting(bytes);
     if (greeting === undefined) return 0;

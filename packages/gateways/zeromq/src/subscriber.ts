@@ -20,11 +20,11 @@ import type { Peer, Role } from "./role.ts";
 
 interface Prefix {
   readonly filter: SubjectFilter;
-  /** Its estimated memory. */
+  /** The estimated memory of the subscription to this prefix. */
   readonly bytes: number;
-  /** Subscriptions less cancellations. At 0 it has ended. */
+  /** How often the client has subscribed to this prefix, less its cancellations. At 0 the subscription has ended. */
   count: number;
-  /** Undefined until the ends of the logs are known. */
+  /** The running subscription. Undefined until the ends of the logs are known. */
   handle: BusSubscription | undefined;
 }
 
@@ -33,7 +33,7 @@ export class Subscriber implements Role, BusSubscriber<undefined> {
   readonly #reader: BusReader<undefined>;
   readonly #account: SubscriptionAccount;
   readonly #prefixes = new Map<Subject, Prefix>();
-  /** New in the input that is being handled. They share one lookup. */
+  /** The prefixes that are new in the input being handled. They share one lookup of the log ends. */
   #added: Prefix[] | undefined;
 
   constructor(peer: Peer) {
@@ -43,7 +43,7 @@ export class Subscriber implements Role, BusSubscriber<undefined> {
     this.#account = new SubscriptionAccount(peer.node.gateway.subscriptionMemory, peer.caller.session.principal);
   }
 
-  /** ZMTP 3.0 and XSUB sockets subscribe with a message. */
+  /** Handles a subscription that arrives as a message, as ZMTP 3.0 and XSUB sockets send it. */
   message([frame]: readonly Uint8Array[]): void {
     const kind = frame![0];
     if (kind !== 0 && kind !== 1) throw new FrameError("a subscriber sent a message that is not a subscription");
@@ -99,7 +99,7 @@ export class Subscriber implements Role, BusSubscriber<undefined> {
     this.#added.push(prefix);
   }
 
-  /** Later input waits, which bounds the lookups of a connection. */
+  /** Starts new subscriptions. Later input waits meanwhile, which bounds the lookups of a connection. */
   async #start(added: readonly Prefix[]): Promise<void> {
     const { node, connection } = this.#peer;
     const release = connection.hold();

@@ -18,10 +18,16 @@ export class Worker implements Role, QueueSubscriber {
   readonly #queue: Queue;
   #consumer: QueueConsumer | undefined;
   #joining: AbortController | undefined;
-  /** Grows while batches are full, so that a few jobs are spread over all workers and a backlog moves fast. */
+  /**
+   * The most jobs in the next batch. It grows while batches are full, so that a few jobs are spread over all
+   * workers and a backlog moves fast.
+   */
   #window = 1;
   #batch: number[] = [];
-  /** "dealing" lasts for one call of the queue's loop, "sent" until the client has the batch. */
+  /**
+   * The worker's state. "dealing" lasts for one call of the queue's loop, and "sent" until the client has the
+   * batch.
+   */
   #state: "starting" | "idle" | "dealing" | "sent" = "starting";
   #isDraining = false;
   #timer: Timer | undefined;
@@ -76,7 +82,7 @@ export class Worker implements Role, QueueSubscriber {
     return this.#batch.length > 0;
   }
 
-  /** The queue hands out the jobs of an unconfirmed batch again. */
+  /** Closes the worker's consumer, so that the queue delivers the jobs of an unconfirmed batch again. */
   closed(): void {
     this.#timer?.cancel();
     this.#joining?.abort();
@@ -88,7 +94,7 @@ export class Worker implements Role, QueueSubscriber {
     });
   }
 
-  /** At shutdown, the client has confirmed its last batch. */
+  /** Called at shutdown, once the client has confirmed its last batch. */
   protected drained(): void {
     this.#peer.connection.close();
   }
@@ -106,7 +112,10 @@ export class Worker implements Role, QueueSubscriber {
     else this.#awaitWrite(1, false);
   }
 
-  /** A failed write empties the queue too, so the connection must still be open one turn later. */
+  /**
+   * Accepts a batch's jobs once the socket has written it. A failed write empties the output too, so the
+   * connection must still be open one turn later.
+   */
   #awaitWrite(delayMs: number, wasWritten: boolean): void {
     const { node, connection } = this.#peer;
     if (connection.isClosed) return;

@@ -115,7 +115,10 @@ function defaultBindingOf({ virtualHost, name }: QueueEntry): Binding {
   return { virtualHost, source: "", destination: name, destinationKind: "queue", routingKey: name, arguments: [] };
 }
 
-/** The escaped routing key, and after a `~` what tells the arguments apart. It is never empty. */
+/**
+ * Returns RabbitMQ's `properties_key`, which identifies a binding in a URL: the escaped routing key, and after a
+ * `~` a suffix that distinguishes its arguments. Never empty.
+ */
 function propertiesKeyOf(binding: BindingSpec): string {
   const key = encodeURIComponent(binding.routingKey).replaceAll("~", "%7E");
   const digest = bindingDigestOf(binding);

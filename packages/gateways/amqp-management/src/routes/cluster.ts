@@ -22,7 +22,7 @@ export const clusterRoutes: Routes = {
   },
 };
 
-/** The totals count what the caller may see. */
+/** Handles `GET /api/overview`. The totals count only what the caller may see. */
 async function overview(call: Call): Promise<object> {
   const { context, management } = call;
   const queues = await management.list("queue", undefined);

@@ -22,7 +22,7 @@ export const definitionRoutes: Routes = {
   "POST /definitions/*": importAll,
 };
 
-/** What the caller may see, without the queues that end with their connection or have a name of the node's. */
+/** Exports the definitions that the caller may see, except exclusive queues and those with a server-generated name. */
 async function exportAll(call: Call, virtualHost?: string): Promise<object> {
   const { management } = call;
   const hosts = virtualHost === undefined ? await management.hostNames() : [virtualHost];
@@ -49,7 +49,7 @@ async function exportAll(call: Call, virtualHost?: string): Promise<object> {
   };
 }
 
-/** It stops at the first error, and keeps what it has created. */
+/** Imports RabbitMQ definitions. The import stops at the first error, and keeps what it has created. */
 async function importAll(call: Call, onlyHost?: string): Promise<Status> {
   const { body, signal } = call;
   const sections = ["policies", "exchanges", "queues", "bindings", ...(onlyHost === undefined ? ["vhosts"] : [])];

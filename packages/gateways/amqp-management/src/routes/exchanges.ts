@@ -50,7 +50,10 @@ export const exchangeRoutes: Routes = {
   },
 };
 
-/** @returns whether it is new. */
+/**
+ * Declares an exchange.
+ * @returns whether the exchange is new.
+ */
 export async function putExchange(
   { management }: Call,
   virtualHost: string,

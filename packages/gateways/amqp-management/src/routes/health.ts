@@ -18,7 +18,7 @@ export const healthRoutes: Routes = {
   "GET /aliveness-test/*": checkAliveness,
 };
 
-/** A full disk is Varve's only alarm. Reading health needs `describe` on the cluster. */
+/** Runs the alarms health check. A full disk is Varve's only alarm. The caller needs `describe` on the cluster. */
 async function checkAlarms({ context, session, signal }: Call, onlyNode: NodeId | undefined): Promise<object> {
   using lease = await context.gateway.acquire(session.principal, signal);
   const { findings = [] } = await lease.varve.admin.describeHealth({ signal });

@@ -7,7 +7,10 @@ import { bytesPerGetMax, messagesPerGetMax } from "../limits.ts";
 import { messageJson, messageOfJson } from "../message-json.ts";
 import { defaultExchangeName } from "./exchanges.ts";
 
-/** A requeue is not counted, so that looking at a message cannot use up its delivery limit. */
+/**
+ * Maps the `ackmode` of a get request to an ack type. A requeue is not counted as a delivery, so that looking at a
+ * message cannot use up its delivery limit.
+ */
 const ackTypeOfMode = new Map<string, Parameters<Delivery["settle"]>[0]>([
   ["ack_requeue_true", "return"],
   ["reject_requeue_true", "return"],
@@ -24,7 +27,10 @@ export const messageRoutes: Routes = {
     call.management.inHost(virtualHost, (session) => getMessages(call, session, name)),
 };
 
-/** Resolves once the message is stored. @returns whether it has reached a queue. */
+/**
+ * Publishes a message, and resolves once it is stored.
+ * @returns whether it was routed to a queue.
+ */
 export function publish(session: HostSession, message: Message): Promise<boolean> {
   return new Promise((resolve, reject) =>
     session

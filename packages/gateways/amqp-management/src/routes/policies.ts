@@ -20,7 +20,10 @@ export const policyRoutes: Routes = {
     management.policies.delete(virtualHost, name).then(() => new Status()),
 };
 
-/** @returns whether it is new. */
+/**
+ * Creates or replaces a policy.
+ * @returns whether the policy is new.
+ */
 export function putPolicy({ management }: Call, virtualHost: string, name: string, fields: Fields): Promise<boolean> {
   return management.policies.put({
     virtualHost,

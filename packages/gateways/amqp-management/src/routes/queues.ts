@@ -47,7 +47,10 @@ export const queueRoutes: Routes = {
   },
 };
 
-/** @returns whether it is new. */
+/**
+ * Declares a queue.
+ * @returns whether the queue is new.
+ */
 export async function putQueue(
   { management }: Call,
   virtualHost: string,

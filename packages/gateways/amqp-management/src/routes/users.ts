@@ -98,7 +98,10 @@ export async function revokePermissions(
   });
 }
 
-/** Storing a password again would salt it differently, which ends the user's sessions. */
+/**
+ * Sets a user's password, unless it is unchanged. Storing it again would change its salt, which ends the user's
+ * sessions.
+ */
 async function changePassword(security: Security, call: Call, name: string, password: string): Promise<void> {
   const { gateway, broker } = call.context;
   const { permissions } = call.session;
@@ -128,7 +131,10 @@ function isGranted(right: string, pattern: string): boolean {
   throw new RestError(400, `${right} must be ".*" or ""; for some names only, grant a prefix with varve acl allow`);
 }
 
-/** The names of the virtual host `/` have no prefix, so an ACL for all of them would cover every other topic. */
+/**
+ * Returns the ACL name prefix of a virtual host. The virtual host `/` has none, so an ACL for all its names would
+ * cover every other topic.
+ */
 function prefixOf(virtualHost: string): string {
   if (virtualHost === "/")
     throw new RestError(400, "the vhost '/' takes no permissions; grant ACLs with varve acl allow");

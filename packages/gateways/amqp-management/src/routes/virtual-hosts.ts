@@ -41,7 +41,10 @@ export function hostJson({ management }: Call, name: string): object {
   return { name, description, tags, default_queue_type: defaultQueueType, tracing: false };
 }
 
-/** @returns whether it is new. */
+/**
+ * Creates a virtual host.
+ * @returns whether it is new.
+ */
 export function putHost({ management }: Call, name: string, fields: Fields): Promise<boolean> {
   const type = fields.only("description", "tags", "default_queue_type").text("default_queue_type") || undefined;
   if (type !== undefined && type !== "classic" && type !== "quorum" && type !== "undefined")

@@ -8,10 +8,13 @@ import { basicClassId } from "./output.ts";
 import type { Reader } from "./wire.ts";
 
 const empty = new Uint8Array(0);
-/** Of any channel's last message. Messages with equal properties share the array, so it is decoded and routed once. */
+/**
+ * The encoded properties of the last message on any channel. Messages with equal properties share this array, so
+ * it is decoded and routed once.
+ */
 let lastProperties: Uint8Array = empty;
 
-/** Its methods throw an `AmqpError` or a `PoolError`. */
+/** Assembles a published message from its method, header and body frames. Throws `AmqpError` or `PoolError`. */
 export class Assembly {
   expects: "method" | "header" | "body" = "method";
   readonly #buffers: Buffers;
@@ -30,7 +33,10 @@ export class Assembly {
     this.#bodyBytesMax = bodyBytesMax;
   }
 
-  /** @param reader is at the method's fields. */
+  /**
+   * Starts a message at its `basic.publish` frame.
+   * @param reader is positioned at the method's fields.
+   */
   start(reader: Reader): void {
     reader.advance(2);
     this.#exchange = reader.shortString(this.#exchange);
@@ -41,7 +47,10 @@ export class Assembly {
     this.expects = "header";
   }
 
-  /** @param nextBodyBytes the size of the next frame, if it is a body frame of this channel that has arrived. */
+  /**
+   * Reads a message's content header frame.
+   * @param nextBodyBytes the size of the next frame, if it is a body frame of this channel that has arrived.
+   */
   header(reader: Reader, nextBodyBytes: number): Publication | undefined {
     if (this.expects !== "header" || reader.uint16() !== basicClassId) throw this.unexpected("content header");
     reader.advance(2);
@@ -88,7 +97,10 @@ export class Assembly {
     this.expects = "method";
   }
 
-  /** The error waits for the body's end, since amqplib would reuse the channel's number while it still sends. */
+  /**
+   * Discards a body frame of a rejected message. The error is raised only at the body's end, since amqplib would
+   * reuse the channel's number while it is still sending.
+   */
   #skip(part: Uint8Array): void {
     this.#filledBytes += part.length;
     if (this.#filledBytes < this.#bodyBytes) return;
@@ -115,7 +127,7 @@ export function bufferedBytesOf({ properties, body }: Publication): number {
   return properties.length + body.length + commandOverheadBytes;
 }
 
-/** A copy that keeps no read in memory. */
+/** Copies a published message, so that it keeps no socket read buffer in memory. */
 export function detached(publication: Publication): Publication {
   return { ...publication, properties: own(publication.properties), body: own(publication.body) };
 }

@@ -17,7 +17,10 @@ export class Buffers {
     this.#connection = connection;
   }
 
-  /** @throws {PoolError} */
+  /**
+   * Reserves bytes of the node's buffer memory for this connection.
+   * @throws {PoolError}
+   */
   take(bytes: number): void {
     this.#pool.take(this.#holder, bytes);
   }
@@ -26,7 +29,10 @@ export class Buffers {
     if (bytes > 0) this.#pool.release(this.#holder, bytes);
   }
 
-  /** For a command that waits behind a slow one. @throws {PoolError} */
+  /**
+   * Reserves buffer memory for a command that waits behind a slow one.
+   * @throws {PoolError}
+   */
   takeBacklog(bytes: number): void {
     this.take(bytes);
     this.#backlogBytes += bytes;

@@ -32,11 +32,11 @@ export class Channel {
   readonly #consuming: Consuming;
   readonly #declarations: Declarations;
   readonly #backlog: { readonly command: Command; readonly bytes: number }[] = [];
-  /** Pending until the slow command and the backlog are done. Never rejects. */
+  /** Resolves once the current slow command and those queued behind it are done. Never rejects. */
   #running: Promise<void> | undefined;
   #ending: Promise<void> | undefined;
   #failure: Fields<"channel.close"> | undefined;
-  /** Of the latest command. Unlike `#failure`, it lets the earlier ones run. */
+  /** The error of the last received command. Unlike `#failure`, it lets the earlier commands run. */
   #inputFailure: Fields<"channel.close"> | undefined;
   #hasSentClose = false;
   #hasReceivedClose = false;
@@ -55,7 +55,10 @@ export class Channel {
     return this.#deliveries.size > 0;
   }
 
-  /** @param nextBodyBytes see `Assembly.header`. */
+  /**
+   * Handles one frame of this channel.
+   * @param nextBodyBytes see `Assembly.header`.
+   */
   receive(type: number, reader: Reader, nextBodyBytes: number): void {
     let id = publishId;
     try {
@@ -81,7 +84,7 @@ export class Channel {
     }
   }
 
-  /** The client has caught up with its output. */
+  /** Resumes deliveries, after the client has caught up with reading. */
   wake(): void {
     this.#consuming.wake();
   }
@@ -91,8 +94,8 @@ export class Channel {
   }
 
   /**
-   * Takes no more commands. Resolves once the earlier ones are done and durable, and the unacked
-   * messages are back in their queues. Idempotent, and never rejects.
+   * Stops accepting commands. Resolves once the earlier ones are done and durable, and the unacked messages are
+   * back in their queues. Idempotent, and never rejects.
    */
   end(): Promise<void> {
     this.#ending ??= this.#end();
@@ -169,7 +172,10 @@ export class Channel {
     this.#running = undefined;
   }
 
-  /** @returns a promise if later commands must wait. */
+  /**
+   * Runs one command.
+   * @returns a promise if later commands must wait for it.
+   */
   #run(command: Command): Promise<void> | void {
     switch (command.name) {
       case "basic.publish":
@@ -203,7 +209,7 @@ export class Channel {
     }
   }
 
-  /** These commands see the effects of the channel's earlier messages and acks. */
+  /** Runs a command that must see the effects of the channel's earlier messages and acks. */
   async #runAfterWrites(command: Command): Promise<void> {
     const { buffers } = this.#context;
     const bytes = argumentBytesOf(command);

@@ -12,11 +12,11 @@ import { type Fields, methodId } from "./methods.ts";
 interface ChannelConsumer extends Window {
   readonly tag: string;
   readonly needsAcks: boolean;
-  /** The prefetch when it started. */
+  /** The channel's prefetch count at the time when this consumer started. */
   readonly prefetch: number;
-  /** Undefined while it starts. */
+  /** The queue consumer that supplies the messages. Undefined while it is starting. */
   source: Consumer | undefined;
-  /** Its queue ended it while it started. */
+  /** The error with which the queue ended this consumer while it was starting. */
   failure: ExchangeError | undefined;
 }
 
@@ -60,7 +60,10 @@ export class Consuming {
     this.wake();
   }
 
-  /** Call it when credit may have risen. The acks of one read share one pass over the consumers. */
+  /**
+   * Lets the consumers that ran out of credit ask for messages again. Call it when credit may have risen. The acks
+   * of one socket read share one pass over the consumers.
+   */
   wake(): void {
     if (this.#starved.size === 0 || this.#isWakeDue) return;
     this.#isWakeDue = true;
@@ -74,7 +77,7 @@ export class Consuming {
     });
   }
 
-  /** Delivers nothing more, but still takes acks. */
+  /** Stops all deliveries on the channel. Acks are still accepted. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -108,7 +111,7 @@ export class Consuming {
     else this.#cancelled(consumer, consumer.failure);
   }
 
-  /** Its unacked messages stay with the channel. An unknown tag is no error. */
+  /** Cancels a consumer. Its unacked messages stay with the channel. An unknown tag is not an error. */
   async cancel(tag: string): Promise<void> {
     const consumer = this.#consumers.get(tag);
     if (consumer === undefined) return;

@@ -13,21 +13,24 @@ export interface ConnectionContext {
   readonly host: HostSession;
   readonly output: Output;
   readonly buffers: Buffers;
-  /** Pays for channels and consumers. */
+  /** The memory account to which the connection's channels and consumers are charged. */
   readonly account: SubscriptionAccount;
   readonly clock: Clock;
   readonly labels: Connection["labels"];
-  /** The only `user_id` that its messages may have. */
+  /** The connection's user name, which is the only `user_id` that its messages may have. */
   readonly user: string;
   readonly messageBytesMax: number;
   readonly client: ClientTraits;
   warnIgnored(kind: string, name: string): void;
   newConsumerTag(): string;
-  /** Logs an error that is a bug. @returns what to tell the client. */
+  /** Converts an error to the AMQP error for the client, and logs it if it is a bug. */
   explain(error: unknown): AmqpError;
-  /** Closes the connection. @param failedMethod its `methodId`, or 0. */
+  /**
+   * Closes the connection with an error.
+   * @param failedMethod the `methodId` of the method that failed, or 0.
+   */
   fail(error: AmqpError, failedMethod: number): void;
-  /** The channel's number is free again. */
+  /** Reports that a channel has closed, so that its number is free again. */
   channelClosed(channel: number): void;
 }
 

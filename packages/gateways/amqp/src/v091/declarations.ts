@@ -20,7 +20,7 @@ export class Declarations {
     this.#channel = channel;
   }
 
-  /** An empty name means the queue that the channel declared last. */
+  /** Resolves the queue name in a command. An empty name means the queue that the channel declared last. */
   queueNamed(name: string): string {
     const queue = name || this.#lastQueue;
     if (queue === undefined) throw new AmqpError("NOT_FOUND", "no previously declared queue");

@@ -4,7 +4,7 @@ import type { DeliveryEnd } from "@varve/gateway";
 import type { Delivery, ExchangeError, HostSession } from "@varve/gateway-exchanges";
 import { preconditionFailed } from "./errors.ts";
 
-/** Counts the deliveries of one consumer. */
+/** Counts the unacked deliveries of one consumer, for its prefetch limit. */
 export interface Window {
   unacked: number;
 }
@@ -12,17 +12,20 @@ export interface Window {
 interface Unacked {
   readonly tag: number;
   readonly delivery: Delivery;
-  /** Undefined for `basic.get`, which no prefetch limits. */
+  /**
+   * The prefetch counter of the consumer that got the message. Undefined for `basic.get`, which has no prefetch
+   * limit.
+   */
   readonly window: Window | undefined;
-  /** The client has acked or rejected it. */
+  /** Whether the client has acked or rejected the message. */
   isAcknowledged: boolean;
 }
 
 export class Deliveries {
-  /** Those of all consumers. */
+  /** The number of unacked deliveries of all the channel's consumers, not counting `basic.get`. */
   consumed = 0;
   readonly #host: HostSession;
-  /** In the order of their tags. Taken ones stay until they are the majority, and all before `#head` are taken. */
+  /** The deliveries in tag order. Acked ones stay until they are the majority, and all before `#head` are acked. */
   #entries: Unacked[] = [];
   #head = 0;
   #unacked = 0;
@@ -38,7 +41,10 @@ export class Deliveries {
     return this.#unacked + this.#uncommitted.length;
   }
 
-  /** @returns its delivery tag. */
+  /**
+   * Registers a delivery that awaits an ack.
+   * @returns its delivery tag.
+   */
   add(delivery: Delivery, window: Window | undefined): number {
     const tag = ++this.#lastTag;
     this.#entries.push({ tag, delivery, window, isAcknowledged: false });
@@ -50,14 +56,20 @@ export class Deliveries {
     return tag;
   }
 
-  /** For a message that needs no ack. @returns its delivery tag. */
+  /**
+   * Acknowledges a delivery at once, for a client that sends no acks.
+   * @returns its delivery tag.
+   */
   accept(delivery: Delivery): number {
     this.#hasUnstoredAcks = true;
     delivery.settle("accept");
     return ++this.#lastTag;
   }
 
-  /** With `multiple`, the tag 0 means all. @throws {AmqpError} */
+  /**
+   * Applies a client's ack, nack or reject. With `multiple`, the tag 0 means all deliveries.
+   * @throws {AmqpError}
+   */
   settle(tag: number, multiple: boolean, ackType: DeliveryEnd, isTransactional: boolean): void {
     const entries = this.#entries;
     const last = multiple && tag === 0 ? entries.length - 1 : this.#indexOf(tag);
@@ -78,7 +90,7 @@ export class Deliveries {
     if (failure !== undefined) throw failure;
   }
 
-  /** The transaction's messages await their acks again. */
+  /** Discards the transaction's acks, so that their messages are unacked again. */
   rollback(): void {
     if (this.#uncommitted.length === 0) return;
     const entries = this.#entries.filter(isUnacked);
@@ -86,7 +98,7 @@ export class Deliveries {
     this.#keep(entries.sort((one, other) => one.tag - other.tag));
   }
 
-  /** The channel has closed. */
+  /** Gives up all unacked messages, because the channel has closed. */
   abandon(): void {
     this.settle(0, true, "abandon", false);
   }
@@ -98,7 +110,10 @@ export class Deliveries {
     return this.#host.settled();
   }
 
-  /** @throws {AmqpError} unless the tag awaits its ack. */
+  /**
+   * Finds a delivery tag in `#entries`.
+   * @throws {AmqpError} unless the tag awaits its ack.
+   */
   #indexOf(tag: number): number {
     const entries = this.#entries;
     let low = this.#head;

@@ -30,7 +30,10 @@ const closeLabels: { readonly [Name in ReplyName]?: CloseLabel } = {
   INTERNAL_ERROR: "unavailable",
 };
 
-/** Its message has RabbitMQ's form, `NOT_FOUND - cause`, which frameworks parse. */
+/**
+ * An AMQP 0-9-1 channel or connection error. The message has RabbitMQ's form, `NOT_FOUND - cause`, which
+ * frameworks parse.
+ */
 export class AmqpError extends Error {
   override readonly name = "AmqpError";
   readonly replyCode: number;
@@ -43,7 +46,7 @@ export class AmqpError extends Error {
     this.closeLabel = closeLabels[reply] ?? "protocol";
   }
 
-  /** Otherwise it closes only the channel. */
+  /** Whether this error closes the whole connection, and not only the channel. */
   get closesConnection(): boolean {
     return this.replyCode < 400 || this.replyCode >= 500;
   }
@@ -62,7 +65,10 @@ const replyOfKind: Record<ExchangeErrorKind, ReplyName> = {
   unavailable: "INTERNAL_ERROR",
 };
 
-/** @returns undefined for an error that is a bug. */
+/**
+ * Converts an error to its AMQP 0-9-1 form.
+ * @returns undefined for an error that is a bug.
+ */
 export function amqpErrorOf(error: unknown): AmqpError | undefined {
   if (error instanceof AmqpError) return error;
   if (error instanceof ExchangeError) return new AmqpError(replyOfKind[error.kind], error.message);

@@ -44,11 +44,11 @@ function mechanismsOf({ isTls, needsCredentials }: Connection): string[] {
 
 export interface ClientTraits {
   readonly takesBlocked: boolean;
-  /** It understands a `basic.cancel` from the server. */
+  /** Whether the client understands a `basic.cancel` from the server. */
   readonly takesCancelNotices: boolean;
   /**
-   * It expects a higher prefetch to apply to its running consumers. Celery raises it for each task that waits
-   * for its time, and asks for a global one only if the server is named RabbitMQ.
+   * Whether the client expects a higher prefetch to apply to its running consumers. Celery raises the prefetch for
+   * each task with a future start time, and asks for a global prefetch only if the server is named RabbitMQ.
    */
   readonly raisesPrefetch: boolean;
 }
@@ -63,7 +63,10 @@ export function traitsOf(clientProperties: HeaderTable): ClientTraits {
   };
 }
 
-/** @returns the name that the client gave, or an empty one, and its credentials. */
+/**
+ * Parses the SASL response of `connection.start-ok`.
+ * @returns the user name, which may be empty, and the credentials.
+ */
 export function loginOf({ mechanism, response }: Fields<"connection.start-ok">): [string, Credentials] {
   if (mechanism === "EXTERNAL" || mechanism === "ANONYMOUS") return ["", { kind: "none" }];
   let user: unknown;
@@ -79,12 +82,15 @@ export function loginOf({ mechanism, response }: Fields<"connection.start-ok">):
   return [user, passwordOrToken(user, password)];
 }
 
-/** For `connection.update-secret`. */
+/** Builds the credentials for a user's new secret from `connection.update-secret`. */
 export function credentialsOf(user: string, secret: Uint8Array): Credentials {
   return passwordOrToken(user, decoder.decode(secret));
 }
 
-/** 0 means no limit of the client's own. @throws {AmqpError} */
+/**
+ * Returns the channel and frame limits that the client has agreed to. A client sends 0 for no limit of its own.
+ * @throws {AmqpError}
+ */
 export function limitsOf({ channelMax, frameMax }: Fields<"connection.tune-ok">): {
   readonly channelsMax: number;
   readonly frameBytesMax: number;

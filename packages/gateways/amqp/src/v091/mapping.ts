@@ -15,26 +15,27 @@ import { frameOverheadBytes } from "./wire.ts";
 
 /** The pseudo-queue of direct reply-to. */
 export const replyQueueName = "amq.rabbitmq.reply-to";
-/** A content header starts with its class, a weight and the body's size. */
+/** The most bytes of properties that fit into a content header frame, after its class, weight and body size. */
 const propertyBytesMax = frameBytesMax - 12;
 const noHeaders: HeaderTable = [];
 const readPublished = rememberingReader();
 const readStored = rememberingReader();
 
-/** A whole `basic.publish`. */
+/** A complete published message: the `basic.publish` method with its properties and body. */
 export interface Publication {
   readonly name: "basic.publish";
   readonly exchange: string;
   readonly routingKey: string;
   readonly isMandatory: boolean;
-  /** Encoded. */
+  /** The message's properties, encoded as in the content header frame. */
   readonly properties: Uint8Array;
   readonly body: Uint8Array;
 }
 
 /**
+ * Converts a `basic.publish` to the protocol-neutral message that exchanges route.
  * @param user the only `user_id` that the message may have.
- * @param replyAddress of the channel's direct reply-to consumer.
+ * @param replyAddress the address of the channel's direct reply-to consumer.
  * @throws {AmqpError}
  */
 export function messageOfPublication(
@@ -63,7 +64,7 @@ export function messageOfPublication(
   return { body, exchange, routingKey, moreRoutingKeys, properties, headers, original: { protocol: "amqp091", bytes } };
 }
 
-/** `readProperties`, which returns its last result again for the same array. */
+/** Returns a `readProperties` that reuses its last result when it gets the same array again. */
 function rememberingReader(): typeof readProperties {
   let lastBytes: Uint8Array | undefined;
   let last: ContentProperties;
@@ -85,7 +86,10 @@ function routingKeysIn(headers: HeaderTable, name: string): string[] {
   return value.items.filter((item) => typeof item === "string");
 }
 
-/** @param earlierDeliveries becomes `x-delivery-count`, as on RabbitMQ's quorum queues. */
+/**
+ * Encodes the properties of a message for delivery.
+ * @param earlierDeliveries becomes `x-delivery-count`, as on RabbitMQ's quorum queues.
+ */
 export function propertiesOfMessage(message: Message, earlierDeliveries: number, streamOffset?: number): Uint8Array {
   const { original, deaths, properties } = message;
   const isPlain = deaths === undefined && earlierDeliveries === 0 && streamOffset === undefined;
@@ -110,14 +114,14 @@ function historyOf(
   return headers;
 }
 
-/** `added` replace those of the same names. */
+/** Merges two header tables. Headers in `added` replace those of the same name. */
 function withHeaders(headers: HeaderTable, added: HeaderTable): HeaderTable {
   return [...headers.filter(([name]) => fieldOf(added, name) === undefined), ...added];
 }
 
 /**
- * Properties cannot span frames, and a client that rejects a larger frame would get the message again
- * and again. So the largest headers are left out until the rest fits.
+ * Encodes a message's properties, leaving out the largest headers until the rest fits into a frame. Properties
+ * cannot span frames, and a client that rejects a larger frame would get the message again and again.
  */
 function encodeWithinFrame(properties: MessageProperties, headers: HeaderTable): Uint8Array {
   const whole = encodeProperties(properties, headers);
@@ -134,7 +138,10 @@ function encodeWithinFrame(properties: MessageProperties, headers: HeaderTable):
   return encodeProperties(properties, kept);
 }
 
-/** Any producer can write a record, and malformed properties would break the consumer's connection. */
+/**
+ * Decodes a record's stored AMQP properties, or returns undefined if they are malformed or too large. Any producer
+ * can write a record, and such properties would break the consumer's connection.
+ */
 function checked(bytes: Uint8Array): ContentProperties | undefined {
   if (bytes.length > propertyBytesMax) return undefined;
   try {

@@ -18,7 +18,7 @@ interface FieldTypes {
   table: HeaderTable;
 }
 
-/** Each has its class id, its method id and its fields in order. */
+/** The AMQP 0-9-1 methods by name, each with its class id, its method id and its fields in order. */
 // biome-ignore format: one method per row
 export const methods = {
   "connection.start": [10, 10, { major: "octet", minor: "octet", properties: "table", mechanisms: "bytes", locales: "bytes" }],
@@ -126,7 +126,11 @@ export function methodId(name: MethodName): number {
   return codecsByName[name].id;
 }
 
-/** @param reader is at the fields, after the `id`. @throws {AmqpError} */
+/**
+ * Decodes a method frame.
+ * @param reader is positioned at the fields, after the `id`.
+ * @throws {AmqpError}
+ */
 export function readMethod(id: number, reader: Reader): Method {
   const codec = codecsById.get(id);
   if (codec === undefined) throw new AmqpError("NOT_IMPLEMENTED", `unknown method ${id >>> 16}.${id & 0xffff}`);

@@ -9,7 +9,7 @@ import { type Fields, type MethodName, methodFrame, methodId } from "./methods.t
 import { frameEnd, frameOverheadBytes, frameTypes, Writer } from "./wire.ts";
 
 export const basicClassId = 60;
-/** Class, weight and body size. */
+/** The size of the class, weight and body size fields that start a content header. */
 const contentHeaderStartBytes = 12;
 const deliverId = methodId("basic.deliver");
 const heartbeatFrame = Uint8Array.of(frameTypes.heartbeat, 0, 0, 0, 0, 0, 0, frameEnd);
@@ -17,9 +17,9 @@ const frameEndByte = Uint8Array.of(frameEnd);
 const writer = new Writer();
 
 export class Output {
-  /** As negotiated. */
+  /** The largest frame size, as negotiated with the client. */
   frameBytesMax: number = frameBytesMax;
-  /** The client has not read earlier frames. The session clears it. */
+  /** Whether the client has yet to read earlier frames. The session clears this flag. */
   isBehind = false;
   readonly #connection: Connection;
   #isEnded = false;
@@ -34,7 +34,7 @@ export class Output {
     this.#send(methodFrame(channel, name, fields));
   }
 
-  /** `basic.deliver` and its content, without the method table. */
+  /** Writes a `basic.deliver` and its content directly, without going through the table of methods. */
   deliver(
     channel: number,
     consumerTag: string,
@@ -55,8 +55,8 @@ export class Output {
   }
 
   /**
-   * A content header cannot be split. A client with the largest `frame_max` gets every one, since it could not ask
-   * for more. @returns why the client cannot take these properties, if so.
+   * Returns an error if a message's properties exceed the client's frame size, since a content header cannot be
+   * split. A client with the largest `frame_max` gets every header, since it could not ask for more.
    */
   checkProperties(properties: Uint8Array): AmqpError | undefined {
     const bytes = frameOverheadBytes + contentHeaderStartBytes + properties.length;
@@ -65,7 +65,10 @@ export class Output {
     return preconditionFailed(`${need}, but frame_max is ${this.frameBytesMax}; connect with ${frameBytesMax}`);
   }
 
-  /** @param body must not change afterwards. */
+  /**
+   * Writes a message's content header and body frames.
+   * @param body must not change afterwards.
+   */
   content(channel: number, properties: Uint8Array, body: Uint8Array): void {
     const mark = writer.startFrame(frameTypes.header, channel);
     writer.short(basicClassId);
@@ -100,7 +103,7 @@ export class Output {
     this.#connection.flush();
   }
 
-  /** Drops all later frames. */
+  /** Ends the output, so that all later frames are dropped. */
   end(): void {
     this.#isEnded = true;
     this.#heartbeat?.cancel();

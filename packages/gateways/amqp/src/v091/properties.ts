@@ -26,13 +26,16 @@ const noHeaders: HeaderTable = [];
 const writer = new Writer();
 
 export interface ContentProperties {
-  /** `ttlMs` is undefined if `expiration` is not a number. */
+  /** The decoded message properties. Their `ttlMs` is undefined if `expiration` is not a number. */
   readonly properties: MessageProperties;
   readonly headers: HeaderTable;
   readonly expiration: string | undefined;
 }
 
-/** The result holds no view of the input. @throws {AmqpError} */
+/**
+ * Decodes the properties of a content header. The result holds no view of the input.
+ * @throws {AmqpError}
+ */
 export function readProperties(bytes: Uint8Array): ContentProperties {
   const reader = new Reader(bytes);
   const flags = reader.uint16();
@@ -69,7 +72,7 @@ export function readProperties(bytes: Uint8Array): ContentProperties {
   return { properties, headers, expiration };
 }
 
-/** The result keeps a slab in memory. */
+/** Encodes the properties of a content header. The result is a view of a larger buffer, which it keeps in memory. */
 export function encodeProperties(properties: MessageProperties, headers: HeaderTable): Uint8Array {
   const { isPersistent, priority, timestampMs, ttlMs } = properties;
   let flags = 0;
@@ -101,13 +104,14 @@ export interface PropertyChanges {
   readonly replyTo?: string | undefined;
   readonly dropsExpiration?: boolean;
   readonly removedHeaders?: readonly string[];
-  /** They replace those of the same names. */
+  /** Headers to add, which replace existing headers of the same name. */
   readonly addedHeaders?: HeaderTable;
 }
 
 /**
- * Copies everything else as it is, so that no field changes its type. The result keeps a slab in memory.
- * @param bytes have passed `readProperties`.
+ * Applies changes to encoded properties, and copies the other fields verbatim so that none changes its type. The
+ * result is a view of a larger buffer, which it keeps in memory.
+ * @param bytes must be valid for `readProperties`.
  */
 export function changeProperties(bytes: Uint8Array, changes: PropertyChanges): Uint8Array {
   const { replyTo, removedHeaders = [], addedHeaders = [] } = changes;

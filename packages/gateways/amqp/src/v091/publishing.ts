@@ -21,14 +21,14 @@ export class Publishing {
   readonly #channel: number;
   readonly #fail: FailChannel;
   #sender: Sender | undefined;
-  /** Counts of messages. In confirm mode they are delivery tags. */
+  /** The number of messages published so far. In confirm mode, this and the next counters are delivery tags. */
   #published = 0;
   #finished = 0;
   #confirmed = 0;
   #isConfirmDue = false;
   /** After a failure no message is confirmed, since `multiple` would cover the failed one. */
   #hasFailed = false;
-  /** By their number in `#published`. */
+  /** The pending messages that have the `mandatory` flag, by their number in `#published`. */
   readonly #mandatory = new Map<number, Publication>();
   #idle: PromiseWithResolvers<void> | undefined;
   #uncommitted: { readonly message: Message; readonly publication: Publication }[] = [];
@@ -44,7 +44,7 @@ export class Publishing {
     return this.#mode === "tx";
   }
 
-  /** Call it while idle. */
+  /** Puts the channel into confirm or transaction mode. Call it only while no published message is pending. */
   select(mode: "confirm" | "tx"): void {
     if (this.#mode === mode) return;
     if (this.#mode !== "plain") throw preconditionFailed(`cannot switch from ${this.#mode} to ${mode} mode`);

@@ -32,20 +32,23 @@ const replyOfClose: Record<CloseReason["kind"], ReplyName> = {
   internal: "INTERNAL_ERROR",
 };
 
-/** It gets the bytes after the protocol header. */
+/** Serves one AMQP 0-9-1 connection, from the first byte after the protocol header. */
 export class Amqp091Session implements ConnectionHandler {
   prefersLargeReads = false;
   readonly #node: AmqpNode;
   readonly #connection: Connection;
   readonly #output: Output;
   readonly #channels = new Map<number, Channel>();
-  /** The first three name the method that is due. "ending" ignores input while the channels finish. */
+  /**
+   * The connection's state. The first three values name the method that the client must send next. "ending"
+   * ignores input while the channels finish.
+   */
   #state: "connection.start-ok" | "connection.tune-ok" | "connection.open" | "open" | "ending" = "connection.start-ok";
   #client: ClientTraits = traitsOf([]);
   #user = "";
-  /** Kept until the connection is open. */
+  /** The properties from `connection.start-ok`, kept until the connection is open. */
   #clientProperties: HeaderTable = [];
-  /** `connection.update-secret` replaces its session. */
+  /** The logged-in client. `connection.update-secret` replaces its session. */
   #caller: { -readonly [Key in keyof BusCaller]: BusCaller[Key] } | undefined;
   #context: ConnectionContext | undefined;
   #channelsMax = channelsMax;
@@ -130,7 +133,7 @@ export class Amqp091Session implements ConnectionHandler {
     this.#connection.close();
   }
 
-  /** Any frame but those of an open channel. */
+  /** Handles a frame that does not belong to an open channel. */
   #receiveOther(type: number, number: number, reader: Reader): void {
     let id = 0;
     try {
@@ -166,7 +169,10 @@ export class Amqp091Session implements ConnectionHandler {
     this.#output.method(number, "channel.open-ok", { reserved: new Uint8Array(0) });
   }
 
-  /** @returns a promise if later frames must wait. */
+  /**
+   * Runs a connection-level method.
+   * @returns a promise if later frames must wait for it.
+   */
   #run(method: Method): Promise<void> | void {
     if (method.name === "connection.close") return this.#close();
     if (this.#state !== "open" && method.name !== this.#state)
@@ -302,7 +308,10 @@ export class Amqp091Session implements ConnectionHandler {
     return ended;
   }
 
-  /** The host keeps the socket open for a moment, so that the client can read the error and respond. */
+  /**
+   * Closes the connection with an error. The listener keeps the socket open for a moment, so that the client can
+   * read the error and respond.
+   */
   #fail(error: AmqpError, failedMethod: number): void {
     this.#sendClose(error, failedMethod);
     this.#connection.close(error.message, error.closeLabel);

@@ -10,7 +10,7 @@ const scratch = new Writer();
 const floatBytes = new Uint8Array(8);
 const floatView = new DataView(floatBytes.buffer);
 
-/** Reads entries up to the reader's end. The result holds no view of the input. */
+/** Decodes a field table's entries, up to the reader's end. The result holds no view of the input. */
 export function readEntries(reader: Reader, depth: number = 1): HeaderTable {
   const entries: [string, HeaderValue][] = [];
   while (reader.remaining > 0) entries.push([reader.shortString(), readValue(reader, depth)]);
@@ -70,7 +70,7 @@ export function readValue(reader: Reader, depth: number): HeaderValue {
   }
 }
 
-/** A long string may hold any bytes. */
+/** Reads a long string, which may hold any bytes. Returns text if they are UTF-8, and the bytes if not. */
 function readTextOrBytes(reader: Reader): string | Uint8Array {
   const length = reader.uint32();
   const text = reader.text(length);
@@ -81,7 +81,7 @@ function readTextOrBytes(reader: Reader): string | Uint8Array {
   return encoded.length === length && encoded.every((byte, at) => byte === bytes[at]) ? text : new Uint8Array(bytes);
 }
 
-/** About what the objects of a decoded table take, which can be far more than its encoding. */
+/** Estimates the heap that the objects of a decoded table take, which can be far more than its encoding. */
 export function tableOverheadBytes(table: HeaderTable): number {
   return table.reduce((sum, [, value]) => sum + valueOverheadBytes(value), 0);
 }
@@ -142,7 +142,7 @@ function writeValue(writer: Writer, value: HeaderValue): void {
   }
 }
 
-/** A timestamp on the wire is unsigned. */
+/** Converts milliseconds to the seconds of an AMQP timestamp, which is unsigned. */
 export function secondsOf(ms: number): number {
   return Math.max(0, Math.floor(ms / 1_000));
 }

@@ -4,7 +4,7 @@ import { ByteReader, subjectAt } from "@varve/model";
 import { AmqpError } from "./errors.ts";
 
 export const frameTypes = { method: 1, header: 2, body: 3, heartbeat: 8 } as const;
-/** The type, the channel and the payload's size. */
+/** The size of the type, channel and payload size fields that start a frame. */
 export const frameStartBytes = 7;
 export const frameOverheadBytes = 8;
 export const frameEnd = 0xce;
@@ -24,7 +24,7 @@ export function uint32At(bytes: Uint8Array, at: number): number {
   return uint16At(bytes, at) * 0x1_0000 + uint16At(bytes, at + 2);
 }
 
-/** Every read throws an `AmqpError` if it would pass the end. */
+/** Reads AMQP 0-9-1 field types from a frame. A read past the end throws an `AmqpError`. */
 export class Reader extends ByteReader {
   error(problem: string): AmqpError {
     return new AmqpError("FRAME_ERROR", problem);
@@ -40,7 +40,10 @@ export class Reader extends ByteReader {
     this.limit = end;
   }
 
-  /** The remaining bytes. @param likely is returned if it has the same contents. */
+  /**
+   * Reads the remaining bytes.
+   * @param likely is returned instead if it has the same contents.
+   */
   rest(likely: Uint8Array): Uint8Array {
     const { source, position, remaining } = this;
     let same = 0;
@@ -50,25 +53,28 @@ export class Reader extends ByteReader {
     return likely;
   }
 
-  /** Rounded above 2^53. */
+  /** Reads a 64-bit integer. A value above 2^53 is rounded. */
   longLong(): number {
     return this.uint32() * 0x1_0000_0000 + this.uint32();
   }
 
-  /** The contents of a table or an array. */
+  /** Returns a reader for the contents of a table or an array. */
   nested(): Reader {
     return new Reader(this.source, this.advance(this.uint32()), this.position);
   }
 
   /**
-   * Bytes that are not UTF-8 become U+FFFD.
-   * @param likely is returned if it is that text, which saves building and hashing a new string.
+   * Reads a short string. Bytes that are not UTF-8 become U+FFFD.
+   * @param likely is returned if it equals the text, which saves building and hashing a new string.
    */
   shortString(likely: string = ""): string {
     return this.text(this.uint8(), likely);
   }
 
-  /** As `shortString`, with the length already read. */
+  /**
+   * Reads `length` bytes as UTF-8 text.
+   * @param likely is returned if it equals the text.
+   */
   text(length: number, likely: string = ""): string {
     const bytes = this.source;
     const start = this.advance(length);
@@ -84,18 +90,18 @@ export class Reader extends ByteReader {
   }
 }
 
-/** Writes into a slab, from which `take` cuts each result, so that a small frame needs no allocation. */
+/** Encodes AMQP 0-9-1 frames into a large shared buffer (a slab), so that a small frame needs no allocation. */
 export class Writer {
   #bytes = new Uint8Array(0);
   #start = 0;
   #at = 0;
 
-  /** Bytes since the last `take`. */
+  /** The number of bytes written since the last `take`. */
   get length(): number {
     return this.#at - this.#start;
   }
 
-  /** The result never changes, and keeps its slab in memory. */
+  /** Returns the bytes written since the last call. They never change, and keep their whole slab in memory. */
   take(): Uint8Array {
     const taken = this.#bytes.subarray(this.#start, this.#at);
     this.#start = this.#at;
@@ -127,7 +133,7 @@ export class Writer {
     this.#bytes.set(bytes, at);
   }
 
-  /** Truncates the text to the whole characters within 255 bytes. */
+  /** Writes a short string, truncated to the whole characters that fit into 255 bytes. */
   shortString(text: string): void {
     const at = this.#reserve(1 + shortStringBytesMax);
     const bytes = this.#bytes;
@@ -156,7 +162,7 @@ export class Writer {
     this.#setLong(this.#start + mark - 4, this.length - mark);
   }
 
-  /** Pass the result to `endFrame`. */
+  /** Writes the start of a frame. Pass the result to `endFrame`. */
   startFrame(type: number, channel: number): number {
     this.octet(type);
     this.short(channel);
@@ -176,7 +182,7 @@ export class Writer {
     bytes[at + 3] = value;
   }
 
-  /** Call it before reading `#bytes`, which it may replace. @returns where the reserved bytes start. */
+  /** Reserves `count` bytes, and returns where they start. Call it before reading `#bytes`, which it may replace. */
   #reserve(count: number): number {
     if (this.#at + count > this.#bytes.length) {
       const { length } = this;

@@ -42,7 +42,7 @@ export class Amqp10Session implements ConnectionHandler {
   readonly #node: AmqpNode;
   readonly #connection: Connection;
   readonly #sessions = new Map<number, Session>();
-  /** What the client sends next. */
+  /** The connection's phase, named after what the client must send next. */
   #phase: "header" | "sasl-init" | "sasl-response" | "open" | "frames" = "header";
   #login: BusCaller["session"] | undefined;
   #peer: Peer | undefined;
@@ -267,7 +267,7 @@ export class Amqp10Session implements ConnectionHandler {
     } else session.handle(frame);
   }
 
-  /** Closes in order: outcomes and acks are stored, and temporary queues are gone, before close is sent. */
+  /** Closes the connection. Outcomes and acks are stored, and temporary queues deleted, before `close` is sent. */
   #end(error?: AmqpError, cause: "closed" | "lost" = "lost"): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
@@ -316,7 +316,10 @@ export class Amqp10Session implements ConnectionHandler {
     }
   }
 
-  /** @param isRejection tells the client that a close with the cause follows. */
+  /**
+   * Sends the node's `open` frame.
+   * @param isRejection tells the client that a `close` with the cause follows.
+   */
   #sendOpen(isRejection = false): void {
     const { clusterId, version } = this.#node.context;
     // RabbitMQ's own clients leave any other product, and that for Python does not name itself.
@@ -360,7 +363,10 @@ export class Amqp10Session implements ConnectionHandler {
   }
 }
 
-/** They are only shown, so another type than a map is no error. */
+/**
+ * Reads the client's properties from its `open` frame. They are only for display, so a value that is not a map is
+ * not an error.
+ */
 function propertiesOf(open: Fields): HeaderTable {
   const properties = open.any(9);
   return isKind(properties, "map") ? tableOf(properties.entries) : [];

@@ -27,7 +27,7 @@ export type Condition =
   | "amqp:transaction:unknown-id"
   | "amqp:transaction:rollback";
 
-/** It ends a delivery, link, session or connection, depending on where it is caught. */
+/** An AMQP 1.0 error. It ends a delivery, link, session or connection, depending on where it is caught. */
 export class AmqpError extends Error {
   override readonly name = "AmqpError";
   readonly condition: Condition;
@@ -62,7 +62,10 @@ export const closeConditions: Readonly<Record<CloseReason["kind"], Condition>> =
   internal: "amqp:internal-error",
 };
 
-/** @throws `error` itself, if it is a fault of the node. */
+/**
+ * Converts an error to its AMQP 1.0 form.
+ * @throws `error` itself, if it is a fault of the node.
+ */
 export function amqpErrorOf(error: unknown): AmqpError {
   if (error instanceof AmqpError) return error;
   if (error instanceof ExchangeError) return new AmqpError(exchangeConditions[error.kind], error.message);

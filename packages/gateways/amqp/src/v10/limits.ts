@@ -1,29 +1,32 @@
 // The limits of AMQP 1.0.
 // docs/reference/limits.md lists those that a user can reach.
 
-/** A larger message takes several frames. */
+/** The largest AMQP 1.0 frame. A larger message takes several frames. */
 export const frameBytesMax = 65_536;
-/** The nesting of lists, maps, arrays and described values. A body is not decoded. */
+/** The deepest nesting of lists, maps, arrays and described values. A message's body is not decoded. */
 export const valueDepthMax = 32;
-/** The values of one frame, or of one message without its body. */
+/** The most values in one frame, or in one message without its body. */
 export const valuesMax = 16_384;
 
-/** Of one connection. */
+/** The most sessions of one connection. */
 export const sessionsMax = 2_048;
-/** Of one session. */
+/** The most links of one session. */
 export const linksMax = 65_536;
-/** Messages that a publisher's link may have on their way, or waiting for their outcome. */
+/** The link credit of a publisher: the most messages that may be in transit or waiting for their outcome. */
 export const publisherCredit = 2_000;
-/** Deliveries of one session that await their outcome. */
+/** The most deliveries of one session that may await their outcome. */
 export const unsettledMax = 100_000;
 
-/** Of one request to `/management`. */
+/** The largest request to the `/management` address. */
 export const managementRequestBytesMax = 32_768;
 
-/** Open transactions of one connection. */
+/** The most open transactions of one connection. */
 export const transactionsMax = 4_096;
 
-/** A silent connection is closed. The node announces half of it, as the specification advises. */
+/**
+ * A connection that is silent for this long is closed. The node announces half of this time, as the specification
+ * advises.
+ */
 export const idleMsMax = 60_000;
 /** The shortest idle time-out that a client may ask for. */
 export const clientIdleMsMin = 100;

@@ -11,9 +11,9 @@ import type { Peer, StopCause } from "./peer.ts";
 
 export interface DeliveringLink {
   readonly handle: number;
-  /** For a delivery that the client settles without an outcome. */
+  /** The ack type for a delivery that the client settles without an outcome. */
   readonly defaultAckType: AcknowledgeType;
-  /** The session can send again, after `capacityFor` or `isSending` made the link wait. */
+  /** Called when the session can send again, after `capacityFor` or `isSending` made the link wait. */
   resume(): void;
 }
 
@@ -27,11 +27,11 @@ interface PartialDelivery {
   readonly id: number;
   readonly isSettled: boolean;
   rest: Uint8Array;
-  /** Taken from the pool while it waits. */
+  /** The buffer memory that is reserved while the rest of the delivery waits to be sent. */
   heldBytes: number;
 }
 
-/** The frame header and the largest transfer that the node writes. */
+/** The size of a frame header plus the largest `transfer` performative that the node writes. */
 const transferBytesMax = 64;
 const states: Readonly<Record<AcknowledgeType, Field>> = {
   accept: accepted,
@@ -40,7 +40,10 @@ const states: Readonly<Record<AcknowledgeType, Field>> = {
   reject: composite(codes.rejected, []),
 };
 
-/** @returns undefined unless the state is an outcome. */
+/**
+ * Maps a delivery state to an ack type.
+ * @returns undefined unless the state is an outcome.
+ */
 export function ackTypeOf(state: Fields | undefined): AcknowledgeType | undefined {
   switch (state?.code) {
     case codes.accepted:
@@ -66,9 +69,9 @@ export class OutgoingDeliveries {
   readonly #unsettled = new Map<number, Unsettled>();
   readonly #waiting = new Set<DeliveringLink>();
   #nextDeliveryId = 0;
-  /** Frames that the client still takes. */
+  /** How many more transfer frames the client's incoming window allows. */
   #window: number;
-  /** No other delivery starts before this one is complete. */
+  /** A delivery of which only some frames are sent. No other delivery starts before it is complete. */
   #partial: PartialDelivery | undefined;
 
   constructor(peer: Peer, channel: number, window: number, sendDisposition: (fields: Field[]) => void) {
@@ -78,19 +81,19 @@ export class OutgoingDeliveries {
     this.#sendDisposition = sendDisposition;
   }
 
-  /** How many deliveries may start now. After 0, the link is resumed. */
+  /** How many deliveries may start now. If the result is 0, the link's `resume` is called later. */
   capacityFor(link: DeliveringLink): number {
     const capacity = this.#capacity;
     if (capacity === 0) this.#waiting.add(link);
     return capacity;
   }
 
-  /** The capacity that only a full socket withholds. */
+  /** How many deliveries could start if the socket were not full. 0 while the socket is writable. */
   get blockedCapacity(): number {
     return this.#peer.isWritable() ? 0 : Math.min(this.#window, unsettledMax - this.#unsettled.size);
   }
 
-  /** Whether frames of the link are still to be sent. After true, the link is resumed. */
+  /** Whether frames of the link are still to be sent. If so, the link's `resume` is called later. */
   isSending(link: DeliveringLink): boolean {
     if (this.#partial?.link !== link) return false;
     this.#waiting.add(link);
@@ -98,9 +101,9 @@ export class OutgoingDeliveries {
   }
 
   /**
-   * Needs capacity.
+   * Sends a message on a link. `capacityFor` must allow it.
    * @param delivery undefined to send the message settled.
-   * @throws {PoolError} if the rest must wait and there is no memory for it. The link must then stop.
+   * @throws {PoolError} if some frames must wait and there is no memory for them. The link must then stop.
    */
   send(link: DeliveringLink, payload: Uint8Array, delivery: Delivery | undefined): void {
     const id = this.#nextDeliveryId;
@@ -176,7 +179,7 @@ export class OutgoingDeliveries {
     return Math.min(this.#window, unsettledMax - this.#unsettled.size);
   }
 
-  /** A range may wrap around, and may be far longer than the deliveries in it. */
+  /** Lists the unsettled delivery ids in a range, which may wrap around and be far longer than the deliveries in it. */
   #unsettledIds(first: number, last: number = first): number[] {
     const span = (last - first) >>> 0;
     if (span > this.#unsettled.size) return [...this.#unsettled.keys()].filter((id) => (id - first) >>> 0 <= span);

@@ -20,19 +20,19 @@ export type StopCause =
 
 export interface Peer {
   readonly containerId: string;
-  /** From `originOf`. */
+  /** The hash of the client's container id, from `originOf`. */
   readonly origin: Uint8Array;
-  /** The largest frame that the node sends to it. */
+  /** The largest frame that the node sends to this client. */
   readonly frameBytesMax: number;
   readonly messageBytesMax: number;
   readonly host: HostSession;
-  /** For all links, so that a commit follows the messages before it. */
+  /** Publishes the messages of all the connection's links, so that a commit follows the messages before it. */
   readonly sender: Sender;
   readonly transactions: Transactions;
   readonly buffers: BufferMemory;
-  /** Pays for sessions and links. */
+  /** The memory account to which the connection's sessions and links are charged. */
   readonly account: SubscriptionAccount;
-  /** By link name, where the responses of `/management` go. */
+  /** The links that receive the responses of `/management`, by link name. */
   readonly managementReplies: Map<string, { add(payload: Uint8Array): void }>;
   /** Whether an address of the form `/queues/NAME` creates its queue. */
   readonly createsQueues: boolean;
@@ -41,7 +41,7 @@ export interface Peer {
   readonly entropy: Entropy;
   /** False while the client is behind with reading, and once the connection is closing. */
   isWritable(): boolean;
-  /** The node is stopping, and starts no further delivery. */
+  /** Whether the node is shutting down, and so starts no further delivery. */
   isDraining(): boolean;
   /** Replaces the login with a token of the same user. @throws {ClusterError} */
   renewLogin(token: string): Promise<void>;

@@ -20,7 +20,10 @@ export function outcomeFrame(failure?: ClusterError): Uint8Array {
   return encodeFrame(0, codes.saslOutcome, [typed("ubyte", code)]);
 }
 
-/** @throws {ClusterError} */
+/**
+ * Parses a client's SASL response into credentials.
+ * @throws {ClusterError}
+ */
 export function credentialsOf(mechanism: string, response: Uint8Array | undefined): Credentials {
   if (mechanism === "ANONYMOUS" || mechanism === "EXTERNAL") return { kind: "none" };
   if (mechanism !== "PLAIN")

@@ -15,13 +15,19 @@ import { compiledFilterBytes } from "./links/source.ts";
 import { OutgoingDeliveries } from "./outgoing-deliveries.ts";
 import type { Peer, StopCause } from "./peer.ts";
 
-/** Link credit and the connection's backpressure limit the input, so the windows need not. Each flow renews them. */
+/**
+ * The size of the session windows, which is practically unlimited: link credit and the connection's backpressure
+ * limit the input instead. Each `flow` renews the windows.
+ */
 const windowFrames = 0x7fff_ffff;
 
 interface Slot {
   readonly link: Link;
   readonly bytes: number;
-  /** Set once either side has begun to detach. The handle stays in use until the client's detach. */
+  /**
+   * Resolves once the link has stopped. Set once either side has begun to detach. The handle stays in use until
+   * the client's `detach`.
+   */
   stopped: Promise<void> | undefined;
 }
 
@@ -31,7 +37,7 @@ export class Session implements LinkSession {
   readonly #channel: number;
   readonly #slots = new Map<number, Slot>();
   #nextIncomingId: number;
-  /** Consecutive accepted deliveries whose disposition has not been sent. */
+  /** The first id of a run of accepted deliveries whose disposition has not been sent. */
   #acceptedFirst = 0;
   #acceptedCount = 0;
   #stopped: Promise<unknown> | undefined;
@@ -50,7 +56,10 @@ export class Session implements LinkSession {
     this.send(codes.begin, [typed("ushort", channel), 0, windowFrames, windowFrames, linksMax - 1]);
   }
 
-  /** @throws {AmqpError} if the connection must close. */
+  /**
+   * Handles one frame of this session.
+   * @throws {AmqpError} if the connection must close.
+   */
   handle({ performative, payload, size }: Frame): void {
     if (this.#stopped !== undefined) return;
     switch (performative.code) {
@@ -177,7 +186,7 @@ export class Session implements LinkSession {
     return slot.stopped;
   }
 
-  /** Ends the session if the handle is unknown. */
+  /** Looks up a link by its handle, and ends the session if the handle is unknown. */
   #slotOf(handle: number): Slot | undefined {
     const slot = this.#slots.get(handle);
     if (slot === undefined) this.#fail(new AmqpError("amqp:session:unattached-handle", `handle ${handle} has no link`));

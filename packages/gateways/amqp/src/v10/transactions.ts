@@ -9,12 +9,15 @@ import { transactionsMax } from "./limits.ts";
 
 /** A caller's share of the node's memory for incomplete messages and open transactions. */
 export interface BufferMemory {
-  /** @throws {PoolError} */
+  /**
+   * Reserves this many bytes of the caller's share.
+   * @throws {PoolError}
+   */
   take(bytes: number): void;
   release(bytes: number): void;
 }
 
-/** An outcome that takes effect with the commit. */
+/** A receiver's outcome for one delivery, which takes effect when the transaction commits. */
 export interface Retirement {
   readonly delivery: Delivery;
   readonly ackType: AcknowledgeType;
@@ -41,7 +44,11 @@ export class Transaction {
     this.#memory = memory;
   }
 
-  /** @param payloadBytes the memory that the message's views keep. @throws if it does not fit. */
+  /**
+   * Adds a published message to the transaction.
+   * @param payloadBytes the memory that the message's views keep.
+   * @throws if the message does not fit.
+   */
   post(message: Message, payloadBytes: number): void {
     if (this.#failure !== undefined) throw this.#failure;
     const originalBytes = message.original?.bytes.length ?? 0;
@@ -60,18 +67,21 @@ export class Transaction {
     }
   }
 
-  /** The queues that its messages name directly. */
+  /** The queues that the transaction's messages name directly. */
   queues(): Set<string> {
     return new Set(this.#messages.filter(({ exchange }) => exchange === "").map(({ routingKey }) => routingKey));
   }
 
-  /** A part of its work was rejected, so it can only roll back. */
+  /** Records that a part of the transaction was rejected, so that it can only roll back. */
   fail(error: AmqpError): void {
     this.#failure ??= error;
     this.#messages = [];
   }
 
-  /** Resolves once all of it is durable. @throws {AmqpError} */
+  /**
+   * Commits the transaction, and resolves once its messages and acks are durable.
+   * @throws {AmqpError}
+   */
   async commit(): Promise<void> {
     try {
       if (this.#failure !== undefined) throw this.#failure;
@@ -90,7 +100,7 @@ export class Transaction {
     throw new AmqpError("amqp:internal-error", `${description}: ${failure.message}`);
   }
 
-  /** The received messages are delivered again, and count as having failed once. */
+  /** Rolls the transaction back. The messages received in it are delivered again, and count as having failed once. */
   async rollBack(end: "release" | "abandon" = "release"): Promise<void> {
     this.#messages = [];
     this.#memory.release(this.#bytes);
@@ -105,14 +115,17 @@ export class Transaction {
   }
 }
 
-/** One byte of a frame can stand for many values. */
+/** Counts the values nested in a header, to estimate their memory. One byte of a frame can stand for many values. */
 function countValues(value: HeaderValue): number {
   if (typeof value !== "object" || value === null || !("kind" in value) || value.kind === "timestamp") return 1;
   const items = value.kind === "list" ? value.items : value.entries.map(([, item]) => item);
   return items.reduce((count: number, item) => count + countValues(item), 1);
 }
 
-/** @returns the first failure, once every ack is durable or has failed. */
+/**
+ * Applies a transaction's outcomes.
+ * @returns the first failure, once every ack is durable or has failed.
+ */
 function apply(retirements: readonly Retirement[], override?: "release" | "abandon"): Promise<Error | undefined> {
   return new Promise((resolve) => {
     let left = retirements.length;
@@ -135,14 +148,20 @@ export class Transactions {
   readonly #memory: BufferMemory;
   #nextNumber: number;
 
-  /** @param firstNumber random, so that an id from before a reconnect is unknown. */
+  /**
+   * Creates a connection's transaction table.
+   * @param firstNumber the first id, which must be random so that an id from before a reconnect is unknown.
+   */
   constructor(sender: Sender, memory: BufferMemory, firstNumber: number) {
     this.#sender = sender;
     this.#memory = memory;
     this.#nextNumber = firstNumber;
   }
 
-  /** @throws {AmqpError} */
+  /**
+   * Starts a transaction with a new id.
+   * @throws {AmqpError}
+   */
   declare(): Transaction {
     if (this.#open.size >= transactionsMax)
       throw new AmqpError("amqp:resource-limit-exceeded", `a connection has at most ${transactionsMax} transactions`);
@@ -157,7 +176,10 @@ export class Transactions {
     return id?.length === 4 ? this.#open.get(readUint32(id, 0)) : undefined;
   }
 
-  /** @throws {AmqpError} */
+  /**
+   * Returns the open transaction with this id.
+   * @throws {AmqpError} if there is none.
+   */
   get(id: Uint8Array | undefined): Transaction {
     const transaction = this.find(id);
     if (transaction === undefined) throw new AmqpError("amqp:transaction:unknown-id", "no such transaction is open");

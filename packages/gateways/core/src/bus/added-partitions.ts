@@ -5,22 +5,28 @@ import type { Clock, Timer } from "@varve/runtime";
 import type { Track } from "./track.ts";
 
 export interface GrowingTopic {
-  /** The ends that this node knows, by partition. Empty while the topic is not read. */
+  /** The end offsets that this node knows, by partition. Empty while the topic is not read. */
   ends(): readonly number[];
-  /** Continues the track in a partition that has opened. */
+  /** Starts a reader's track in an added partition, once it has read the older partitions. */
   join(track: Track, partition: number): void;
 }
 
 interface Barrier {
-  /** The track must reach these in all its open partitions. */
+  /** The end offsets that a reader must reach in the older partitions before it enters an added one. */
   ends: readonly number[];
-  /** The first ends may lack records that were being written during the change, so they are taken twice. */
+  /**
+   * Whether `ends` is the second lookup. The first may miss records that were being written as partitions were
+   * added.
+   */
   isFinal: boolean;
 }
 
 const pollMs = 50;
 
-/** Partitions open in ascending order, since a count that is multiplied moves subjects only upwards. */
+/**
+ * Keeps a lagging reader out of added partitions until it has read the older ones, to keep each subject in order.
+ * It enters them in ascending order, since multiplying the partition count only moves subjects upwards.
+ */
 export class AddedPartitions {
   readonly #clock: Clock;
   readonly #topic: GrowingTopic;
@@ -32,7 +38,10 @@ export class AddedPartitions {
     this.#topic = topic;
   }
 
-  /** @param first the first partition that is new to the track. It must not have joined those yet. */
+  /**
+   * Holds a track back from added partitions.
+   * @param first the first partition that is new to the track. It must not have joined those yet.
+   */
   add(track: Track, first: number): void {
     const ends = this.#topic.ends();
     track.openPartitions = Math.min(track.openPartitions, first);

@@ -1,9 +1,9 @@
 // The links between the nodes of a trie. Most nodes have one child, and a Map would triple their size.
 
 export class BranchingNode<Level, Child extends BranchingNode<Level, Child>> {
-  /** The level that leads from its parent to it. */
+  /** The key of this node in its parent, such as one level of a subject. */
   readonly level: Level;
-  /** A Map has at least two. */
+  /** No child, the only child, or a Map of at least two. */
   #children: Child | Map<Level, Child> | undefined;
 
   constructor(level: Level) {
@@ -20,7 +20,7 @@ export class BranchingNode<Level, Child extends BranchingNode<Level, Child>> {
     return children?.level === level ? children : undefined;
   }
 
-  /** The node must have no child of that level yet. @returns the child. */
+  /** Adds a child, and returns it. This node must have no child of that level yet. */
   addChild(child: Child): Child {
     const children = this.#children;
     if (children === undefined) this.#children = child;
@@ -29,7 +29,7 @@ export class BranchingNode<Level, Child extends BranchingNode<Level, Child>> {
     return child;
   }
 
-  /** The given node must be one of this node's children. */
+  /** Removes a node, which must be one of this node's children. */
   removeChild({ level }: Child): void {
     const children = this.#children;
     if (!(children instanceof Map)) this.#children = undefined;

@@ -18,7 +18,7 @@ import { RecordMessage } from "./message.ts";
 import type { Routes } from "./routes.ts";
 import { type Matcher, offsetIn, type Scan, type Track, type TrackEntry } from "./track.ts";
 
-/** What the partitions of a node's bus share. */
+/** The services and metrics that all partitions of a node's subject bus share. */
 export interface BusHost {
   readonly clock: Clock;
   readonly routes: Routes;
@@ -27,26 +27,26 @@ export interface BusHost {
   delivered(protocol: ProtocolName, count: number): void;
   expired(protocol: ProtocolName, count: number): void;
   lost(caller: BusCaller, loss: Loss): void;
-  /** Reads of a topic fail, and are retried. */
+  /** Reports that reads of a topic are failing. They are retried. */
   stalled(topic: string, cause: string): void;
-  /** A subscriber has thrown. */
+  /** Reports an error that a subscriber's callback has thrown. */
   failed(error: unknown): void;
 }
 
 export interface PartitionSource {
   readonly feed: Feed;
-  /** The live scan's, shared by all partitions. */
+  /** The index of all subscriptions to the topic. Every partition uses it to match records for readers that keep up. */
   readonly matcher: Matcher;
   readonly tracks: ReadonlySet<Track>;
-  /** Replaces the feed, which has closed. */
+  /** Opens a new feed of the topic's records, after the old one has closed. */
   reopen(): void;
 }
 
-/** The scheduler's name for the bus, which takes turns with each user's streams. */
+/** The name under which the scheduler runs the subject bus, in turn with each user's streams. */
 const busHolder = "(subject bus)";
 /** The clock is read once per this many records and deliveries. */
 const workPerClockCheck = 16;
-/** After a read that has failed with an error that is not transient. */
+/** The backoff after a read has failed with an error that is not transient. */
 const readBackoffMs = 1_000;
 /** Transient failures of a scan's reads are logged from this many in a row. */
 const quietReadFailuresMax = 5;
@@ -78,7 +78,7 @@ export class BusPartition implements Waiter {
     this.resume();
   }
 
-  /** Continues a parked track at its `next`. */
+  /** Resumes a parked track's deliveries from this partition, at the offset in `track.next`. */
   join(track: Track): void {
     // Joining a scan in the middle of a record would miss that record.
     if (this.#isStepping) {
@@ -94,7 +94,7 @@ export class BusPartition implements Waiter {
     this.resume();
   }
 
-  /** Takes the track out of its scan, and keeps its position. */
+  /** Suspends a track's deliveries from this partition, and keeps its position in `track.next`. */
   park(track: Track): void {
     const scan = track.scans[this.#index];
     this.#joining.delete(track);
@@ -124,7 +124,7 @@ export class BusPartition implements Waiter {
     for (const { resolve } of this.#waiters.splice(0)) resolve();
   }
 
-  /** The scheduler calls this. */
+  /** Delivers the partition's records for one time slice. The scheduler calls this. */
   step(): void {
     if (this.#isClosed) return;
     this.#isStepping = true;
@@ -168,7 +168,7 @@ export class BusPartition implements Waiter {
     }
   }
 
-  /** Where the scan meets the next one. */
+  /** The offset at which a scan catches up with the next scan, and must merge with it. */
   #limitOf(scan: Scan): number {
     return scan === this.live ? Number.POSITIVE_INFINITY : this.#lagging.limitOf(scan);
   }
@@ -182,7 +182,7 @@ export class BusPartition implements Waiter {
     } else if (!scan.isReading) this.#read(scan);
   }
 
-  /** A read that keeps failing holds up only the tracks that need it. */
+  /** Requests a catch-up read for a scan. A read that keeps failing holds up only the tracks that need it. */
   #read(scan: Scan): void {
     const { feed } = this.#source;
     const { offset, members } = scan;
@@ -222,7 +222,10 @@ export class BusPartition implements Waiter {
     }
   }
 
-  /** @returns false if the time is up. */
+  /**
+   * Delivers the cached records of one chunk to a scan's subscribers.
+   * @returns false if the time slice is used up.
+   */
   #offerChunk(scan: Scan, chunk: Chunk, endMs: number): boolean {
     const { records } = chunk;
     const limit = this.#limitOf(scan);

@@ -15,10 +15,10 @@ export interface ReaderHost {
   topicsOf(protocol: BusCaller["protocol"], filter: SubjectFilter): readonly BusTopic[];
 }
 
-/** Only `BusReader.remove` has a use for it. */
+/** An opaque handle for a subscription, to pass to `BusReader.remove`. */
 export type BusSubscription = readonly TrackEntry[];
 
-/** A short wait lets a raised quota take effect. */
+/** The longest wait before a reader checks its quota again, so that a raised quota takes effect. */
 const quotaWaitMsMax = 1_000;
 const noStops: BusCursor = [];
 
@@ -31,7 +31,7 @@ export class BusReader<Value> implements TrackOwner {
   #tracks: readonly (readonly [BusTopic, Track])[] = [];
   #isPaused = false;
   #isClosed = false;
-  /** Runs while the quota is used up. */
+  /** The timer that resumes the reader. Set only while its fetch quota is used up. */
   #delay: Timer | undefined;
   #lastCursor: BusCursor | undefined;
   #stops: BusCursor = noStops;
@@ -66,8 +66,8 @@ export class BusReader<Value> implements TrackOwner {
   }
 
   /**
-   * Delivers matching records from now on, and none before `start`. A restored session adds all its
-   * subscriptions in one event loop turn.
+   * Adds a subscription, which delivers matching records from now on and none before `start`. A restored session
+   * adds all its subscriptions in one event loop turn.
    */
   add(filter: SubjectFilter, value: Value, start: BusCursor): BusSubscription {
     if (this.#isClosed) return [];
@@ -114,14 +114,14 @@ export class BusReader<Value> implements TrackOwner {
     return [...placed, ...stored];
   }
 
-  /** How many offsets of its topics it has yet to pass, whether their records match or not. */
+  /** How many offsets of its topics the reader has yet to pass, whether their records match or not. */
   lag(): number {
     return this.#tracks.reduce((sum, [topic, track]) => sum + topic.lagOf(track), 0);
   }
 
   /**
-   * Delivers nothing more. Very many subscriptions are removed in steps. Idempotent.
-   * @param removed is called once those of this call are gone.
+   * Stops all deliveries and removes the subscriptions, in steps if there are very many. Idempotent.
+   * @param removed is called once the subscriptions that this call removes are gone.
    */
   close(removed?: () => void): void {
     this.#lastCursor = this.cursor();
@@ -134,12 +134,17 @@ export class BusReader<Value> implements TrackOwner {
     if (removed !== undefined) void Promise.all(removals).then(removed);
   }
 
-  /** @internal */
+  /**
+   * Whether `close` has been called. @internal
+   */
   get isClosed(): boolean {
     return this.#isClosed;
   }
 
-  /** @internal */
+  /**
+   * Whether the reader can receive this message now: it is open, not paused, within quota and before any stop.
+   * @internal
+   */
   isReady(message: BusMessage): boolean {
     if (this.#isPaused || this.#isClosed || this.#delay !== undefined) return false;
     for (const { topicId, offsets } of this.#stops) {
@@ -155,7 +160,9 @@ export class BusReader<Value> implements TrackOwner {
     return false;
   }
 
-  /** @internal */
+  /**
+   * Charges a delivered message to the fetch quota, and pauses the reader unless `wantsMore`. @internal
+   */
   took(bytes: number, wantsMore: boolean): void {
     this.#quota.charge(bytes);
     if (!wantsMore) this.#isPaused = true;

@@ -19,13 +19,13 @@ export interface TopicHost extends BusHost {
 }
 
 const retryMs = 200;
-/** A wait is logged after this long. */
+/** How long lookups of a topic may fail before that is logged. */
 const waitLogMs = 10_000;
 
 export class BusTopic {
   readonly name: string;
   readonly tracks: Set<Track> = new Set();
-  /** When it was last asked for, or had a track. Monotonic. */
+  /** The monotonic time at which the topic was last asked for or had a reader. */
   usedMs = 0;
   readonly #host: TopicHost;
   readonly #matcher = new Matcher();
@@ -33,12 +33,12 @@ export class BusTopic {
   readonly #resuming: ResumeBatches;
   readonly #added: AddedPartitions;
   readonly #closing = new AbortController();
-  /** Of the tracks' positions. It outlives a feed. */
+  /** The id of the topic to which the readers' positions refer. It is kept when the feed is reopened. */
   #topicId: TopicId | undefined;
   #lease: FeedLease | undefined;
   #partitions: BusPartition[] = [];
   #opening: Promise<void> | undefined;
-  /** Monotonic. */
+  /** The monotonic time since which lookups have been failing, if they are. */
   #failingSinceMs: number | undefined;
 
   constructor(host: TopicHost, name: string) {
@@ -51,12 +51,12 @@ export class BusTopic {
     });
   }
 
-  /** The log's ends, from a lookup that starts after this call. Retries until the signal aborts. */
+  /** The topic's log end offsets, from a lookup that starts after this call. Retries until the signal aborts. */
   ends(signal: AbortSignal | undefined): Promise<BusCursor[number]> {
     return this.#lookUp("ends", signal);
   }
 
-  /** As `ends`, for the log start offsets. */
+  /** The topic's log start offsets, from a lookup that starts after this call. Retries until the signal aborts. */
   starts(signal: AbortSignal | undefined): Promise<BusCursor[number]> {
     return this.#lookUp("starts", signal);
   }
@@ -76,7 +76,10 @@ export class BusTopic {
     }
   }
 
-  /** @throws {ClusterError} once the topic is closed; the signal's reason. */
+  /**
+   * Waits until the topic's record feed is open.
+   * @throws {ClusterError} once the topic is closed; the signal's reason.
+   */
   async feed(signal: AbortSignal | undefined): Promise<Feed> {
     for (;;) {
       signal?.throwIfAborted();
@@ -113,7 +116,7 @@ export class BusTopic {
     if (!this.#unplaced.delete(track)) for (const partition of this.#partitions) partition.park(track);
   }
 
-  /** Continues the track wherever it is parked. */
+  /** Resumes a reader's deliveries in each partition where its track is parked. */
   resume(track: Track): void {
     if (track.next.length === 0) return;
     const isParked = track.isResuming && this.#partitions.some((_, at) => track.isParked(at));
@@ -121,13 +124,13 @@ export class BusTopic {
     else this.#join(track);
   }
 
-  /** The offsets between the track's positions and the ends that this node knows. */
+  /** The number of offsets between a track's positions and the end offsets that this node knows. */
   lagOf(track: Track): number {
     const partitions = this.#lease?.feed.partitions ?? [];
     return track.next.reduce((sum, _, at) => sum + Math.max(0, (partitions[at]?.end ?? 0) - track.position(at)), 0);
   }
 
-  /** Undefined until the track is placed. */
+  /** A reader's current offsets in this topic. Undefined until its track has been given a start position. */
   cursorOf(track: Track): BusCursor[number] | undefined {
     if (track.next.length === 0) return undefined;
     // Leaving out the partitions that it has yet to enter makes a restored session wait for them again.
@@ -135,7 +138,10 @@ export class BusTopic {
     return { topicId: this.#topicId!, offsets };
   }
 
-  /** Undefined if there is nothing to wait for. */
+  /**
+   * Resolves once the record was offered to the subscribers that keep up. Undefined if there is nothing to wait
+   * for.
+   */
   dispatched({ topicId, partition, offset }: RecordPosition): Promise<void> | undefined {
     if (this.tracks.size === 0 || topicId !== this.#topicId) return undefined;
     return this.#partitions[partition]?.passed(offset);
@@ -159,7 +165,7 @@ export class BusTopic {
     for (const [at, partition] of this.#partitions.entries()) if (track.isParked(at)) partition.join(track);
   }
 
-  /** The next feed's partitions take all placed tracks, also those that wait for a pass. */
+  /** Closes the feed and parks all tracks. The next feed resumes them all, even those that waited in `#resuming`. */
   #release(): void {
     this.#resuming.close();
     for (const partition of this.#partitions) {
@@ -181,7 +187,7 @@ export class BusTopic {
     this.#open();
   }
 
-  /** One attempt. Waiting callers and the bus's tick make the next. */
+  /** Makes one attempt to open the feed. Waiting callers and the bus's timer make the next. */
   #open(): void {
     if (this.#closing.signal.aborted) return;
     this.#opening ??= this.#lookUpFeed().finally(() => {
@@ -252,7 +258,10 @@ export class BusTopic {
     }
   }
 
-  /** Records between the lookup of `start` and now were concurrent with the subscribe request. */
+  /**
+   * Starts a new track at the live position. The records since the lookup of `start` may be skipped, because they
+   * were concurrent with the subscribe request.
+   */
   #placeAtHead(track: Track, { start }: TrackEntry): void {
     track.next = this.#partitions.map(({ live }, at) => Math.max(live.offset, offsetIn(start, this.#topicId!, at)));
     this.resume(track);
@@ -285,7 +294,10 @@ export class BusTopic {
     for (const track of tracks) if (this.tracks.has(track)) this.#clamp(track, latest);
   }
 
-  /** After an unclean election a stored position may lie beyond the log, and would hide new records. */
+  /**
+   * Limits a track's positions to the log ends. After an unclean election a stored position may lie beyond the
+   * log, and would hide new records.
+   */
   #clamp(track: Track, ends: readonly number[]): void {
     const topicId = this.#topicId!;
     if (!isBeyond(track, topicId, ends)) return;

@@ -4,11 +4,11 @@ import type { ConsumerRecord, TopicId } from "@varve/client";
 import type { ProtocolName, Subject } from "@varve/model";
 import type { Session } from "@varve/security";
 
-/** A logged-in connection. */
+/** A logged-in client connection, on whose behalf a gateway publishes, subscribes or consumes. */
 export interface BusCaller {
   readonly protocol: ProtocolName;
   readonly session: Pick<Session<unknown>, "principal" | "permissions" | "quotasOf">;
-  /** For ACLs with `${clientId}`, and for quotas. Empty if the protocol has none. */
+  /** The client id, for ACLs with `${clientId}` and for quotas. Empty if the protocol has none. */
   readonly clientId: string;
 }
 
@@ -24,21 +24,30 @@ export type BusCursor = readonly { readonly topicId: TopicId; readonly offsets: 
 
 /** A record in one protocol's terms, shared by that protocol's subscribers on this node. */
 export interface BusMessage {
-  /** With the protocol's separator. It comes from any producer, so check that the protocol can carry it. */
+  /**
+   * The message's subject, with the protocol's separator. Any producer can write it, so check that the protocol
+   * can carry it.
+   */
   readonly subject: Subject;
-  /** In the topic's form, as ACLs name it. */
+  /** The record's key: the subject with the topic's own separator, as ACLs name it. */
   readonly key: Subject | undefined;
-  /** Translated like `subject`. */
+  /** The subject for replies, with the protocol's separator. */
   readonly replyTo: Subject | undefined;
   readonly position: RecordPosition;
-  /** Its fields are views of a cached batch. Copy what you keep. */
+  /** The underlying record. Its fields are views of a cached batch, so copy what you keep. */
   readonly record: ConsumerRecord;
-  /** @param encoder runs once for all subscribers that pass the same function. */
+  /**
+   * Returns the message in a wire format.
+   * @param encoder runs once for all subscribers that pass the same function.
+   */
   encoded<Encoded>(encoder: (message: BusMessage) => Encoded): Encoded;
 }
 
 export interface BusSubscriber<Value> {
-  /** It reads for a client that is away. What it skips is neither counted nor logged. */
+  /**
+   * Whether the subscriber reads on behalf of a disconnected client. Records that it misses are neither counted
+   * nor logged.
+   */
   readonly isStandIn?: boolean;
   /**
    * Called once per message, in log order for each partition, and never from inside a call to the reader.
@@ -46,6 +55,6 @@ export interface BusSubscriber<Value> {
    * @returns false to get no further message until `resume`. None is lost meanwhile.
    */
   deliver(message: BusMessage, matches: readonly Value[]): boolean;
-  /** Offsets from `from` up to `to` can no longer be read. The bus has counted and logged that. */
+  /** Reports that the offsets from `from` up to `to` can no longer be read. The bus has counted and logged the loss. */
   skipped?(from: RecordPosition, to: number): void;
 }

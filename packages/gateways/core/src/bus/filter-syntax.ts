@@ -5,9 +5,9 @@ import { compileGlob, globRunLengthMax } from "./glob.ts";
 import { exactFilter, parseFilter, prefixFilter, type SubjectFilter } from "./subject-filter.ts";
 
 export interface FilterSyntax {
-  /** Says what a valid filter is. */
+  /** A description of a valid filter, for error messages. */
   readonly rule: string;
-  /** Undefined if the text breaks the rule. */
+  /** Parses a subject filter. Undefined if the text is invalid. */
   parse(text: Subject): SubjectFilter | undefined;
 }
 

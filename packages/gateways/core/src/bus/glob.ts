@@ -2,18 +2,21 @@
 
 import type { Subject } from "@varve/model";
 
-/** Characters between two `*` of a pattern, if a `?` or a class is among them. It bounds the work per byte of a subject. */
+/**
+ * The most characters between two `*` of a pattern, if a `?` or a class is among them. This bounds the work per
+ * byte of a subject.
+ */
 export const globRunLengthMax = 32;
 
-/** One byte: a character, or a set of 256 bits. */
+/** The part of a glob that matches one byte: a literal character, or a character class as a set of 256 bits. */
 type Token = string | Uint8Array;
-/** What lies between two `*`: a string if it is all literal. */
+/** The part of a glob between two `*`. It is a string if it is all literal. */
 type Run = string | readonly Token[];
 
 export interface Glob {
   /** The literal start of every match. */
   readonly prefix: Subject;
-  /** The pattern has no wildcard, and so matches only `prefix`. */
+  /** Whether the pattern has no wildcard, and so matches only `prefix`. */
   readonly isExact: boolean;
   /** The most steps that matching takes per byte of a subject. 0 if it compares only the start and the end. */
   readonly stepsPerByte: number;
@@ -22,7 +25,7 @@ export interface Glob {
 
 const anyByte: Token = new Uint8Array(32).fill(0xff);
 
-/** Undefined if matching could take more than `globRunLengthMax` steps per byte. */
+/** Compiles a Redis glob pattern. Undefined if matching could take more than `globRunLengthMax` steps per byte. */
 export function compileGlob(pattern: Subject): Glob | undefined {
   const tokens = tokenize(pattern);
   const runs = tokens.map((run): Run => (run.every((token) => typeof token === "string") ? run.join("") : run));
@@ -70,7 +73,10 @@ function tokenize(pattern: Subject): Token[][] {
   return runs;
 }
 
-/** @returns the index of the closing bracket. As in Redis, a class without one takes the rest of the pattern. */
+/**
+ * Parses a character class into `run`.
+ * @returns the index of the closing bracket. As in Redis, a class without one takes the rest of the pattern.
+ */
 function readClass(pattern: Subject, start: number, run: Token[]): number {
   const isNegated = pattern[start] === "^";
   const bits = new Uint8Array(32);

@@ -9,14 +9,16 @@ import type { BusCaller, BusSubscriber } from "./contract.ts";
 import { prefixFilter } from "./subject-filter.ts";
 
 export interface Inbox {
-  /** It gets the records whose keys start with this. */
+  /** The inbox's reply address. The inbox receives the records whose keys start with it. */
   readonly address: Subject;
   readonly reader: BusReader<undefined>;
 }
 
 /**
- * The caller needs no permission, since one for the topic would also show it the replies to others.
- * @param topic must not come from a client. @throws {ClusterError} as `locateWithin`.
+ * Subscribes a caller to a private reply address. The caller needs no permission, since one for the topic would
+ * also show it the replies to others.
+ * @param topic must not come from a client.
+ * @throws {ClusterError} as `locateWithin`.
  */
 export async function openInbox(
   gateway: Gateway,

@@ -3,21 +3,27 @@
 import { countWhile } from "@varve/model";
 import { Matcher, type Scan, type Track } from "./track.ts";
 
-/** Catch-up reads per partition. More would overlap, and an offline partition would fill the node's queue. */
+/**
+ * The most concurrent catch-up reads per partition. More would overlap, and an offline partition would fill the
+ * node's queue.
+ */
 const readsMax = 3;
 
 export function scanAt(offset: number, matcher: Matcher): Scan {
   return { offset, matcher, members: new Set(), isReading: false, failedReads: 0 };
 }
 
-/** The lowest scan is favoured, so that it reaches the others and their work is shared. */
+/**
+ * Schedules and merges a partition's catch-up scans, which serve readers that are behind. The scan with the lowest
+ * offset is favoured, so that it reaches the others and shares their work.
+ */
 export class LaggingScans {
   readonly #partition: number;
   readonly #live: Scan;
   readonly #ascending: Scan[] = [];
-  /** Waiting for a turn, oldest first. */
+  /** The scans that wait for a turn to deliver records, oldest first. */
   readonly #due = new Set<Scan>();
-  /** Waiting to start a read, oldest first. */
+  /** The scans that wait to start a read, oldest first. */
   readonly #unread = new Set<Scan>();
   #reads = 0;
   #isLowestsTurn = false;
@@ -27,7 +33,10 @@ export class LaggingScans {
     this.#live = live;
   }
 
-  /** @param offset before that of the live scan. */
+  /**
+   * Adds a track to the scan at `offset`, which is created if needed.
+   * @param offset before that of the live scan.
+   */
   join(track: Track, offset: number): void {
     const scans = this.#ascending;
     const at = countWhile(scans, (scan) => scan.offset < offset);
@@ -43,7 +52,7 @@ export class LaggingScans {
     this.#due.add(scan);
   }
 
-  /** The caller must retire the scan, or say what it needs next. */
+  /** Returns the next scan to run. The caller must then call `retire`, `needsTurn` or `needsRead` for it. */
   takeTurn(): Scan | undefined {
     this.#isLowestsTurn = !this.#isLowestsTurn;
     return take(this.#due, this.#isLowestsTurn ? this.#ascending[0] : undefined);
@@ -53,7 +62,7 @@ export class LaggingScans {
     if (!scan.isReading) this.#unread.add(scan);
   }
 
-  /** The caller must start the read, and call `readEnded`. */
+  /** Returns the next scan that may read from the log. The caller must start the read, and then call `readEnded`. */
   takeRead(): Scan | undefined {
     const scan = this.#reads < readsMax ? take(this.#unread, this.#ascending[0]) : undefined;
     if (scan !== undefined) this.#reads += 1;
@@ -65,7 +74,7 @@ export class LaggingScans {
     if (scan.members.size > 0) this.needsTurn(scan);
   }
 
-  /** Where the scan meets the next one. */
+  /** The offset at which a scan catches up with the next scan. */
   limitOf(scan: Scan): number {
     return (this.#ascending[this.#indexOf(scan) + 1] ?? this.#live).offset;
   }

@@ -5,7 +5,7 @@ import type { GatewayPorts } from "../options.ts";
 import type { GapReason } from "../subscriptions/chunk.ts";
 import type { BusCaller } from "./contract.ts";
 
-/** The offsets from `from` up to `next`. */
+/** A range of offsets, from `from` up to `next`, that a subscriber missed because they could not be read. */
 export interface Loss {
   readonly topic: string;
   readonly partition: number;
@@ -16,7 +16,10 @@ export interface Loss {
 
 const reasons: readonly GapReason[] = ["retention", "corruption"];
 const intervalMs = 10_000;
-/** In an interval, with at most one for each subscriber and partition. Further losses are only counted. */
+/**
+ * The most log lines about missed records per interval, with at most one for each subscriber and partition.
+ * Further losses are only counted.
+ */
 const linesMax = 20;
 
 export class LossLog {

@@ -12,20 +12,20 @@ import {
 } from "@varve/model";
 import type { BusMessage, RecordPosition } from "./contract.ts";
 
-/** ZeroMQ matches a message of one frame against the start of that frame. */
+/** How many leading bytes of a single-frame ZeroMQ message serve as its subject, for matching subscriptions. */
 export const loneFrameMatchBytes = 1_024;
-/** No protocol carries a longer subject, so the rest of a key is neither matched nor checked. */
+/** The most bytes of a key that are matched and checked as a subject. No protocol carries a longer subject. */
 const keyBytesMax = 65_536;
 
 export class RecordMessage implements BusMessage {
   readonly record: ConsumerRecord;
-  /** In the topic's form, as ACLs name it. */
+  /** The record's key: the subject with the topic's own separator, as ACLs name it. */
   readonly key: Subject | undefined;
   readonly subject: Subject;
   readonly #protocol: ProtocolName;
   readonly #topicId: TopicId;
   #position: RecordPosition | undefined;
-  /** Alternately an encoder and its result. */
+  /** The cache of `encoded`, as a flat list that alternates an encoder and its result. */
   #encodings: unknown[] | undefined;
 
   constructor(protocol: ProtocolName, topicId: TopicId, record: ConsumerRecord) {
@@ -50,7 +50,7 @@ export class RecordMessage implements BusMessage {
     return value === undefined ? undefined : this.#translate(subjectOfBytes(value.subarray(0, keyBytesMax)));
   }
 
-  /** Unix time. Undefined without a valid header. */
+  /** When the message expires, in Unix milliseconds. Undefined without a valid expiry header. */
   get expiresAtMs(): number | undefined {
     const value = this.#header(messageHeaders.expiresAt);
     const text = value && subjectOfBytes(value.subarray(0, 17));

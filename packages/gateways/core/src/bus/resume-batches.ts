@@ -4,28 +4,34 @@
 import type { Clock, Timer } from "@varve/runtime";
 import type { Track } from "./track.ts";
 
-/** A shorter scan costs about as much as the connection, and starts at once. */
+/**
+ * The lag, in offsets, below which a restored session catches up at once. Such a scan costs about as much as the
+ * connection.
+ */
 const lagMin = 1_024;
-/** Spaces the passes so that they take a small share of a core. */
+/** The assumed scan speed by which catch-up passes are spaced, so that they take a small share of a core. */
 const offsetsPerMs = 100;
-/** Also if the last pass has not ended, as when a partition is unavailable. */
+/** The longest wait for the next catch-up pass, even if the last has not ended, as when a partition is unavailable. */
 const waitMsMax = 10_000;
 const pollMs = 50;
 
 interface Batch {
-  /** In the current pass. */
+  /** The tracks of restored sessions that are in the current pass over the log. */
   readonly scanning: readonly Track[];
-  /** For the next one. */
+  /** The tracks of restored sessions that wait for the next pass over the log. */
   readonly waiting: Set<Track>;
   readonly startedMs: number;
   timer: Timer;
 }
 
-/** Lags within a factor of four share passes, so a short scan never waits for a long one. */
+/**
+ * Groups restored sessions that are far behind, so that they share passes over the log. Only lags within a factor
+ * of four share a pass, so a short scan never waits for a long one.
+ */
 export class ResumeBatches {
   readonly #clock: Clock;
   readonly #join: (track: Track) => void;
-  /** By the least lag of each. */
+  /** The groups of restored sessions, each keyed by the least lag that it covers. */
   readonly #batches = new Map<number, Batch>();
 
   constructor(clock: Clock, join: (track: Track) => void) {
@@ -33,7 +39,10 @@ export class ResumeBatches {
     this.#join = join;
   }
 
-  /** Calls `join` now, or when the next pass starts. @param lag in offsets. */
+  /**
+   * Schedules a track's catch-up: calls `join` now, or when the next pass starts.
+   * @param lag in offsets.
+   */
   add(track: Track, lag: number): void {
     this.delete(track);
     if (lag < lagMin) return this.#join(track);

@@ -15,7 +15,11 @@ import { filterCovers, filtersOverlap, matchesFilter, type SubjectFilter } from 
 export class Routes {
   readonly #routes: readonly SubjectRoute[];
 
-  /** @param routes the setting `gateway.routes`. @throws {ClusterError} INVALID_CONFIG */
+  /**
+   * Parses the rules that route subjects to topics.
+   * @param routes the setting `gateway.routes`.
+   * @throws {ClusterError} INVALID_CONFIG
+   */
   constructor(routes: readonly string[]) {
     this.#routes = routes.map((route) => {
       const parsed = parseRoute(route);

@@ -20,7 +20,7 @@ export interface SubjectBusOptions {
   readonly ensure: (name: string) => Promise<KnownTopic>;
 }
 
-/** A topic without subscribers is read for this much longer. */
+/** How long the node goes on reading a topic after its last subscriber has left. */
 const idleTopicMs = 60_000;
 const logIntervalMs = 10_000;
 
@@ -85,7 +85,7 @@ export class SubjectBus {
     return Promise.all([...topics].map((topic) => topic.starts(signal)));
   }
 
-  /** As `logStarts`, for the topics that have a subscriber on this node. Leaves out those whose lookup fails. */
+  /** The log start offsets of the topics that have a subscriber on this node. Leaves out those whose lookup fails. */
   async subscribedLogStarts(signal: AbortSignal): Promise<BusCursor> {
     const topics = [...this.#topics.values()].filter(({ tracks }) => tracks.size > 0);
     return (await Promise.all(topics.map((topic) => topic.starts(signal).catch(() => [])))).flat();
@@ -101,7 +101,10 @@ export class SubjectBus {
     return { starts: found.map(([start]) => start), ends: found.map(([, end]) => end) };
   }
 
-  /** @param from continues a stored session. A reader without it starts at the live position. */
+  /**
+   * Opens a reader, to which a connection adds its subscriptions.
+   * @param from continues a stored session. A reader without it starts at the live position.
+   */
   open<Value>(
     caller: BusCaller,
     subscriber: BusSubscriber<Value>,
@@ -155,7 +158,10 @@ export class SubjectBus {
     this.#following?.[Symbol.dispose]();
   }
 
-  /** Includes the protocol's own topic, which holds records from before a route was added, and those without a key. */
+  /**
+   * The topics that a subscription must read. They include the protocol's own topic, which holds records from
+   * before a route was added, and those without a key.
+   */
   #topicsOf(protocol: ProtocolName, filter: SubjectFilter): readonly BusTopic[] {
     const routed = this.#host.routes.topicsOf(protocol, filter);
     const isComplete = filter.topic !== undefined || routed.includes(protocol);

@@ -38,7 +38,7 @@ export function literalPrefix({ levels, rest, partial = "" }: SubjectFilter, sep
   return (rest === "some" ? [...levels, partial] : levels).join(separator);
 }
 
-/** Whether some subject may match both, which have the same separator. Ignores `test`. */
+/** Whether some subject may match both filters, which must have the same separator. Ignores `test`. */
 export function filtersOverlap(one: SubjectFilter, other: SubjectFilter): boolean {
   const [short, long] = one.levels.length <= other.levels.length ? [one, other] : [other, one];
   if (short.levels.some((level, at) => level !== null && (long.levels[at] ?? level) !== level)) return false;

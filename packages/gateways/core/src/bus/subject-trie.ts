@@ -6,7 +6,10 @@ import type { SubjectFilter } from "./subject-filter.ts";
 
 type Entries<Value> = Map<Value, SubjectFilter["test"]>;
 
-/** The level null is the wildcard. Its collections exist only while they hold something, since a fleet has a branch per device. */
+/**
+ * One level of a `SubjectTrie`, where the level null is the wildcard. Its collections exist only while they hold
+ * something, since a fleet of devices has a branch per device.
+ */
 class TrieNode<Value> extends BranchingNode<Subject | null, TrieNode<Value>> {
   exact: Entries<Value> | undefined;
   anyRest: Entries<Value> | undefined;
@@ -18,7 +21,10 @@ class TrieNode<Value> extends BranchingNode<Subject | null, TrieNode<Value>> {
   }
 }
 
-/** A value is held at most once per filter, and is reported once for each of its filters that match. */
+/**
+ * An index of values by subject filter. A value is held at most once per filter, and is reported once for each of
+ * its filters that match.
+ */
 export class SubjectTrie<Value> {
   readonly #separator: string;
   readonly #root = new TrieNode<Value>(null);

@@ -9,13 +9,16 @@ import { SubjectTrie } from "./subject-trie.ts";
 export interface TrackOwner {
   readonly caller: BusCaller;
   readonly subscriber: BusSubscriber<unknown>;
-  /** Where a restored session continues. */
+  /** The stored offsets at which a restored session continues. */
   readonly from: BusCursor | undefined;
-  /** A closed reader's tracks may remain for a few turns, while their subscriptions are removed. */
+  /** Whether the reader is closed. Its tracks may remain for a few turns, while their subscriptions are removed. */
   readonly isClosed: boolean;
-  /** False while it is paused, over its quota, or stops before this record. It must then call `BusTopic.resume` later. */
+  /**
+   * Whether the reader can receive this message. False while it is paused, over its quota, or set to stop before
+   * this record. The reader must then call `BusTopic.resume` later.
+   */
   isReady(message: BusMessage): boolean;
-  /** It has taken a message of this size. */
+  /** Reports that a message of this size was delivered to the reader, and whether its subscriber wants more. */
   took(bytes: number, wantsMore: boolean): void;
 }
 
@@ -23,37 +26,50 @@ export interface TrackEntry {
   readonly track: Track;
   readonly filter: SubjectFilter;
   readonly value: unknown;
-  /** No earlier record matches. */
+  /** The offsets at which the subscription starts. No earlier record matches it. */
   start: BusCursor;
 }
 
-/** A position in a partition at which some tracks are served together. */
+/**
+ * A cursor that moves through a partition, and delivers each record to the readers at that position. The live scan
+ * serves the readers that keep up, and catch-up scans serve the others.
+ */
 export interface Scan {
-  /** The next record to offer. */
+  /** The offset of the next record that the scan delivers. */
   offset: number;
   readonly matcher: Matcher;
-  /** Empty for the live scan, which has every track that is neither parked nor catching up. */
+  /**
+   * The tracks that a catch-up scan serves. Empty for the live scan, which serves every track that is neither
+   * parked nor catching up.
+   */
   readonly members: Set<Track>;
-  /** It is waiting for a catch-up read. */
+  /** Whether the scan is waiting for a catch-up read. */
   isReading: boolean;
-  /** Since the last one that brought records. */
+  /** The number of the scan's reads in a row that brought no records. */
   failedReads: number;
 }
 
+/**
+ * One reader's subscriptions and positions in one topic. In each partition a track is either served by a `Scan`,
+ * or parked: suspended at its position while the reader cannot receive more.
+ */
 export class Track {
   readonly owner: TrackOwner;
   readonly entries: Set<TrackEntry> = new Set();
-  /** By partition: no earlier record is delivered. Empty until the track is placed. */
+  /**
+   * The lowest offset that may still be delivered to the reader, by partition. Empty until the track has a start
+   * position.
+   */
   next: number[] = [];
-  /** By partition. Undefined while the track is parked there, at `next`. */
+  /** The scan that serves this track in each partition. Undefined while the track is parked there, at `next`. */
   scans: (Scan | undefined)[] = [];
-  /** It stays out of the partitions from this one on, until it has read the earlier ones. */
+  /** How many partitions the reader may read. It stays out of added partitions until it has read the earlier ones. */
   openPartitions: number = Number.POSITIVE_INFINITY;
-  /** The values that match the record being offered. */
+  /** The values of the track's subscriptions that match the record being delivered. */
   readonly matches: unknown[] = [];
-  /** Of all its filters, and one more for each. */
+  /** The size of the track's filters: the sum of their levels, plus one per filter. */
   levels = 0;
-  /** It continues a stored session, and has had no message yet. */
+  /** Whether the track continues a stored session, and has had no message yet. */
   isResuming: boolean;
   #trie: SubjectTrie<TrackEntry> | undefined;
 
@@ -68,7 +84,10 @@ export class Track {
     this.#trie?.add(entry.filter, entry);
   }
 
-  /** @returns false if it had been removed before. */
+  /**
+   * Removes a subscription.
+   * @returns false if it had been removed before.
+   */
   remove(entry: TrackEntry): boolean {
     if (!this.entries.delete(entry)) return false;
     this.levels -= 1 + entry.filter.levels.length;
@@ -76,7 +95,7 @@ export class Track {
     return true;
   }
 
-  /** Holds only this track's subscriptions. Built on first use. */
+  /** Returns an index of only this track's subscriptions, which is built on first use. */
   trie(): SubjectTrie<TrackEntry> {
     if (this.#trie === undefined) {
       this.#trie = new SubjectTrie(protocols[this.owner.caller.protocol].separator);
@@ -85,41 +104,45 @@ export class Track {
     return this.#trie;
   }
 
-  /** Where its earliest subscription starts. */
+  /** The offset in a partition at which the track's earliest subscription starts. */
   startIn(topicId: TopicId, partition: number): number {
     let first = Number.POSITIVE_INFINITY;
     for (const { start } of this.entries) first = Math.min(first, offsetIn(start, topicId, partition));
     return first;
   }
 
-  /** Whether it is in no scan of a partition that it may read. */
+  /** Whether the track is suspended in a partition: it may read the partition, but no scan serves it there. */
   isParked(partition: number): boolean {
     return partition < this.openPartitions && this.scans[partition] === undefined;
   }
 
-  /** The first offset that it may not have been offered. */
+  /** The first offset in a partition that may not have been offered to the reader. */
   position(partition: number): number {
     return Math.max(this.next[partition]!, this.scans[partition]?.offset ?? 0);
   }
 }
 
-/** 0 if the cursor is older than the topic or the partition. */
+/** A cursor's offset in a partition, or 0 if the cursor is older than the topic or the partition. */
 export function offsetIn(cursor: BusCursor | undefined, topicId: TopicId, partition: number): number {
   for (const topic of cursor ?? []) if (topic.topicId === topicId) return topic.offsets[partition] ?? 0;
   return 0;
 }
 
-/** A track whose filters have more levels than this brings its own trie to a scan. */
+/**
+ * The most filter levels that are copied into a scan's index when a track joins. A larger track is matched in its
+ * own trie at first.
+ */
 const copiedLevelsMax = 64;
-/** Tracks whose filters are copied after one record. */
+/** The most tracks whose filters are copied into a scan's index after one record. */
 const copiesPerRecordMax = 16;
 
 /** One protocol's part of a `Matcher`. */
 export class ProtocolMatcher {
   readonly trie: SubjectTrie<TrackEntry>;
   /**
-   * Tracks that are matched in their own tries, since a subscriber may pause and resume at each message.
-   * Their filters are copied after this many more records, which by then have cost as much as the copy.
+   * Tracks with many filters, which are matched in their own tries, since a subscriber may pause and resume at
+   * each message. The number is how many more records pass before the filters are copied into `trie`; by then,
+   * matching them has cost as much as the copy.
    */
   guests: Map<Track, number> | undefined;
 
@@ -144,7 +167,7 @@ export class ProtocolMatcher {
 }
 
 export class Matcher {
-  /** Only those that have a subscription. */
+  /** The subscription index of each protocol that has a subscription. */
   readonly protocols: Map<ProtocolName, ProtocolMatcher> = new Map();
 
   /** Adds all the track's subscriptions. Call `add` and `remove` for later changes. */

@@ -3,23 +3,32 @@
 import { type Clock, turn } from "@varve/runtime";
 
 export type BatchOutcome<Write, Outage> =
-  /** A catalog write is atomic, so some may have been rejected only with another. They are sent again in halves. */
+  /**
+   * The writes to send again, in two halves. A batch is atomic, so they may have been rejected only because of
+   * another write.
+   */
   | { readonly unsettled: readonly Write[] }
-  /** The batch is settled, and the catalog is unavailable. */
+  /** The catalog is unavailable, and every write of the batch has been given its result. */
   | { readonly outage: Outage };
 
 export interface BatchPolicy<Write, Outage> {
   readonly clock: Clock;
   readonly writesMax: number;
-  /** Of a batch. A single write may exceed it. */
+  /** The target size of a batch. A single write may exceed it. */
   readonly bytesTarget: number;
   bytesOf(write: Write): number;
-  /** If set, only writes with the same key keep their order: a batch has each key once, and its halves go together. */
+  /**
+   * Returns a write's key. If this is set, only writes with the same key keep their order: a batch has each key
+   * once, and the halves of a split batch are sent concurrently.
+   */
   keyOf?(write: Write): string;
-  /** A further wait before a batch is taken, besides the end of the event loop turn. */
+  /** Lets more writes gather before a batch is sent, beyond the end of the event loop turn. */
   gather?(waiting: number): Promise<void> | undefined;
   send(batch: readonly Write[]): Promise<BatchOutcome<Write, Outage>>;
-  /** Settles a write that waited behind an outage. It would overtake the failed ones, and wait out its own retries. */
+  /**
+   * Fails a write that was waiting when the catalog became unavailable. If sent, it would overtake the failed
+   * writes, and wait out its own retries.
+   */
   abandon(write: Write, outage: Outage): void;
 }
 

@@ -8,21 +8,27 @@ export interface FollowedTable {
   readonly clock: Clock;
   readonly catalog: Pick<CatalogApi, "watch">;
   readonly table: CatalogTable;
-  /** The copy has only the keys that start with it. */
+  /** The prefix of the keys that this node's copy of the table holds. */
   readonly prefix?: string;
   readonly signal: AbortSignal;
 }
 
 export interface TableCopy {
-  /** Applies a large write at once, for readers that must not see part of one. By default it is time-sliced. */
+  /**
+   * Whether to apply a large write at once, for readers that must not see part of one. By default it is
+   * time-sliced.
+   */
   readonly isAtomic?: boolean;
-  /** A snapshot begins. @returns the keys that the copy still has. Those that the snapshot lacks get deleted. */
+  /**
+   * Called when a snapshot of the table begins.
+   * @returns the keys that the copy still has. Those that the snapshot lacks get deleted.
+   */
   reset(): Iterable<string>;
-  /** A deletion that the watch missed has version 0. */
+  /** Applies one change to the copy. A deletion that the watch missed has version 0. */
   apply(update: CatalogUpdate): void;
-  /** The snapshot is complete. */
+  /** Called when the snapshot of the table is complete. */
   synced?(): void;
-  /** The first failure of the watch since the copy was last synced. */
+  /** Called with the first failure of the watch since the copy was last synced. */
   interrupted?(error: ClusterError): void;
 }
 
@@ -39,27 +45,33 @@ export class TableFollower {
     this.#source = source;
   }
 
-  /** For a table in one shard: the copy has every write up to this one. */
+  /** The version up to which the copy has every write. Meaningful only for a table in one shard. */
   get version(): number {
     return this.#version;
   }
 
-  /** False during a snapshot, when the copy mixes old and new entries. */
+  /** Whether the copy has a complete snapshot. While one is loading, the copy mixes old and new entries. */
   get isSynced(): boolean {
     return this.#isSynced;
   }
 
-  /** As `isSynced`, and also false between the time slices of a large write. */
+  /** Whether the copy has a complete snapshot, and is not between the time slices of a large write. */
   get isWhole(): boolean {
     return this.#isSynced && !this.#isApplying;
   }
 
-  /** As `isSynced`, and also false while the watch fails, when the copy may be far behind. */
+  /**
+   * Whether the copy has a complete snapshot and its watch works. While the watch fails, the copy may be far
+   * behind.
+   */
   get isCurrent(): boolean {
     return this.#isSynced && this.#isLive;
   }
 
-  /** Resolves once the copy is whole and `holds`. @throws the signal's reason. */
+  /**
+   * Resolves once `isWhole` and the condition `holds` are both true.
+   * @throws the signal's reason.
+   */
   until(holds: () => boolean, signal: AbortSignal): Promise<void> {
     if (this.isWhole && holds()) return Promise.resolve();
     return new Promise((resolve, reject) => {

@@ -9,9 +9,12 @@ import type { OutgoingMessage, PublishChannel, Published, PublishFailure } from 
 import { closeLabelOfFailure } from "./close-label.ts";
 
 export interface SequenceOwner<Message> {
-  /** Sends a reply whose turn has come. */
+  /** Sends a reply to the client, once all earlier commands have been reported. */
   send(reply: Uint8Array): void;
-  /** A message's turn has come: it has failed, or it is committed and this node's subscribers have it. */
+  /**
+   * Reports a published message, in command order. Either it has failed, or it is committed and this node's
+   * subscribers have it.
+   */
   published(message: Message, failure: PublishFailure | undefined): void;
   /** A further wait for replies that were queued behind publishes. It must not reject. */
   beforeReplies?(): Promise<void> | undefined;
@@ -20,7 +23,10 @@ export interface SequenceOwner<Message> {
 /** Reading pauses while replies of this size wait for earlier publishes. */
 const queuedReplyBytesMax = 1_048_576;
 const replyOverheadBytes = 64;
-/** A subscription may itself wait behind a login and an earlier change. Later ones must not starve the message. */
+/**
+ * How often one message may wait for subscriptions to start. A subscription may itself wait behind a login and an
+ * earlier change, but later subscriptions must not starve the message.
+ */
 const waitsPerMessageMax = 3;
 
 export class CommandSequence<Message extends OutgoingMessage> {
@@ -34,11 +40,11 @@ export class CommandSequence<Message extends OutgoingMessage> {
   #queue: (Message | Uint8Array)[] = [];
   #head = 0;
   #replyBytes = 0;
-  /** For the first messages in the queue, which have settled. */
+  /** The results of the first messages in the queue, which have already been stored or have failed. */
   #outcomes: (PublishFailure | undefined)[] = [];
-  /** The last position in each partition among those. */
+  /** The last position in each partition among the messages that have a result in `#outcomes`. */
   #positions: RecordPosition[] = [];
-  /** Monotonic. Undefined before the first command of a turn. */
+  /** The monotonic time at which the connection's time slice ends. Undefined before the first command of a turn. */
   #turnEndMs: number | undefined;
   /** How often the next message has waited for subscriptions. */
   #waits = 0;
@@ -52,7 +58,7 @@ export class CommandSequence<Message extends OutgoingMessage> {
     this.#owner = owner;
   }
 
-  /** Undefined before a login. Set it only in an `exclusive` task. */
+  /** The logged-in client, or undefined before a login. Set it only in an `exclusive` task. */
   get caller(): BusCaller | undefined {
     return this.#caller;
   }
@@ -62,7 +68,7 @@ export class CommandSequence<Message extends OutgoingMessage> {
     this.#channel = undefined;
   }
 
-  /** Needs a caller. */
+  /** The connection's channel for publishing, which is opened on first use. `caller` must be set. */
   get channel(): PublishChannel {
     this.#channel ??= this.#gateway.publisher.open(this.#caller!, {
       orderBy: "connection",
@@ -71,17 +77,17 @@ export class CommandSequence<Message extends OutgoingMessage> {
     return this.#channel;
   }
 
-  /** No publish or reply is waiting. */
+  /** Whether no publish or reply is waiting. */
   get isEmpty(): boolean {
     return this.#queue.length === 0;
   }
 
-  /** So many replies are waiting that reading has paused. */
+  /** Whether so many replies are waiting that reading has paused. */
   get isFull(): boolean {
     return this.#replyBytes > queuedReplyBytesMax;
   }
 
-  /** Call it at the start of `receive`. */
+  /** Starts a new time slice for handling commands. Call it at the start of `receive`. */
   startTurn(): void {
     this.#turnEndMs = undefined;
   }
@@ -102,8 +108,9 @@ export class CommandSequence<Message extends OutgoingMessage> {
   }
 
   /**
-   * Call it before each message, with the result of `StartingSubscriptions.whenStarted`.
-   * @returns true if reading has paused for those subscriptions. Leave the command to the next `receive`.
+   * Makes a published message wait for subscriptions that are starting. Call it before each message, with the
+   * result of `StartingSubscriptions.whenStarted`.
+   * @returns true if reading has paused. Leave the command to the next `receive`.
    */
   waitsFor(started: Promise<unknown> | undefined): boolean {
     if (started === undefined || this.#waits === waitsPerMessageMax) {

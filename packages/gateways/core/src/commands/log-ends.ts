@@ -7,11 +7,14 @@ import type { SubjectFilter } from "../bus/subject-filter.ts";
 import type { Gateway } from "../gateway.ts";
 import { gatewayRequestMs } from "../limits.ts";
 
-/** An ending subscription gets the messages that were acknowledged before, unless that takes longer than this. */
+/** The longest wait for an ending subscription to receive the messages that were acknowledged before its end. */
 export const catchUpMs = 5_000;
 const pollMsMax = 50;
 
-/** As `bus.locate`. @throws {ClusterError} REQUEST_TIMED_OUT; at shutdown. */
+/**
+ * Finds the offsets at which new subscriptions start, like `bus.locate` but with a timeout.
+ * @throws {ClusterError} REQUEST_TIMED_OUT; at shutdown.
+ */
 export async function locateWithin(
   { bus, ports }: Gateway,
   protocol: ProtocolName,

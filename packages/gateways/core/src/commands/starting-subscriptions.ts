@@ -7,18 +7,24 @@ import type { SubjectFilter } from "../bus/subject-filter.ts";
 import { SubjectTrie } from "../bus/subject-trie.ts";
 
 export interface WaitLimits {
-  /** A filter may span a topic that is unavailable, which must not stop publishers to the others. */
+  /**
+   * The longest that a publish waits for a starting subscription. A filter may span an unavailable topic, which
+   * must not stop publishers to the others.
+   */
   readonly waitMsMax: number;
-  /** Repeated subscriptions get only this share of the publishers' time. */
+  /** The fraction of their time that publishers may spend waiting, if subscriptions start repeatedly. */
   readonly waitShare: number;
-  /** The waits that may come at once, before the share applies. */
+  /** How much waiting is allowed in one burst, before `waitShare` applies. */
   readonly burstMs: number;
 }
 
-/** For protocols whose clients often subscribe without awaiting a confirmation. */
+/**
+ * The limits on how long publishes wait, for protocols whose clients often subscribe without awaiting a
+ * confirmation.
+ */
 const defaultLimits: WaitLimits = { waitMsMax: 5_000, waitShare: 0.5, burstMs: 5_000 };
 
-/** The subscriptions with one filter. A message costs the same however many there are. */
+/** The starting subscriptions that have the same filter. Checking a message costs the same however many there are. */
 interface Starting {
   count: number;
   started: Promise<unknown>;
@@ -29,9 +35,9 @@ export class StartingSubscriptions {
   readonly #limits: WaitLimits;
   readonly #trie: SubjectTrie<Starting>;
   readonly #byFilter = new Map<unknown, Starting>();
-  /** When the last wait ended, so that overlapping ones count once. Monotonic. */
+  /** The monotonic time at which the last wait ended, so that overlapping waits count once. */
   #waitedUntilMs = Number.NEGATIVE_INFINITY;
-  /** When the waits so far are within their share. Monotonic. */
+  /** The monotonic time from which the waits so far are within `waitShare`. */
   #repaidAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, separator: string, limits: WaitLimits = defaultLimits) {
@@ -44,7 +50,10 @@ export class StartingSubscriptions {
     return this.#trie.isEmpty;
   }
 
-  /** @returns a function to call once the subscriptions have started or failed. */
+  /**
+   * Registers subscriptions that are starting.
+   * @returns a function to call once they have started or failed.
+   */
   add(filters: readonly SubjectFilter[]): () => void {
     const { promise, resolve } = Promise.withResolvers<void>();
     const removals = filters.map((filter) => this.#add(filter, promise));
@@ -57,7 +66,10 @@ export class StartingSubscriptions {
     return end;
   }
 
-  /** Undefined if there is nothing to wait for. */
+  /**
+   * Resolves once the starting subscriptions that match a subject have started. Undefined if there is nothing to
+   * wait for.
+   */
   whenStarted(topic: Subject): Promise<unknown> | undefined {
     if (this.#trie.isEmpty) return undefined;
     const nowMs = this.#clock.monotonicMs();
@@ -67,7 +79,10 @@ export class StartingSubscriptions {
     return Promise.all(matches.map(({ started }) => started)).then(() => this.#charge(nowMs));
   }
 
-  /** @returns a function that removes it. */
+  /**
+   * Registers one starting filter.
+   * @returns a function that removes it.
+   */
   #add(filter: SubjectFilter, started: Promise<void>): () => void {
     const key = filter.test ?? JSON.stringify([filter.levels, filter.rest, filter.partial]);
     const starting = this.#byFilter.get(key) ?? { count: 0, started };

@@ -13,13 +13,19 @@ import { catchUp, locateWithin } from "./log-ends.ts";
 export interface CountedSubscription {
   readonly filter: SubjectFilter;
   readonly interestKey: string;
-  /** What it counts against the memory for subscriptions. */
+  /** The bytes that the subscription counts against the node's memory for subscriptions. */
   readonly bytes: number;
 }
 
-/** Consecutive commands that share one lookup of the log's ends and one announcement. */
+/**
+ * The most consecutive subscribe commands that share one lookup of the log's ends and one announcement to other
+ * nodes.
+ */
 export const subscriptionRunMax = 1_000;
-/** The input of such a run, which may hold messages. As much is read ahead while one runs. */
+/**
+ * The most input bytes in one batch of subscribe commands, including messages among them. As much is read ahead
+ * while a batch runs.
+ */
 export const runBytesMax = 32_768;
 
 export class SubscriptionSet<Subscription extends CountedSubscription> {
@@ -94,7 +100,7 @@ export class SubscriptionSet<Subscription extends CountedSubscription> {
     await forEachInSlices(clock, subscriptions, (subscription) => this.remove(subscription));
   }
 
-  /** Idempotent. */
+  /** Ends a subscription at once. Idempotent. */
   remove(subscription: Subscription): void {
     this.#uncount(subscription);
     const active = this.#active.get(subscription);
@@ -102,12 +108,12 @@ export class SubscriptionSet<Subscription extends CountedSubscription> {
     this.#active.delete(subscription);
   }
 
-  /** As `BusReader.lag`. */
+  /** How many offsets the connection has yet to pass in its topics, whether their records match or not. */
   lag(): number {
     return this.#reader.lag();
   }
 
-  /** Continues after the subscriber returned false. */
+  /** Resumes deliveries after the subscriber's `deliver` returned false. */
   resume(): void {
     if (!this.#isAdding) this.#reader.resume();
   }

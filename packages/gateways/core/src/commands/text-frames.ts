@@ -17,7 +17,10 @@ export function allocateFrame(length: number): Uint8Array {
   return new Uint8Array(slab, slabUsed - length, length);
 }
 
-/** @returns the index after the text. */
+/**
+ * Writes text into a frame at `at`.
+ * @returns the index after the text.
+ */
 export function writeText(into: Uint8Array, at: number, text: string): number {
   for (let index = 0; index < text.length; index += 1) into[at + index] = text.charCodeAt(index);
   return at + text.length;
@@ -30,7 +33,10 @@ export function isTextAt(bytes: Uint8Array, start: number, end: number, text: st
   return true;
 }
 
-/** @param likely is returned if it is that text, which saves building and hashing a new string. */
+/**
+ * Reads a range of bytes as text.
+ * @param likely is returned if it equals the text, which saves building and hashing a new string.
+ */
 export function readText(bytes: Uint8Array, start: number, end: number, likely = ""): string {
   return isTextAt(bytes, start, end, likely) ? likely : subjectOfBytes(bytes.subarray(start, end));
 }

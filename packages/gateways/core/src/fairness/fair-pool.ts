@@ -5,7 +5,10 @@ import { Allowance, type Holder, isLargeShare, type LimitUse, type MemoryGate, t
 import type { Principal } from "@varve/security";
 import { poolReserveShare } from "../limits.ts";
 
-/** Who a share belongs to: the user, or without a login the address. It appears in errors. */
+/**
+ * Names the holder to which a caller's use of a shared pool is charged: the user, or without a login the address.
+ * The name appears in errors.
+ */
 export function holderOf(
   { user, mechanism, host }: Pick<Principal, "user" | "mechanism" | "host">,
   address: string = host,
@@ -17,7 +20,10 @@ export function anonymousHolder(address: string): string {
   return address === "" ? `user ${anonymousUser}` : `address ${address}`;
 }
 
-/** Its advice blames the caller only if the caller holds much of the pool. */
+/**
+ * Thrown when a `FairPool` has no capacity for a caller. Its advice blames the caller only if the caller holds
+ * much of the pool.
+ */
 export class PoolError extends ClusterError {
   override readonly name = "PoolError";
   readonly #advice: string;
@@ -33,9 +39,9 @@ export class PoolError extends ClusterError {
 }
 
 /**
- * Any holder may use the pool up to `max`. Beyond that lies a reserve, from which a holder gets more
- * only while it would hold no more than is free. So the holder that filled the pool gets none of the
- * reserve, and each later one leaves about half of the rest.
+ * A node-wide limit that users or addresses (holders) share. Any holder may use the pool up to `max`. Beyond that
+ * lies a reserve, from which a holder gets more only while it would hold no more than is free. So the holder that
+ * filled the pool gets none of the reserve, and each later one leaves about half of the rest.
  */
 export class FairPool {
   readonly #what: string;
@@ -47,7 +53,10 @@ export class FairPool {
   /** The highest `total` so far. */
   #peak = 0;
 
-  /** @param what a plural, as in "streamed topics". */
+  /**
+   * Creates an empty pool.
+   * @param what names its units in errors, as a plural such as "streamed topics".
+   */
   constructor(what: string, max: number | Allowance) {
     this.#what = what;
     this.#units = typeof max === "number" ? new Allowance(max) : max;
@@ -78,14 +87,15 @@ export class FairPool {
     for (const [name, held] of this.#held) yield { name: prefix + name, amount: held * scale };
   }
 
-  /** Whether it has less than a quarter of what is in use. */
+  /** Whether the holder has less than a quarter of what is in use. */
   holdsLittle(holder: string): boolean {
     return !isLargeShare(this.#heldBy(holder), this.total);
   }
 
   /**
-   * As with the pool's own reserve, a holder of little goes on after the one that filled the budget is stopped.
-   * Consumers that reconnect take back what they have released, so only a new peak counts as new state.
+   * Throws if the node's memory budget rejects the amount. A holder of little may continue after the one that
+   * filled the budget is stopped. Consumers that reconnect take back what they have released, so only a new peak
+   * counts as new state.
    */
   #requireMemory(gate: MemoryGate, holder: string, amount: number): void {
     const what = `more ${this.#what} of ${holder}`;
@@ -101,8 +111,8 @@ export class FairPool {
   }
 
   /**
-   * Pair it with `release`.
-   * @param share of the pool's `max` that this call may fill.
+   * Reserves an amount for a holder, until `release`.
+   * @param share the fraction of the pool's `max` that this call may fill.
    * @throws {PoolError}
    */
   take(holder: string, amount: number, share = 1): void {
@@ -157,7 +167,10 @@ export class FairPool {
   }
 }
 
-/** Removes an entry that falls to zero. @returns the new count. */
+/**
+ * Adds to a count in a map, and removes an entry that falls to zero.
+ * @returns the new count.
+ */
 function add(counts: Map<string, number>, key: string, amount: number): number {
   const count = (counts.get(key) ?? 0) + amount;
   if (count === 0) counts.delete(key);

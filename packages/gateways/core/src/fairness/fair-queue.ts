@@ -1,9 +1,12 @@
 // A queue whose holders take turns, so that one with many items does not delay the others.
 
-/** Each holder's items leave in their order of arrival. An item is queued at most once. */
+/**
+ * A queue that serves its holders (users or addresses) in turn, and each holder's items in their order of arrival.
+ * An item is queued at most once.
+ */
 export class FairQueue<Item> {
   size = 0;
-  /** In the order of their turns. */
+  /** Each holder's waiting items, with the holders in the order of their turns. */
   readonly #lanes = new Map<string, Set<Item>>();
 
   add(holder: string, item: Item): void {

@@ -3,16 +3,16 @@
 import { type Clock, sleep } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
 
-/** A long wait is checked this often, so that a raised quota takes effect. */
+/** How often a throttled caller's quota is checked again, so that a raised quota takes effect. */
 export const quotaRecheckMs = 1_000;
-/** A caller over its quota gets no job if it still is this long after its wait. */
+/** How long a poll may wait for its fetch quota beyond its own wait time. After that it returns no job. */
 export const throttledMsMax = 5_000;
-/** Takes that waited side by side may have run up this much debt. Later ones return their jobs. */
+/** The quota debt, as a delay, that concurrent polls may run up. Beyond it, a poll returns its jobs to the queue. */
 export const debtMsMax = 1_000;
 
 /**
- * Another request may use up the quota again before the promise's continuation runs.
- * @param untilMs monotonic.
+ * Waits until a caller is within its quota. Another request may use it up again before the caller continues.
+ * @param untilMs the monotonic deadline.
  * @returns false if the caller is still over its quota then.
  * @throws the signal's reason.
  */

@@ -4,17 +4,23 @@ import type { Allowance, StateMemory } from "@varve/runtime";
 
 /** The size of a cache on the smallest node. */
 const cacheBytesMin = 2_097_152;
-/** The cache's own objects for one entry. */
+/** The heap that the cache's own objects take for one entry. */
 const entryBytes = 128;
 
-/** @param bytesMax the cache's heap on a large node. */
+/**
+ * Returns a cache's size limit, scaled to this node's memory.
+ * @param bytesMax the cache's heap on a large node.
+ */
 export function cacheAllowance(memory: Pick<StateMemory, "allowance">, bytesMax: number): Allowance {
   return memory.allowance(bytesMax, cacheBytesMin);
 }
 
-/** Evicts the least recently used entries, but keeps the newest one even if that alone exceeds the allowance. */
+/**
+ * A cache with a limit in bytes. It evicts the least recently used entries, but keeps the newest even if that
+ * alone exceeds the limit.
+ */
 export class SizedCache<Key, Value> {
-  /** The least recently used is first. */
+  /** The cached entries, with the least recently used first. */
   readonly #entries = new Map<Key, { readonly value: Value; readonly bytes: number }>();
   readonly #bytes: Allowance;
 
@@ -30,7 +36,10 @@ export class SizedCache<Key, Value> {
     return entry.value;
   }
 
-  /** @param bytes the heap that the key and the value retain. */
+  /**
+   * Stores an entry.
+   * @param bytes the heap that the key and the value retain.
+   */
   set(key: Key, value: Value, bytes: number): void {
     this.delete(key);
     const othersMax = this.#bytes.max - entryBytes - bytes;

@@ -29,12 +29,15 @@ export class SubscriptionAccount {
     this.#principal = principal;
   }
 
-  /** As `FairPool.holdsLittle`, for the connection's user. */
+  /** Whether the connection's user has less than a quarter of the subscription memory that is in use. */
   get holdsLittle(): boolean {
     return this.#pool.holdsLittle(holderOf(this.#principal));
   }
 
-  /** @throws {ClusterError} if the share is used up, or after `close`. */
+  /**
+   * Reserves subscription memory for the connection.
+   * @throws {ClusterError} if its user's share is used up, or after `close`.
+   */
   take(bytes: number): void {
     if (this.#isClosed) throw new ClusterError("NETWORK_EXCEPTION", "the connection has closed");
     this.#pool.take(holderOf(this.#principal), bytes);
@@ -47,7 +50,7 @@ export class SubscriptionAccount {
     this.#bytes -= bytes;
   }
 
-  /** Releases everything. Idempotent. */
+  /** Releases all the memory that the connection has reserved. Idempotent. */
   close(): void {
     this.release(this.#bytes);
     this.#isClosed = true;

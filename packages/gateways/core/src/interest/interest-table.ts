@@ -12,13 +12,16 @@ import { type InterestUpdate, InterestUpdater, peerPressures, updateTimeoutMs } 
 
 export interface InterestEntry {
   readonly key: string;
-  /** Subscriptions on all nodes. */
+  /** The number of subscriptions with this key on all nodes together. */
   readonly total: number;
-  /** Subscriptions by node; each count is positive. */
+  /** The number of subscriptions with this key on each node that has any. */
   readonly nodes: ReadonlyMap<NodeId, number>;
 }
 
-/** The subjects that a key stands for. Undefined keeps it out of `match`. */
+/**
+ * Converts a subscription's key to the filter of the subjects that it matches. Undefined keeps the key out of
+ * `match`.
+ */
 export type ParseInterest = (key: string) => SubjectFilter | undefined;
 
 export interface InterestOptions {
@@ -32,18 +35,18 @@ interface Entry extends InterestEntry {
   total: number;
   readonly nodes: Map<NodeId, number>;
   readonly filter: SubjectFilter | undefined;
-  /** What it adds to `InterestTable.#peerBytes`. */
+  /** The bytes that this entry adds to `InterestTable.#peerBytes`. */
   peerBytes: number;
 }
 
-/** What a peer has told this node. */
+/** What another node has told this node about its subscriptions. */
 interface PeerInterest {
   readonly sender: string;
   readonly keys: Set<string>;
   sequence: number;
-  /** All of its first updates have arrived. */
+  /** Whether the peer's initial list of subscriptions has arrived in full. */
   isComplete: boolean;
-  /** Monotonic. */
+  /** The monotonic time of the peer's last update or heartbeat. */
   heardMs: number;
 }
 
@@ -58,7 +61,7 @@ export class InterestTable {
   readonly #options: InterestOptions;
   readonly #service: string;
   readonly #parse: ParseInterest;
-  /** Tells this table from that of an earlier process. */
+  /** The id in this table's updates, by which peers tell it from the table of an earlier process. */
   readonly #sender: string;
   readonly #entries = new Map<string, Entry>();
   readonly #trie: SubjectTrie<Entry>;
@@ -114,8 +117,8 @@ export class InterestTable {
   }
 
   /**
-   * A peer that has no memory for its copy of another subscription, as of its last response.
-   * @param isEssential the subscription's user holds little, and so is rejected last.
+   * Returns a peer that has no memory to record another subscription, as of its last response.
+   * @param isEssential whether the subscription's user holds little memory, and so is rejected last.
    */
   fullPeer(isEssential: boolean): NodeId | undefined {
     const pressureMin = isEssential ? peerPressures.rejectsEssential : peerPressures.rejectsGrowth;
@@ -175,7 +178,10 @@ export class InterestTable {
     if (entry.filter !== undefined) this.#trie.remove(entry.filter, entry);
   }
 
-  /** @returns false if an update is missing, so that the peer must start again. */
+  /**
+   * Applies a peer's update.
+   * @returns false if an earlier update is missing, so that the peer must start again.
+   */
   #apply(from: NodeId, { sender, sequence, isFirst, hasMore, counts }: InterestUpdate): boolean {
     if (!this.#options.links.liveNodes().includes(from)) return false;
     const known = this.#peers.get(from);
@@ -201,7 +207,10 @@ export class InterestTable {
     return true;
   }
 
-  /** Very many keys are removed in steps, and the peer may announce some of them again meanwhile. */
+  /**
+   * Removes a peer's subscriptions. Very many keys are removed in steps, and the peer may announce some again
+   * meanwhile.
+   */
   #forget(nodeId: NodeId): void {
     const keys = this.#peers.get(nodeId)?.keys ?? [];
     this.#peers.delete(nodeId);

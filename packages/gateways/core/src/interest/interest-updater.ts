@@ -3,34 +3,37 @@
 import { ClusterError } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
-/** What the receiver's memory budget rejects for the owner `gateways`. */
+/** The levels of memory pressure that a peer reports: which gateway allocations its memory budget rejects. */
 export const peerPressures = { none: 0, rejectsGrowth: 1, rejectsEssential: 2 } as const;
 
 /**
- * Sent as JSON. The first byte of the response is 1 if the update was applied. The second is one of
- * `peerPressures`; releases up to 0.4.0 omit it.
+ * A message, sent as JSON, that tells a peer about changes in this node's subscriptions. The first byte of the
+ * response is 1 if the update was applied. The second is one of `peerPressures`; releases up to 0.4.0 omit it.
  */
 export interface InterestUpdate {
   readonly sender: string;
-  /** One more than that of the previous update, unless `isFirst`. */
+  /** The update's sequence number: one more than that of the previous update, unless `isFirst`. */
   readonly sequence: number;
-  /** Replaces everything that this node has sent. */
+  /** Whether this update replaces everything that this node has sent. */
   readonly isFirst: boolean;
-  /** Further changes follow at once. */
+  /** Whether a further update follows at once. */
   readonly hasMore?: boolean;
-  /** The new count of each key; 0 removes it. */
+  /** The new number of subscriptions for each changed key; 0 removes the key. */
   readonly counts: readonly (readonly [key: string, count: number])[];
 }
 
 type Send = (request: Uint8Array, signal: AbortSignal) => Promise<Uint8Array | undefined>;
 
 export const updateTimeoutMs = 1_000;
-/** Of the keys in one update. JSON takes up to six bytes for a character. */
+/** The total length of the keys at which one update is full. JSON takes up to six bytes for a character. */
 const updateLengthMax = 262_144;
 const entryLength = 8;
 const changedSlack = 100_000;
 
-/** Sequence numbers start at the time, so that an updater's are higher than those of the one that it replaces. */
+/**
+ * The factor from the time to an updater's first sequence number, so that its numbers exceed those of the updater
+ * that it replaces.
+ */
 const sequencesPerMs = 1_000;
 
 export class InterestUpdater {
@@ -42,7 +45,7 @@ export class InterestUpdater {
   readonly #sender: string;
   readonly #counts: ReadonlyMap<string, number>;
   readonly #send: Send;
-  /** Undefined if the peer needs everything. */
+  /** The keys whose counts the peer has yet to be told. Undefined if the peer needs all keys. */
   #changed: Set<string> | undefined;
   #sequence: number;
   #isFailing = false;
@@ -50,7 +53,10 @@ export class InterestUpdater {
   #running: Promise<void> = Promise.resolve();
   #next: Promise<void> | undefined;
 
-  /** @param counts this node's, which change over time. */
+  /**
+   * Creates the updater for one peer.
+   * @param counts this node's subscription counts by key, which change over time.
+   */
   constructor(clock: Clock, sender: string, counts: ReadonlyMap<string, number>, send: Send) {
     this.#clock = clock;
     this.#sender = sender;
@@ -103,7 +109,10 @@ export class InterestUpdater {
     }
   }
 
-  /** @returns whether the peer applied them. */
+  /**
+   * Sends the pending changes.
+   * @returns whether the peer applied them.
+   */
   async #sendChanges(signal: AbortSignal): Promise<boolean> {
     // A peer without the protocol is only asked whether that has changed, by an update that none accepts.
     if (!this.isServed) {
@@ -142,7 +151,7 @@ export class InterestUpdater {
     return counts;
   }
 
-  /** If the call fails, the peer lacks this sequence number or has the update, so the next one shows which. */
+  /** Sends one update. If the call fails, the peer may or may not have it, and the next sequence number shows which. */
   #call(update: InterestUpdate, signal: AbortSignal): Promise<Uint8Array | undefined> {
     if (this.#isClosed) throw new ClusterError("BROKER_NOT_AVAILABLE", "the peer is fenced, or this node is stopping");
     return this.#send(new TextEncoder().encode(JSON.stringify(update)), signal);

@@ -11,7 +11,10 @@ export class Interests {
     this.#options = options;
   }
 
-  /** Call it once per protocol. The table closes with the gateway. */
+  /**
+   * Creates a protocol's table of the subscriptions on all nodes. Call it once per protocol. It closes with the
+   * gateway.
+   */
   table(protocol: ProtocolName, parse: ParseInterest): InterestTable {
     const table = new InterestTable(this.#options, protocol, parse);
     this.#tables.push(table);

@@ -17,7 +17,7 @@ export interface BusTopicsOptions {
 }
 
 export interface EnsuredTopic extends KnownTopic {
-  /** This node has created it during the call. */
+  /** Whether this node created the topic during the call. */
   readonly isNew?: boolean;
 }
 
@@ -30,12 +30,18 @@ const topicsPerRequestMax = 100;
 const pollMs = 20;
 const retryMs = 250;
 const warningIntervalMs = 10_000;
-/** Each controller is probably a broker too, so it is worth waiting this long for it to register. */
+/** How long topic creation waits for more brokers to register, since each controller is probably a broker too. */
 const registrationMs = 5_000;
-/** A new cluster raises its feature level once all nodes are up. One that takes longer is being upgraded. */
+/**
+ * How long to wait for the feature level that gateways need. A new cluster raises its level once all nodes are up,
+ * so one that takes longer is being upgraded.
+ */
 const featureLevelMs = 60_000;
 
-/** Retention deletes whole segments, so they roll several times within it. */
+/**
+ * The config of a topic that keeps messages only briefly. Retention deletes whole segments, so they roll several
+ * times per retention period.
+ */
 export const transientTopicConfig: NonNullable<TopicSpec["config"]> = {
   "retention.ms": transientRetentionMs,
   "segment.ms": transientRetentionMs / 6,
@@ -45,10 +51,10 @@ export const transientTopicConfig: NonNullable<TopicSpec["config"]> = {
 export class BusTopics {
   readonly #options: BusTopicsOptions;
   readonly #pending = new Map<string, Promise<EnsuredTopic>>();
-  /** Those that arrive during one request to the controller share the next. */
+  /** The topics that wait to be created. Those that arrive during one request to the controller share the next. */
   readonly #creations = new Set<Creation>();
   #isCreating = false;
-  /** Monotonic. */
+  /** The monotonic time at which this node first waited for a topic. */
   #firstWaitMs: number | undefined;
 
   constructor(options: BusTopicsOptions) {
@@ -56,7 +62,8 @@ export class BusTopics {
   }
 
   /**
-   * Waits for as long as the cluster is starting or unavailable. The node's client is then connected.
+   * Creates a gateway's topic if it is missing, and waits for as long as the cluster is starting or unavailable.
+   * The node's client is then connected.
    * @param name a protocol's default topic or a routed one. If it comes from a client, check its permission first.
    * @param config for a new topic, in place of that of a protocol's topic.
    * @throws {ClusterError} if the topic cannot be created; UNSUPPORTED_VERSION; BROKER_NOT_AVAILABLE at shutdown.
@@ -73,24 +80,30 @@ export class BusTopics {
     return pending;
   }
 
-  /** As `ensure`, but asks the controller first, since this node may still know a deleted topic of that name. */
+  /**
+   * Creates a topic if it is missing, like `ensure`. Asks the controller first, since this node may still know a
+   * deleted topic of that name.
+   */
   ensureCurrent(name: string, config: TopicSpec["config"], signal: AbortSignal, partitions = 1): Promise<EnsuredTopic> {
     return this.#ensure(name, config, signal, partitions);
   }
 
-  /** As `ensure`, but does not wait for the disk space that a new topic needs. */
+  /** Creates a topic if it is missing, like `ensure`, but does not wait for the disk space that a new topic needs. */
   ensureForWrite(name: string): Promise<EnsuredTopic> {
     const rejection = this.#options.topicOf(name) === undefined ? this.writeRejection(name) : undefined;
     if (rejection === undefined) return this.ensure(name);
     return Promise.reject(new ClusterError(rejection.code, `cannot create topic ${name}: ${rejection.message}`));
   }
 
-  /** See `ClusterView.writeRejection`. */
+  /** Why every partition of the topic rejects records, if that is so. See `ClusterView.writeRejection`. */
   writeRejection(name: string): Failure | undefined {
     return this.#options.cluster.writeRejection(name);
   }
 
-  /** @param asking makes it ask the controller, until that aborts. */
+  /**
+   * Creates a missing topic, with retries.
+   * @param asking if set, the controller is asked even for a known topic, until this signal aborts.
+   */
   async #ensure(
     name: string,
     config: TopicSpec["config"],
@@ -140,7 +153,10 @@ export class BusTopics {
     }
   }
 
-  /** @returns undefined if it exists. */
+  /**
+   * Asks the controller to create a topic.
+   * @returns its id, or undefined if it already exists.
+   */
   async #create(
     name: string,
     partitions: number,
@@ -163,7 +179,10 @@ export class BusTopics {
     return undefined;
   }
 
-  /** Routed topics and those of jobs hold what an operator chose to keep, so they get no limit of their own. */
+  /**
+   * The default config of a topic that a gateway creates. Routed topics and job topics hold what an operator chose
+   * to keep, so they get no retention limit of their own.
+   */
   async #defaultConfigOf(name: string): Promise<TopicSpec["config"]> {
     const { cluster } = this.#options;
     const isTransientTopic = name === "nats" || name === "redis" || name === zeromqRepliesTopic;
@@ -206,7 +225,7 @@ export class BusTopics {
   }
 }
 
-/** No replica can be placed while every broker is still fenced. */
+/** Whether a failed topic creation is worth retrying, as when every broker is still fenced and can take no replica. */
 function isTransient(error: unknown): error is ClusterError {
   if (!(error instanceof ClusterError)) return false;
   return error.retriable || ["INVALID_REPLICATION_FACTOR", "BROKER_NOT_AVAILABLE"].includes(error.code);

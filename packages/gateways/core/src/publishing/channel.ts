@@ -45,13 +45,13 @@ export interface ChannelHost {
   route(protocol: BusCaller["protocol"], subject: Subject): { readonly topic: string; readonly key: Subject };
   readonly topicOf: GatewayOptions["topicOf"];
   writerOf(topic: string): TopicWriter;
-  /** Has `report` called soon, outside any call to a channel or the producer. */
+  /** Arranges for the channel's `report` to be called soon, outside any call to a channel or the producer. */
   schedule(channel: Channel): void;
-  /** Makes a message's callback. */
+  /** Calls a message's `published` callback with its result. */
   notify(protocol: BusCaller["protocol"], message: PendingMessage): void;
 }
 
-/** The objects that hold a message until it settles, and those of a header. */
+/** The estimated heap of the objects that hold a pending message. */
 const messageOverheadBytes = 256;
 const headerOverheadBytes = 96;
 
@@ -67,9 +67,9 @@ export class Channel implements PublishChannel, MessageOwner {
   #last: PendingMessage | undefined;
   #isScheduled = false;
   #release: (() => void) | undefined;
-  /** The connection is held until `bytes` is at most this. */
+  /** The value to which `bytes` must fall before a paused connection is read again. */
   #resumeBytes = 0;
-  /** Set while the caller is over its quota. */
+  /** The messages that wait for the caller's produce quota. Set only while the caller is over it. */
   #throttled: PendingMessage[] | undefined;
   /** The earliest failure that a later message must not overtake, until all have been reported. */
   #blocker: { readonly sequence: number; readonly failure: PublishFailure } | undefined;
@@ -157,7 +157,7 @@ export class Channel implements PublishChannel, MessageOwner {
     this.#settled(message);
   }
 
-  /** Calls back for the settled messages that no unsettled one precedes. */
+  /** Calls back, in publish order, for the messages that have a result. Stops at the first message that has none. */
   report(): void {
     this.#isScheduled = false;
     // A callback's own messages wait for the next report, or failures could loop here forever.
@@ -218,7 +218,10 @@ export class Channel implements PublishChannel, MessageOwner {
     release();
   }
 
-  /** Holding alone is no bound, since a client can leave one large message behind with each connection. */
+  /**
+   * Charges a message to the node's memory pool, or fails it. Pausing connections does not bound memory, since a
+   * client can leave one large message behind with each connection.
+   */
   #reserve(message: PendingMessage, writer: TopicWriter): boolean {
     if (this.#topic !== writer.name) {
       this.#topic = writer.name;
@@ -235,7 +238,10 @@ export class Channel implements PublishChannel, MessageOwner {
     return true;
   }
 
-  /** The wait comes before the write, so that reconnecting does not evade the quota. */
+  /**
+   * Writes a message once the produce quota allows it. The wait comes first, so that reconnecting does not evade
+   * the quota.
+   */
   #admit(message: PendingMessage, writer: MessageWriter): void {
     const { session, clientId } = this.#caller;
     this.#quota ??= session.quotasOf(clientId).produceQuota;
@@ -262,7 +268,7 @@ export class Channel implements PublishChannel, MessageOwner {
     });
   }
 
-  /** The ACLs may have changed while the message waited. */
+  /** Fails a throttled message if its write is now denied, since the ACLs may have changed while it waited. */
   #failIfDenied(message: PendingMessage): boolean {
     if (message.writer.isDirect) return false;
     const { session, clientId } = this.#caller;

@@ -5,22 +5,28 @@ import type { ClusterError, Failure, Subject } from "@varve/model";
 import type { RecordPosition } from "../bus/contract.ts";
 
 export interface OutgoingMessage {
-  /** With the protocol's separator. Undefined writes a record without a key to the default topic. */
+  /**
+   * The message's subject, with the protocol's separator. Undefined writes a record without a key to the default
+   * topic.
+   */
   readonly subject: Subject | undefined;
-  /** Must not change until the message settles. */
+  /** The message's body, which must not change until the message is stored or has failed. */
   readonly payload: Uint8Array;
-  /** With the protocol's separator. */
+  /** The subject for replies, with the protocol's separator. */
   readonly replyTo?: Subject | undefined;
   readonly headers?: readonly (readonly [name: string, value: RecordField])[] | undefined;
 }
 
-/** `isUnknown` is set if the record may have been stored all the same. */
+/** The error of a failed publish. `isUnknown` is set if the record may have been stored anyway. */
 export type PublishFailure = ClusterError & { readonly isUnknown: boolean };
 
-/** The offset is -1 in the rare case that a broker recognized a repeated batch but has forgotten where it is. */
+/**
+ * Receives the result of a publish: a failure, or the record's position. The offset is -1 in the rare case that a
+ * broker recognized a repeated batch but has forgotten where it is.
+ */
 export type Published = (failure: PublishFailure | undefined, position: RecordPosition | undefined) => void;
 
-/** See `Publisher.destination`. */
+/** A topic to which `PublishChannel.write` sends records directly. Get one from `Publisher.destination`. */
 export interface Destination {
   readonly name: string;
   /** A broker's message while it rejects this topic's records because its disk is full. */
@@ -28,18 +34,24 @@ export interface Destination {
 }
 
 export interface DirectRecord {
-  /** By default its key chooses one, or without a key its channel. */
+  /** The partition to write to. By default the record's key chooses one, or without a key the channel does. */
   readonly partition?: number | undefined;
   readonly key: RecordField;
-  /** Must not change until the record settles. */
+  /** The record's value, which must not change until the record is stored or has failed. */
   readonly value: Uint8Array;
   readonly headers: readonly (readonly [name: string, value: RecordField])[];
 }
 
 export interface ChannelOptions {
-  /** Takes every message in place of the routes, with its subject as the key. It must not come from a client. */
+  /**
+   * A topic that receives every message regardless of the routes, with the subject as key. It must not come from a
+   * client.
+   */
   readonly topic?: string | undefined;
-  /** In a topic with several partitions, what keeps its order. */
+  /**
+   * Which messages stay in order in a topic with several partitions: those of one connection, or those of one
+   * subject.
+   */
   readonly orderBy: "connection" | "subject";
   /** Pauses the connection while it is over its quota or has too much in flight. */
   readonly hold: () => () => void;
@@ -47,9 +59,9 @@ export interface ChannelOptions {
 
 /** One connection's writes. An idle channel is a small object. */
 export interface PublishChannel {
-  /** Messages that have not settled. */
+  /** The number of published messages whose result has not been reported yet. */
   readonly pending: number;
-  /** Their memory. */
+  /** The estimated memory of the messages whose result has not been reported yet. */
   readonly bytes: number;
   /**
    * Routes the message, checks ACL and size, creates a missing bus topic, and writes with acks=all.
@@ -60,8 +72,9 @@ export interface PublishChannel {
    */
   publish(message: OutgoingMessage, published: Published): void;
   /**
-   * As `publish`, without routes and ACLs: check the caller's permission first. A record fails alone.
-   * @param denial fails the record, in its turn.
+   * Writes a record to a given topic, without routes and ACLs: check the caller's permission first. A failed
+   * record does not fail later ones.
+   * @param denial fails the record instead, in the order of the calls.
    */
   write(destination: Destination, record: DirectRecord, published: Published, denial?: Failure): void;
   /** The error that `publish` would report for subjects that the caller may not use. A denial is audited. */

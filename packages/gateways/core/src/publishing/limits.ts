@@ -11,11 +11,14 @@ export const busRetentionBytesMin = 67_108_864;
 /** A message waits this long for a leader with a full disk to hand over to another replica. */
 export const fullDiskTimeoutMs = 5_000;
 
-/** A connection is paused while its unacknowledged messages take more than this. */
+/** A connection is paused while its unacknowledged messages take more than this many bytes. */
 export const publishWindowBytes = 2_097_152;
 /** Replaces `publishWindowBytes` for a topic whose unacknowledged messages exceed `publishBacklogBytes`. */
 export const publishWindowUnderPressureBytes = 16_384;
-/** Per topic and node. */
+/** The bytes of unacknowledged messages, per topic and node, above which publishers get a smaller window. */
 export const publishBacklogBytes = 16_777_216;
-/** Unacknowledged messages of a node. Above it a message fails, unless its user has few in that topic. */
+/**
+ * The limit on the bytes of a node's unacknowledged messages. Above it a message fails, unless its user has few in
+ * that topic.
+ */
 export const publishBytesMax = 268_435_456;

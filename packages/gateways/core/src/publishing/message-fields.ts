@@ -14,7 +14,7 @@ import type { OutgoingMessage } from "./contract.ts";
 
 const nonAscii = /[\u0080-\u00ff]/;
 
-/** ASCII text is encoded as it is, without an array. */
+/** Converts a subject to a record field. An ASCII subject stays a string, which saves allocating an array. */
 export function fieldOf(subject: Subject): RecordField {
   return nonAscii.test(subject) ? bytesOfSubject(subject) : subject;
 }

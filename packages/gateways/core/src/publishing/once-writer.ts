@@ -18,13 +18,16 @@ import { producedBytes } from "../records/record-size.ts";
 import type { OutgoingMessage } from "./contract.ts";
 import { headersOf } from "./message-fields.ts";
 
-/** Plain JSON, so a session can store it. */
+/**
+ * The producer id and sequence under which a record is written, so that a retry cannot store it twice. It is plain
+ * JSON, so a session can store it.
+ */
 export interface WriteTicket {
   readonly topicId: TopicId;
   readonly partition: number;
   readonly producerId: number;
   readonly sequence: number;
-  /** Of the record. A partition that has forgotten the producer searches its log from here. */
+  /** The record's timestamp. A partition that has forgotten the producer searches its log from this time. */
   readonly timestamp: number;
 }
 
@@ -61,12 +64,18 @@ interface Lanes {
   readonly waiting: Set<() => void>;
 }
 
-/** Per partition and node. A partition remembers 10,000 producers. */
+/**
+ * The most producer ids that a node uses per partition for exactly-once writes. A partition remembers 10,000
+ * producers.
+ */
 const lanesMax = 128;
 const [firstBackoffMs, backoffMsMax] = [10, 200];
-/** The partition lacks the record, and would take it with another ticket. */
+/** The errors which mean that the partition lacks the record, and would accept it with a new ticket. */
 const staleCodes: readonly ErrorCode[] = ["UNKNOWN_PRODUCER_ID", "OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_TOPIC_ID"];
-/** The topic's own limit is checked before a ticket is issued. */
+/**
+ * The size limits of a single-record batch. They are generous, since the topic's own limit is checked before a
+ * ticket is issued.
+ */
 const batchLimits = { bytesTarget: 1_024, bytesMax: 16_777_216 };
 
 export class OnceWriter {
@@ -78,7 +87,8 @@ export class OnceWriter {
   }
 
   /**
-   * Routes and checks the message as a channel does that orders by subject, and waits for its quota.
+   * Writes a message exactly once. Routes and checks it like a channel that orders by subject, and waits for its
+   * quota.
    * @returns undefined once it is stored, or why it never will be.
    * @throws {ClusterError} if the outcome is unknown: that of `store`, or the signal's reason.
    */
@@ -185,7 +195,7 @@ async function enter(lanes: Lanes, signal: AbortSignal): Promise<void> {
   });
 }
 
-/** Passes the place on to the oldest waiter. */
+/** Frees a write slot of a partition, or hands it to the oldest waiting write. */
 function leave(lanes: Lanes): void {
   const [next] = lanes.waiting;
   if (next === undefined) lanes.busy -= 1;

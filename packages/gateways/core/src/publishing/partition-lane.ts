@@ -16,7 +16,7 @@ export interface LaneHost {
   readonly name: string;
   readonly pinnedId: TopicId | undefined;
   readonly clock: Clock;
-  /** As this node last knew it. */
+  /** Returns the topic's metadata, as this node last knew it. */
   current(): KnownTopic;
   ensure(): Promise<KnownTopic>;
 }
@@ -27,13 +27,16 @@ const retriesMax = 3;
 export class PartitionLane {
   readonly #host: LaneHost;
   readonly #slot: ProducerSlot;
-  /** Has the messages in flight. */
+  /** The producer that has this partition's messages in flight. */
   #producer: Producer | undefined;
   #inFlight = 0;
-  /** Set while the lane waits to change producers. */
+  /** The messages that wait for a new producer. Set only while the producer is being replaced. */
   #backlog: PendingMessage[] | undefined;
   #isResuming = false;
-  /** A batch's records share their error, and creating one is slow. */
+  /**
+   * The last error and its converted form, cached because a batch's records share an error and creating one is
+   * slow.
+   */
   #last: { readonly error: unknown; readonly failure: PublishFailure } | undefined;
 
   constructor(host: LaneHost, slot: ProducerSlot) {

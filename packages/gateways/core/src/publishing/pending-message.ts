@@ -14,39 +14,45 @@ export interface MessageRecord {
 }
 
 export interface MessageOwner {
-  /** Chooses the partition. Undefined if the key does. */
+  /** A number that pins the connection's messages to one partition. Undefined if each message's key chooses. */
   readonly affinity: number | undefined;
   /** The failure of an earlier message, if `message` must not be stored after it. */
   blockerOf(message: PendingMessage): PublishFailure | undefined;
   stored(message: PendingMessage, position: RecordPosition): void;
-  /** @param isOwnFault the record itself is unacceptable, so its successors may be stored. */
+  /**
+   * Reports a failed message.
+   * @param isOwnFault whether the record itself is unacceptable, so that its successors may be stored.
+   */
   failed(message: PendingMessage, failure: PublishFailure, isOwnFault: boolean): void;
 }
 
 /** A message's topic, as its channel sees it. */
 export interface MessageWriter {
   readonly name: string;
-  /** See `Publisher.destination`. */
+  /**
+   * Whether the topic is a direct destination, whose records are not routed and fail independently. See
+   * `Publisher.destination`.
+   */
   readonly isDirect: boolean;
-  /** Of the messages that have not settled. */
+  /** The estimated memory of the topic's messages that are neither stored nor failed yet. */
   bytes: number;
   write(message: PendingMessage): void;
 }
 
 export class PendingMessage {
   readonly owner: MessageOwner;
-  /** Ascending in the order of all the node's calls. */
+  /** The message's number in the order of all publish calls on this node. */
   readonly sequence: number;
   readonly record: MessageRecord;
   readonly published: Published;
   readonly writer: MessageWriter;
-  /** What it counts against the memory limits, and for whom. */
+  /** The bytes that the message counts against the memory limits. They are charged to `holder`. */
   bytes = 0;
   holder = "";
   retries = 0;
-  /** Its connection's next message. */
+  /** The next pending message of the same connection. */
   next: PendingMessage | undefined;
-  /** One of these is set once it has settled. */
+  /** Where the message was stored. Once it has a result, either this or `failure` is set. */
   position: RecordPosition | undefined;
   failure: PublishFailure | undefined;
 

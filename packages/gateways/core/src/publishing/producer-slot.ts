@@ -12,7 +12,7 @@ export const recordFaults: readonly ErrorCode[] = [
   "RECORD_LIST_TOO_LARGE",
 ];
 
-/** The most that a producer allows, so that only a topic's `max.message.bytes` limits a record. */
+/** The largest batch that a producer allows, so that only a topic's `max.message.bytes` limits a record. */
 const batchBytesMax = producerBounds.batchBytesMax.max;
 
 export class ProducerSlot {
@@ -32,13 +32,16 @@ export class ProducerSlot {
     };
   }
 
-  /** Never close or flush it. @throws {ClusterError} once the client is closed. */
+  /**
+   * The shared producer. Never close or flush it.
+   * @throws {ClusterError} once the client is closed.
+   */
   get producer(): Producer {
     this.#producer ??= this.#varve.producer(this.#options);
     return this.#producer;
   }
 
-  /** As `producer`. With an id, its records reach no other topic of that name. */
+  /** Returns the shared producer for a topic. With a `topicId`, its records reach no other topic of that name. */
   producerFor(topic: string, topicId: TopicId | undefined): Producer {
     while (topicId !== undefined && !this.producer.pin(topic, topicId)) this.replace(this.#producer);
     return this.producer;
@@ -48,7 +51,10 @@ export class ProducerSlot {
     return this.#producer === producer;
   }
 
-  /** The old producer still delivers the records that it has. */
+  /**
+   * Closes `old` if it is the current producer, so that the next use creates one. It still delivers the records
+   * that it has.
+   */
   replace(old: Producer | undefined): void {
     if (old === undefined || this.#producer !== old) return;
     this.#producer = undefined;

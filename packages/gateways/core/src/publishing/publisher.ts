@@ -42,7 +42,7 @@ export class Publisher {
   #scheduled: Channel[] = [];
   #isReporting = false;
   #anonymousChannels = 0;
-  /** Since the counter was last updated, which costs more than a message. */
+  /** The protocol of the `#stored` messages that the metric has yet to count. Updating it costs more than a message. */
   #storedBy: ProtocolName | undefined;
   #stored = 0;
 
@@ -113,7 +113,10 @@ export class Publisher {
     return writer;
   }
 
-  /** A microtask, so that the acks leave in the event loop turn in which the broker's response arrived. */
+  /**
+   * Schedules a channel's callbacks in a microtask, so that the acks leave in the event loop turn in which the
+   * broker's response arrived.
+   */
   #schedule(channel: Channel): void {
     if (this.#scheduled.push(channel) > 1) return;
     if (this.#isReporting) this.#options.ports.clock.defer(() => this.#report());
@@ -150,7 +153,7 @@ export class Publisher {
   }
 }
 
-/** Numbers the successive objects that `read` returns. */
+/** Returns a function whose result changes whenever `read` returns a different object. */
 function versionOf(read: () => object): () => number {
   let last: object | undefined;
   let version = 0;

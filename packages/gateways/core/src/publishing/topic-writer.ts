@@ -12,15 +12,24 @@ import type { ProducerSlot } from "./producer-slot.ts";
 
 export interface WriterHost {
   readonly clock: Clock;
-  /** See `Publisher.destination`. */
+  /**
+   * Whether the topic is a direct destination, whose records are not routed and fail independently. See
+   * `Publisher.destination`.
+   */
   readonly isDirect?: boolean;
-  /** Changes whenever the metadata does. With the image itself, each idle writer would keep an old one in memory. */
+  /**
+   * A number that changes whenever the metadata does. If writers compared metadata images instead, each idle one
+   * would keep an old image in memory.
+   */
   metadataVersion(): number;
   topicOf(name: string): KnownTopic | undefined;
   ensure(name: string): Promise<KnownTopic>;
-  /** See `ClusterView.writeRejection`. Without it, records wait. */
+  /**
+   * Why every partition of the topic rejects records, if that is so. Without this method, such records wait
+   * instead of failing.
+   */
   writeRejection?(name: string): Failure | undefined;
-  /** Call it only after `ensure`. */
+  /** Returns the holder of the shared producer. Call it only after `ensure`. */
   slot(): ProducerSlot;
 }
 
@@ -29,11 +38,11 @@ export class TopicWriter implements LaneHost {
   readonly pinnedId: TopicId | undefined;
   readonly clock: Clock;
   readonly isDirect: boolean;
-  /** Of the messages that have not settled. */
+  /** The estimated memory of the topic's messages that are neither stored nor failed yet. */
   bytes = 0;
   readonly #host: WriterHost;
   readonly #lanes: PartitionLane[] = [];
-  /** Set while the topic is being created. */
+  /** The messages that wait for the topic. Set only while it is being created. */
   #waiting: PendingMessage[] | undefined;
   #metadataVersion: number | undefined;
   #known: { readonly topic: KnownTopic; readonly rules: RecordRules } | undefined;
@@ -68,7 +77,10 @@ export class TopicWriter implements LaneHost {
     return this.#host.ensure(this.name);
   }
 
-  /** @returns whether the topic exists. */
+  /**
+   * Reloads the topic if the metadata has changed.
+   * @returns whether the topic exists.
+   */
   #refresh(): boolean {
     const version = this.#host.metadataVersion();
     if (version === this.#metadataVersion) return this.#exists;
@@ -97,7 +109,7 @@ export class TopicWriter implements LaneHost {
     for (const message of waiting) this.#place(message);
   }
 
-  /** The messages of one millisecond share a check. */
+  /** Why the topic rejects all records now, if it does. The messages of one millisecond share a check. */
   #rejectionAt(atMs: number | undefined): Failure | undefined {
     if (this.#checked === undefined || this.#checked.atMs !== atMs)
       this.#checked = { atMs, rejection: this.#host.writeRejection?.(this.name) };

@@ -20,19 +20,22 @@ const functions = [
   "has", "size", "contains", "startsWith", "endsWith", "matches", "lowerAscii", "upperAscii", "trim",
   "int", "uint", "double", "string", "bool", "type", "dyn", "hasValue", "orValue",
 ];
-/** The variables that can be as large as the record. */
+/** The CEL variables whose values can be as large as the record. */
 const recordVariables = ["key", "value", "text", "headers"];
 const scalarVariables = ["key", "text", "partition", "offset", "timestamp"];
 const conversions = ["string", "int", "uint", "double", "bool"];
 
 export interface BoundedFilter extends RecordFilter {
-  /** It is short, with few terms and no loop or pattern, so it takes little memory. */
+  /** Whether the filter is short, with few terms and no loop or pattern, so that it takes little memory. */
   readonly isSimple: boolean;
 }
 
 let parser: Promise<Environment> | undefined;
 
-/** @throws {ClusterError} INVALID_REQUEST if the filter is invalid or could be costly. */
+/**
+ * Compiles a client's CEL record filter.
+ * @throws {ClusterError} INVALID_REQUEST if the filter is invalid or could be costly.
+ */
 export async function compileBoundedFilter(expression: string): Promise<BoundedFilter> {
   if (expression.length > filterLengthMax)
     throw costly(`it has ${expression.length} characters, the limit is ${filterLengthMax}`);
@@ -58,13 +61,16 @@ export async function compileBoundedFilter(expression: string): Promise<BoundedF
 }
 
 class CostCheck {
-  /** It runs a loop or a regular expression, which take many steps per byte. */
+  /** Whether the filter runs a loop or a regular expression, which take many steps per byte. */
   hasLoop = false;
   terms = 0;
   #additions = 0;
   #regexSize = 0;
 
-  /** @param items the variables of the enclosing loops, innermost last. */
+  /**
+   * Checks the cost of a CEL expression and its children.
+   * @param items the variables of the enclosing loops, innermost last.
+   */
   visit(node: ASTNode, items: readonly string[]): void {
     if (++this.terms > filterTermsMax) throw costly(`it has more than ${filterTermsMax} terms`);
     if (node.op === "value") return;
@@ -120,13 +126,16 @@ export function expandedSize(pattern: string): number {
   return size * factor;
 }
 
-/** V8 finds a short string in linear time, but a long one in the product of both lengths. */
+/**
+ * Rejects a substring search that could be slow. V8 finds a short string in linear time, but a long one in the
+ * product of both lengths.
+ */
 function checkSubstring(node: ASTNode | undefined): void {
   if (node?.op === "value" && String(node.args).length <= filterSubstringLengthMax) return;
   throw costly(`the argument of contains must be a string literal of at most ${filterSubstringLengthMax} characters`);
 }
 
-/** The library lists an object's keys again for each element that it compares the object with. */
+/** Rejects an `in` whose left side could be an object. The CEL library would list its keys again for each element. */
 function checkMembership([element, collection]: readonly [ASTNode, ASTNode], items: readonly string[]): void {
   const isScalar =
     element.op === "value" ||
@@ -136,7 +145,7 @@ function checkMembership([element, collection]: readonly [ASTNode, ASTNode], ite
   throw costly("the left side of `in` could be an object; convert it, as in string(value.user) in value.admins");
 }
 
-/** A loop that used anything large besides its own item would take quadratic time. */
+/** Rejects a large variable inside a loop, other than the loop's own item, since that would take quadratic time. */
 function checkVariable(name: string, items: readonly string[]): void {
   if (items.length === 0 || name === items.at(-1) || !(recordVariables.includes(name) || items.includes(name))) return;
   throw costly(`the loop over ${items.at(-1)} also reads ${name}; inside a loop, use only its own variable`);

@@ -5,14 +5,14 @@ import { ClusterError } from "@varve/model";
 export interface Cursor {
   /** The first characters of the topic id, which tell a recreated topic from the old one. */
   readonly topicTag: string;
-  /** "newer" reads from the offsets on. "older" reads the records before them. */
+  /** The direction of the read: "newer" reads from the offsets on, and "older" reads the records before them. */
   readonly direction: "newer" | "older";
-  /** Partitions that are added later are read too, from their start. */
+  /** Whether the cursor covers all partitions, so that partitions added later are read too, from their start. */
   readonly isWholeTopic: boolean;
-  /** By partition, ascending. */
+  /** The cursor's offset in each partition, in ascending order of partitions. */
   readonly offsets: ReadonlyMap<number, number>;
   /**
-   * By partition: the latest leader epoch in the log that was read, or an upper bound of it. Undefined in a
+   * For each partition, the latest leader epoch in the log that was read, or an upper bound of it. Undefined in a
    * cursor from below feature level 7.
    */
   readonly epochs?: readonly number[] | undefined;
@@ -21,8 +21,8 @@ export interface Cursor {
 export const topicTagLength = 6;
 
 /**
- * The distinct epochs, as in `_2_0`. If there are several, `-` and each read partition's index among them follow.
- * Partitions share few epochs, so this keeps a large cursor within a request header.
+ * Encodes a cursor's distinct leader epochs, as in `_2_0`. If there are several, `-` and each read partition's
+ * index among them follow. Partitions share few epochs, so this keeps a large cursor within a request header.
  * @param offsets has holes for the partitions that are not read.
  */
 export function encodeEpochs(epochs: Cursor["epochs"], offsets: readonly unknown[]): string {
@@ -43,7 +43,10 @@ export function encodeEpochs(epochs: Cursor["epochs"], offsets: readonly unknown
   return width === 0 ? text : `${text}-${indexes.map((index) => index.toString(36).padStart(width, "0")).join("")}`;
 }
 
-/** @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Parses the leader epochs in a cursor's text.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 function decodeEpochs(text: string, partitions: readonly number[]): Cursor["epochs"] {
   if (text === "") return undefined;
   const [list = "", indexes = ""] = text.split("-");
@@ -64,8 +67,8 @@ function indexWidth(epochCount: number): number {
 }
 
 /**
- * As in `npQk3fZa_2_0-01.1c..0`: direction, all or some partitions, tag, epochs, and each partition's
- * offset in base 36, if it is read.
+ * Encodes a cursor as text such as `npQk3fZa_2_0-01.1c..0`: direction, all or some partitions, topic tag, epochs,
+ * and the offset in base 36 of each partition that is read.
  */
 export function encodeCursor({ topicTag, direction, isWholeTopic, offsets, epochs }: Cursor): string {
   const parts: string[] = [];
@@ -73,7 +76,10 @@ export function encodeCursor({ topicTag, direction, isWholeTopic, offsets, epoch
   return `${direction[0]}${isWholeTopic ? "a" : "p"}${topicTag}${encodeEpochs(epochs, parts)}.${parts.join(".")}`;
 }
 
-/** @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Parses a cursor that a client has sent back.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function decodeCursor(text: string): Cursor {
   const [head = "", ...parts] = text.split(".");
   const offsets = new Map(

@@ -9,11 +9,11 @@ import type { Principal } from "@varve/security";
 import { type ClientLease, clientKeyOf } from "../client-pool.ts";
 import { decoderCacheBytesMax, parsedSchemaBytesPerCharacter } from "../limits.ts";
 
-/** How one read decodes its records. */
+/** How one read decodes the keys and values that have a registered schema. */
 export interface Decoding {
   readonly decoder: RecordDecoder;
   readonly needs: DecodeNeeds;
-  /** The caller gets the decoded fields. Otherwise only its filter sees them. */
+  /** Whether the caller gets the decoded fields. If not, only its filter sees them. */
   readonly isShown: boolean;
 }
 
@@ -30,7 +30,10 @@ export class Decoders {
     this.#acquire = acquire;
   }
 
-  /** @returns undefined if the read has no use for schemas. */
+  /**
+   * Returns the schema decoding for one read, or undefined if neither its filter nor its caller needs decoded
+   * fields.
+   */
   for(principal: Principal, filter: RecordFilter | undefined, isShown = false): Decoding | undefined {
     const shown = isShown ? "optional" : undefined;
     const needs: DecodeNeeds = { key: filter?.needs?.key ?? shown, value: filter?.needs?.value ?? shown };

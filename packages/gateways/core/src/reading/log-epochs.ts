@@ -8,11 +8,11 @@ import type { Cursor } from "./cursor.ts";
 
 interface EpochSource {
   featureLevel(): number;
-  /** The node's shared reader. A user's own client may not look up epochs. */
+  /** Leases the node's shared reading client, since a user's own client may not look up leader epochs. */
   acquire(): Promise<ClientLease>;
 }
 
-/** The place before `offset`, in a log that has no record of a later epoch than `epoch` before that place. */
+/** A position just before `offset`, up to which the log has no record of a later leader epoch than `epoch`. */
 export interface EpochPosition {
   readonly offset: number;
   readonly epoch: number;
@@ -23,7 +23,10 @@ export interface LogEnd extends PartitionOffset {
   readonly topicId: TopicId;
 }
 
-/** A leader that is this few epochs behind a cursor has been deposed, so a retry helps. A promotion adds far more. */
+/**
+ * The most epochs by which a leader can be behind a cursor and count as merely deposed, so that a retry helps. A
+ * mirror's promotion adds far more.
+ */
 const missedElectionsMax = 1_000;
 
 const remedy = "To continue here, read from a time before the clusters diverged";
@@ -44,7 +47,10 @@ export class LogEpochs {
     return this.#node.featureLevel() >= featureLevels.cursorEpochs;
   }
 
-  /** Where each epoch ends, by partition. An epoch that is not below `leaderEpoch` has not ended, and is left out. */
+  /**
+   * Looks up the end offset of a leader epoch in each partition. An epoch that is not below `leaderEpoch` has not
+   * ended, and is left out.
+   */
   async endsOf(lookups: readonly Lookup[], signal: AbortSignal): Promise<ReadonlyMap<number, EpochPosition>> {
     const ended = lookups.filter(({ epoch, leaderEpoch }) => epoch >= 0 && epoch < leaderEpoch);
     if (ended.length === 0) return new Map();
@@ -110,7 +116,10 @@ export class LogEpochs {
     return found;
   }
 
-  /** A mirror that lags has lost nothing, so going back would repeat records. */
+  /**
+   * Whether the topic is a mirror that may still copy this epoch's records. A mirror that lags has lost nothing,
+   * so moving a cursor back would repeat records.
+   */
   #mayStillCopy(topic: string, epoch: number): boolean {
     const config = this.#topicOf(topic)?.config;
     return config !== undefined && config["mirror.name"] !== "" && epoch >= config["mirror.promoted.epoch"];

@@ -10,27 +10,30 @@ import { type ReadRecord, Scanner, type ScanOptions, type Span, sizeOf } from ".
 
 export interface PageQuery extends ScanOptions {
   readonly limit: number;
-  /** Allows a shorter page, so that less of what it scans is left for the next page to scan again. */
+  /**
+   * Allows a page with fewer records than the limit, so that fewer scanned records are left for the next page to
+   * scan again.
+   */
   readonly mayBeShort?: boolean | undefined;
 }
 
 export interface Page {
-  /** Oldest first, in either direction. */
+  /** The page's records, oldest first in either read direction. */
   readonly records: readonly ReadRecord[];
-  /** The positions just after and just before the page. */
+  /** The cursor just after the page. `older` is the cursor just before it. */
   readonly newer: Cursor;
   readonly older: Cursor;
-  /** The range goes on in the direction of the read, even if this page is short or empty. */
+  /** Whether the range goes on in the direction of the read, even if this page is short or empty. */
   readonly more: boolean;
   readonly scanned: number;
 }
 
-/** What the scan has found in one partition. */
+/** The records that a page's scan has found in one partition. */
 class Lane {
   readonly partition: number;
-  /** In the direction of the read. */
+  /** The partition's matching records, ordered in the direction of the read. */
   readonly records: ConsumerRecord[] = [];
-  /** How far the scan has come. */
+  /** The offset that the scan has reached in this partition. */
   frontier: number;
   /** How many of `records` are in the page. */
   taken = 0;
@@ -55,14 +58,20 @@ class Lane {
   }
 }
 
-/** A log can only be read forward, so a backward read scans windows that start small and grow. */
+/**
+ * The size, in offsets, of a backward read's first window. A log can only be read forward, so a backward read
+ * scans windows that start small and grow.
+ */
 const firstWindowOffsets = 16;
-/** What the windows of one round should hold together. */
+/** The target size of the windows that a backward read scans in one pass over all partitions. */
 const roundBytes = 4_194_304;
-/** With smaller shares of a page, each lane would fetch more than it keeps. */
+/**
+ * The most parts into which a page is divided among partitions. With smaller parts, each partition would fetch
+ * more than it keeps.
+ */
 const sharesMax = 8;
 
-/** The records keep their fetch responses in memory, so render them soon. */
+/** Reads one page of a range's records. They keep their fetch responses in memory, so render them soon. */
 export async function readPage(
   varve: Varve,
   range: ReadRange,
@@ -155,7 +164,10 @@ async function scanBackward(
   }
 }
 
-/** @param sign 1 takes the oldest records first, and -1 the newest. */
+/**
+ * Merges the partitions' records into one page by timestamp.
+ * @param sign 1 takes the oldest records first, and -1 the newest.
+ */
 function merge(lanes: readonly Lane[], limit: number, sign: 1 | -1): ConsumerRecord[] {
   const rank = (lane: Lane) => sign * lane.records[lane.taken]!.timestamp;
   // The lane to take from is last.

@@ -5,31 +5,38 @@ import { ClusterError, type LogPlace } from "@varve/model";
 import { type Cursor, topicTagLength } from "./cursor.ts";
 import type { LogEpochs } from "./log-epochs.ts";
 
-/** "latest" reads older records; any other place newer ones. `offsets` names the partitions to read. */
+/**
+ * Where a read starts. From "latest" it reads older records, and from any other place newer ones. `offsets` also
+ * selects the partitions to read.
+ */
 export type Start = LogPlace | { readonly offsets: ReadonlyMap<number, number> } | { readonly cursor: Cursor };
 
 export interface RangeQuery {
   readonly topic: string;
   readonly start: Start;
-  /** Default: all. */
+  /** The partitions to read; all by default. */
   readonly partitions?: readonly number[] | undefined;
   /** Where the range ends, exclusive. Default "latest": the last stable offsets. */
   readonly until?: LogPlace | undefined;
-  /** Needed to resume from a client's cursor, or to give it one. */
+  /** Looks up leader epochs. Needed to resume from a client's cursor, or to give the client one. */
   readonly logs?: LogEpochs | undefined;
 }
 
 export interface ReadRange {
   readonly topic: string;
-  /** Within the bounds. */
+  /** The position at which the read starts, which lies within `bounds`. */
   readonly cursor: Cursor;
-  /** By partition. `end` is exclusive. */
+  /** The offsets to read in each partition. `end` is exclusive. */
   readonly bounds: ReadonlyMap<number, { readonly start: number; readonly end: number }>;
-  /** Offsets after the given cursor that retention has deleted. */
+  /** The number of offsets after the given cursor that retention has deleted. */
   readonly expired: number;
 }
 
-/** @throws {ClusterError} also UNKNOWN_TOPIC_OR_PARTITION, and INCONSISTENT_TOPIC_ID for a cursor of another topic. */
+/**
+ * Resolves a read request into a range of offsets per partition.
+ * @throws {ClusterError} including UNKNOWN_TOPIC_OR_PARTITION, and INCONSISTENT_TOPIC_ID for a cursor of another
+ * topic.
+ */
 export async function locateRange({ admin }: Varve, query: RangeQuery, signal: AbortSignal): Promise<ReadRange> {
   const { topic, start, logs, until = "latest" } = query;
   const described = await admin.describeTopic(topic, { signal });

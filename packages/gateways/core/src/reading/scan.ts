@@ -9,7 +9,7 @@ import type { RateQuota } from "@varve/security";
 import { scanBytesMax, scanMsMax } from "../limits.ts";
 import type { Decoding } from "./decoders.ts";
 
-/** Has `decoded` if the reader has asked for it. */
+/** A record from a read. `decoded` is set if the reader has asked for schema decoding. */
 export type ReadRecord = ConsumerRecord & { decoded?: DecodedRecord | undefined };
 
 export interface ScanOptions {
@@ -19,18 +19,21 @@ export interface ScanOptions {
   readonly quota?: RateQuota | undefined;
 }
 
-/** One partition's part of a scan. */
+/** The range of offsets that a scan reads in one partition. */
 export interface Span {
   readonly partition: number;
   /** The first offset that is not scanned yet. */
   next: number;
-  /** Exclusive. */
+  /** The offset at which the scan of this partition ends, exclusive. */
   readonly end: number;
-  /** @returns false to end the span after this record. */
+  /**
+   * Receives a record that has passed the filter.
+   * @returns false to end the span after this record.
+   */
   found(record: ConsumerRecord): boolean;
 }
 
-/** What a record object costs beyond its bytes. */
+/** The memory that a record object takes in addition to its bytes. */
 const recordOverheadBytes = 64;
 const fetchBytesMax = 1_048_576;
 /** A batch gets this long even if it arrives after the scan's time is up, as it does under a quota. */
@@ -44,9 +47,9 @@ export function sizeOf({ key, value, headers, decoded }: ReadRecord): number {
 }
 
 export class Scanner {
-  /** Records that were read so far, whether they passed the filter or not. */
+  /** The number of records read so far, whether they passed the filter or not. */
   scanned = 0;
-  /** Until this is set, the budget is not enforced, so that every page makes progress. */
+  /** Whether the scan may stop once its budget is spent. It is false at first, so that every page makes progress. */
   mayStop = false;
   readonly #varve: Varve;
   readonly #clock: Clock;
@@ -70,7 +73,7 @@ export class Scanner {
     this.#untilMs = this.#clock.monotonicMs() + scanMsMax;
   }
 
-  /** Fetched or decompressed so far, whichever is more. */
+  /** The bytes that the scan has fetched or decompressed so far, whichever is more. */
   get bytes(): number {
     return Math.max(this.#fetchedBytes, this.#decodedBytes);
   }
@@ -116,7 +119,10 @@ export class Scanner {
     }
   }
 
-  /** @returns false if it stopped early. */
+  /**
+   * Passes fetched records through the filter to a span.
+   * @returns false if it stopped early.
+   */
   async #visit(
     span: Span,
     records: Iterable<ReadRecord>,

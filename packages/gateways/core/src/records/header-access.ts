@@ -18,23 +18,26 @@ export interface LimitedWrite {
   readonly permissions: Permissions;
   readonly clientId: string;
   readonly topic: string;
-  /** The topic's; negative if it is unlimited. */
+  /** The topic's `retention.ms`, which is negative if retention is unlimited. */
   readonly retentionMs: number;
   /** When the record's retention starts, in Unix milliseconds. */
   readonly writtenMs: number;
 }
 
-/** They concern only their own record. */
+/** The `varve.*` headers that any writer may set, because they affect only their own record. */
 const harmlessHeaders: readonly string[] = [
   messageHeaders.correlationId,
   queueHeaders.expiresAt,
   queueHeaders.keepResult,
 ];
-/** More than any ACL's key prefix has. */
+/** How many leading bytes of a key are compared with ACLs, which is more than any ACL's key prefix has. */
 const checkedKeyBytes = 65_536;
 const encoder = new TextEncoder();
 
-/** A `varve.*` header that is not known to be safe needs the whole topic. A denial is audited. */
+/**
+ * Checks a header from a caller that may write only some keys. A `varve.*` header that is not known to be safe
+ * needs write access to the whole topic. A denial is audited.
+ */
 export function checkHeader(write: LimitedWrite, name: string, value: RecordField): Failure | undefined {
   if (!name.startsWith("varve.") || harmlessHeaders.includes(name)) return undefined;
   const { permissions, clientId, topic, retentionMs, writtenMs } = write;
@@ -55,8 +58,8 @@ export function checkHeader(write: LimitedWrite, name: string, value: RecordFiel
 }
 
 /**
- * A responder writes to the reply subject with its own rights, so that subject must be one that the
- * requester may read, or could write itself. A denial is audited.
+ * Checks that the requester may read its reply subject, or could write it itself, since a responder writes there
+ * with its own rights. A denial is audited.
  */
 export function checkReplySubject(
   permissions: Permissions,

@@ -19,9 +19,9 @@ import { ascii, endOfInput, JsonScanner, spells } from "./json-scanner.ts";
 import { RecordError } from "./record-error.ts";
 
 export interface JsonInputOptions {
-  /** Each JSON text is a record's value, instead of an envelope with key, value and so on. */
+  /** Whether each JSON text is a record's value, instead of an envelope with key, value and so on. */
   readonly isPlain?: boolean | undefined;
-  /** Ignores the envelopes' partitions. */
+  /** Whether to ignore the partitions that the records' envelopes name. */
   readonly repartition?: boolean | undefined;
   /** Called for each record that is accepted but may not mean what its sender intended. */
   readonly onWarning?: ((warning: string) => void) | undefined;
@@ -35,6 +35,7 @@ const sliceBytes = 65_536;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
+ * Parses a JSON request body into records to produce.
  * @param bytes valid UTF-8. The records may be views of it.
  * @throws {RecordError} for the first bad record; {ClusterError} INVALID_REQUEST, MESSAGE_TOO_LARGE.
  */
@@ -75,7 +76,10 @@ export async function parseJsonRecords(
   return records;
 }
 
-/** Is also the members of the current envelope, so that reading one allocates only its record. */
+/**
+ * Reads records from JSON envelopes. It also serves as the current envelope's members, so that reading one
+ * allocates only its record.
+ */
 class RecordReader implements EnvelopeMembers {
   readonly #bytes: Uint8Array;
   readonly #scanner: JsonScanner;
@@ -86,7 +90,7 @@ class RecordReader implements EnvelopeMembers {
   /** Where each field's JSON starts and ends in the current envelope. */
   readonly #starts = new Int32Array(envelopeFields.length);
   readonly #ends = new Int32Array(envelopeFields.length);
-  /** Bit sets over `envelopeFields`. */
+  /** A bit set of the `envelopeFields` that the current envelope has. `#escaped` has the same layout. */
   #present = 0;
   #escaped = 0;
   #spansLines = false;
@@ -170,7 +174,7 @@ class RecordReader implements EnvelopeMembers {
     if (scanner.escapes > escapes) this.#escaped |= 1 << field;
   }
 
-  /** Decodes only names that are unknown or have escapes. */
+  /** Returns the name of an envelope's member. Only a name that is unknown or has escapes is decoded. */
   #name(start: number, end: number): string {
     for (const name of envelopeFields)
       if (name.length === end - start - 2 && spells(this.#bytes, start + 1, name)) return name;

@@ -23,7 +23,7 @@ export function recordJson(record: ConsumerRecord, { embedsJson = false, decoded
   return `{${place},"key":${fieldJson(key)},"value":${valueJson},"headers":[${headers.join(",")}]${rest}}`;
 }
 
-/** A string where the bytes are UTF-8, else `{"b64":…}`. */
+/** Encodes a key or value as JSON: a string if the bytes are UTF-8, and `{"b64":…}` if not. */
 export function fieldJson(bytes: Uint8Array | null): string {
   if (bytes === null) return "null";
   try {

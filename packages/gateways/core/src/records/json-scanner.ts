@@ -31,13 +31,16 @@ export const endOfInput = -1;
 const literals = ["true", "false", "null"];
 const singleEscapes = '"\\/bfnrt';
 
-/** Every method throws a `ClusterError` with the code INVALID_REQUEST if the input is not valid there. */
+/**
+ * Validates and skips JSON tokens in UTF-8 bytes. Every method throws a `ClusterError` with the code
+ * INVALID_REQUEST at invalid input.
+ */
 export class JsonScanner {
   /** The position of the next byte. */
   at = 0;
-  /** Line feeds between tokens so far. */
+  /** The number of line feeds seen between tokens so far. */
   lineFeeds = 0;
-  /** Backslash escapes so far. */
+  /** The number of backslash escapes seen so far. */
   escapes = 0;
   readonly #bytes: Uint8Array;
   readonly #words: DataView;
@@ -98,7 +101,7 @@ export class JsonScanner {
     return new ClusterError("INVALID_REQUEST", `invalid JSON at ${place}: expected ${expected}, found ${found}`);
   }
 
-  /** As `peek`, but small enough to be inlined. */
+  /** Skips white space and returns the next byte, like `peek`, but is small enough to be inlined. */
   #next(): number {
     const byte = this.at < this.#bytes.length ? this.#bytes[this.at]! : 0;
     return byte > 32 ? byte : this.peek();
@@ -139,7 +142,11 @@ export class JsonScanner {
     this.expect(close, isObject ? ", or }" : ", or ]");
   }
 
-  /** @param at just after the backslash. @returns the position of the escape's last byte. */
+  /**
+   * Validates a backslash escape.
+   * @param at just after the backslash.
+   * @returns the position of the escape's last byte.
+   */
   #escape(at: number): number {
     this.escapes += 1;
     const letter = String.fromCharCode(this.#bytes[at] ?? 0);
@@ -184,7 +191,10 @@ export function spells(bytes: Uint8Array, at: number, text: string): boolean {
   return true;
 }
 
-/** @throws {ClusterError} INVALID_REQUEST unless the bytes are one JSON value within `jsonDepthMax`. */
+/**
+ * Validates JSON text.
+ * @throws {ClusterError} INVALID_REQUEST unless the bytes are one JSON value within `jsonDepthMax`.
+ */
 export function checkJson(bytes: Uint8Array): void {
   const scanner = new JsonScanner(bytes);
   scanner.value(0);

@@ -19,18 +19,18 @@ import { WriteAccess } from "./write-access.ts";
 export type RecordWriter = Pick<Session<unknown>, "principal" | "permissions" | "produceQuota">;
 
 export interface Submission {
-  /** Never rejects. */
+  /** Resolves with one result per record, once each is stored or has failed. Never rejects. */
   readonly deliveries: Promise<readonly Delivery[]>;
-  /** See `ActingClient`. */
+  /** Whether the records were sent through the node's own client, and not the caller's. */
   readonly isShared: boolean;
 }
 
 export interface ProduceOptions {
-  /** Stops the sending. Records that were sent before are still awaited. */
+  /** Stops the sending of further records. Those that were sent before are still awaited. */
   readonly signal?: AbortSignal | undefined;
   /** The request's trace context, for records that have none. */
   readonly trace?: TraceHeaders | undefined;
-  /** The caller's previous write. It is not overtaken even if an upgrade changes the client in between. */
+  /** The caller's previous write, which this one must not overtake even if an upgrade changes the client in between. */
   readonly after?: Submission | undefined;
 }
 
@@ -53,7 +53,10 @@ export function produceRecords(
   return submitRecords(gateway, caller, topic, records, options).then(({ deliveries }) => deliveries);
 }
 
-/** As `produceRecords`, but resolves once the records have their place in the order of the node's writes. */
+/**
+ * Checks and sends records like `produceRecords`, but resolves as soon as they have their place in the order of
+ * the node's writes.
+ */
 export async function submitRecords(
   gateway: Gateway,
   caller: RecordWriter,
@@ -88,7 +91,10 @@ export async function submitRecords(
   }
 }
 
-/** Apart from `submitRecords`, whose closures would keep the records alive. */
+/**
+ * Awaits the records' results, and releases the client. It is separate from `submitRecords`, whose closures would
+ * keep the records alive.
+ */
 async function finish(
   deliveries: Promise<readonly Delivery[]>,
   jobIds: ReadonlyMap<number, string>,

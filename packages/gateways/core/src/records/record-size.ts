@@ -2,13 +2,16 @@
 
 import type { ConsumerRecord, ProducerRecord, RecordField } from "@varve/client";
 
-/** About its framing in a batch, so that empty records are not free. */
+/** The approximate size of a record's framing in a batch, which is counted so that empty records are not free. */
 const recordFramingBytes = 8;
 const headerFramingBytes = 2;
 const encoder = new TextEncoder();
 const nonAscii = /[\u0080-\uffff]/;
 
-/** @param measure may estimate text, where speed matters more. */
+/**
+ * The size of a record, for quotas and memory limits.
+ * @param measure measures a field, and may estimate text where speed matters more.
+ */
 export function producedBytes({ key, value, headers }: ProducerRecord, measure: typeof bytesOf = bytesOf): number {
   let bytes = recordFramingBytes + measure(key) + measure(value);
   if (headers === undefined) return bytes;

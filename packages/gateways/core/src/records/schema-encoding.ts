@@ -9,7 +9,7 @@ import { expandedSize } from "../reading/bounded-filter.ts";
 import type { GatewayRecord } from "./gateway-record.ts";
 import { RecordError } from "./record-error.ts";
 
-/** Each schema is `subject`, `subject@version` or `id:7`. */
+/** The registered schemas with which to encode keys and values, each as `subject`, `subject@version` or `id:7`. */
 export interface SchemaChoice {
   readonly keySchema?: string | undefined;
   readonly keyMessage?: string | undefined;
@@ -17,11 +17,14 @@ export interface SchemaChoice {
   readonly valueMessage?: string | undefined;
 }
 
-/** A Unicode class takes as long to compile as this many characters. */
+/**
+ * The size that a Unicode class counts as in a schema's pattern: it takes as long to compile as this many
+ * characters.
+ */
 const unicodeClassSize = 1_000;
 
 /**
- * A null key or value stays null.
+ * Encodes JSON keys and values with registered schemas. A null key or value stays null.
  * @param varve the caller's own client.
  * @param reserve is told the size of what was encoded, which defaults can make larger than the request.
  * @throws {RecordError} for the first record that does not fit; {ClusterError} as `SchemaAdmin.get`.

@@ -28,7 +28,7 @@ export interface SendContext {
   readonly holder: string;
   readonly clock: Clock;
   readonly slicer: TimeSlicer;
-  /** Undefined if the brokers charge it. */
+  /** The caller's produce quota, or undefined if the brokers charge it. */
   readonly quota: RateQuota | undefined;
   readonly access: WriteAccess;
   readonly signal: AbortSignal | undefined;
@@ -44,12 +44,15 @@ const sliceRecords = 256;
 /** The quota is checked once per this many bytes. */
 const sliceBytes = 65_536;
 /**
- * More than the requests' own memory budgets admit, so that the records for an offline partition
- * cannot make others wait.
+ * The buffer size of the shared producer. It exceeds what the requests' own memory budgets admit, so that the
+ * records for an offline partition cannot make others wait.
  */
 const sharedBufferBytes = 536_870_912;
 
-/** A request reports each record, so unlike the publisher's these producers go on after a failure. */
+/**
+ * The producer and write windows of each SDK client. A request reports each record's result, so unlike the
+ * `Publisher`'s, these producers go on after a failure.
+ */
 const writers = new WeakMap<Varve, Writer>();
 
 /** Resolves once each record is in the producer or has failed. */
@@ -129,12 +132,15 @@ async function throttle({ clock, signal }: SendContext, quota: RateQuota, untilM
 class Results {
   readonly #deliveries: Delivery[];
   readonly #settled = Promise.withResolvers<readonly Delivery[]>();
-  /** One for the sender, and one per record in flight. */
+  /** The count that must reach 0 before the results are complete: one for the sender, and one per record in flight. */
   #pending = 1;
   readonly #onSettled: () => void;
   #stopWatching: (() => void) | undefined;
 
-  /** @param onSettled is called once the producer holds none of the records, which can be after `all` resolves. */
+  /**
+   * Collects the results of `count` records.
+   * @param onSettled is called once the producer holds none of the records, which can be after `all` resolves.
+   */
   constructor(count: number, onSettled: () => void) {
     this.#onSettled = onSettled;
     this.#deliveries = new Array<Delivery>(count);
@@ -144,7 +150,7 @@ class Results {
     return this.#settled.promise;
   }
 
-  /** Call `leave` instead of the callback if the record is not sent. */
+  /** Returns the callback for the result of the record at `index`. If the record is not sent, call `leave` instead. */
   settledAt(index: number): Settled {
     this.#pending += 1;
     return (error, receipt) => {
@@ -157,7 +163,10 @@ class Results {
     this.#deliveries.fill(error, index);
   }
 
-  /** Stops waiting if the node is cut off. The producer keeps trying, so the missing outcomes are unknown. */
+  /**
+   * Stops waiting for results if the node is cut off from the cluster. The producer keeps trying, so the missing
+   * outcomes are unknown.
+   */
   watch(cluster: SendContext["cluster"], topic: string): void {
     this.#stopWatching = cluster.watchRequest?.(({ code, message }) => {
       const unknown = new DeliveryError(code, message, { topic, partition: undefined, outcome: "unknown" });

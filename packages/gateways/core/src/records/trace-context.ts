@@ -5,12 +5,21 @@ import type { ProducerRecord } from "@varve/client";
 
 export type TraceHeaders = readonly (readonly [name: string, value: string])[];
 
-/** Version, trace id, parent id and flags. Version ff and ids of zeros are invalid; a later version may add fields. */
+/**
+ * Matches a W3C `traceparent`: version, trace id, parent id and flags. Version ff and ids of zeros are invalid; a
+ * later version may add fields.
+ */
 const traceparentPattern = /^(?!ff)([0-9a-f]{2})(-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2})(-.*)?$/;
-/** Printable ASCII, up to the length that the standard asks to be passed on. Each record repeats it. */
+/**
+ * Matches a `tracestate` that is passed on: printable ASCII, up to the length that the W3C standard asks for. Each
+ * record repeats it.
+ */
 const tracestatePattern = /^[\x20-\x7e]{1,512}$/;
 
-/** @returns undefined if `traceparent` is absent or malformed. */
+/**
+ * Validates a request's W3C trace headers.
+ * @returns undefined if `traceparent` is absent or malformed.
+ */
 export function parseTraceContext(traceparent: unknown, tracestate?: unknown): TraceHeaders | undefined {
   if (typeof traceparent !== "string") return undefined;
   const [, version, fields, laterFields] = traceparentPattern.exec(traceparent) ?? [];
@@ -20,7 +29,10 @@ export function parseTraceContext(traceparent: unknown, tracestate?: unknown): T
   return hasState ? [parent, ["tracestate", tracestate]] : [parent];
 }
 
-/** @returns undefined if the record has a `traceparent` of its own. */
+/**
+ * Copies a record with the request's trace headers added.
+ * @returns undefined if it has a `traceparent` of its own.
+ */
 export function withTrace(record: ProducerRecord, trace: TraceHeaders): ProducerRecord | undefined {
   if (record.headers === undefined) return { ...record, headers: trace };
   const own = Array.isArray(record.headers) ? record.headers : Object.entries(record.headers);

@@ -22,12 +22,15 @@ export class WriteAccess {
     this.#routes = routes;
   }
 
-  /** Whether the keys need a check. */
+  /** Whether the caller may write only some keys, so that each record needs a check. */
   get isLimited(): boolean {
     return !this.#permissions.allows("write", { type: "topic", name: this.#topic });
   }
 
-  /** Fails if no key is allowed, or if `describe` is denied, without which no client finds the leaders. */
+  /**
+   * Returns a denial if the caller may write no key of the topic, or is denied `describe`, without which no client
+   * finds the leaders.
+   */
   checkTopic(): Failure | undefined {
     return (
       this.#permissions.checkKeyPrefix("write", this.#topic, "", "") ??
@@ -35,7 +38,10 @@ export class WriteAccess {
     );
   }
 
-  /** @throws {RecordError} for the first record that is denied. */
+  /**
+   * Checks each record's key and headers against the caller's ACLs.
+   * @throws {RecordError} for the first that is denied.
+   */
   async requireEach(
     records: readonly GatewayRecord[],
     retentionMs: number,

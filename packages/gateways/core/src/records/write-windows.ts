@@ -1,11 +1,11 @@
 // Limits how much of one caller is queued for a topic in the shared producer, ahead of the others.
 
-/** A request waits while its caller has this much in flight for the topic. */
+/** A produce request waits while its caller has this many bytes in flight for the topic. */
 const windowBytes = 16_777_216;
 
 interface Window {
   bytes: number;
-  /** Oldest first. */
+  /** The requests that wait for capacity in this window, oldest first. */
   readonly waiting: Set<() => void>;
 }
 

@@ -9,13 +9,16 @@ import type { Feed } from "./feed.ts";
 import { catchUpReadsMax } from "./limits.ts";
 import { isTransient } from "./topic-reader.ts";
 
-/** Called once. Without an error, look in the cache and ask again if the offset is not there. */
+/**
+ * Called once, when a catch-up read has ended. Without an error, look in the cache, and ask again if the offset is
+ * not there.
+ */
 export type CaughtUp = (error?: unknown) => void;
 
 export interface CatchUpRequest {
   readonly feed: Feed;
   readonly partition: FeedPartition;
-  /** Where to read. "start" updates `FeedPartition.start` instead. */
+  /** The offset to read from, or "start" to look up the log start offset (`FeedPartition.start`) instead. */
   readonly offset: number | "start";
 }
 
@@ -33,9 +36,12 @@ export class CatchUpReads {
   readonly #clock: Clock;
   readonly #cache: ChunkCache;
   readonly #started: Counter;
-  /** Waiting and running. Subscribers at the same offset share one. */
+  /** The catch-up reads that are waiting or running. Subscribers at the same offset share one. */
   readonly #reads = new Map<string, Read>();
-  /** A shared read is queued for each of its holders, and runs in the first of their turns. */
+  /**
+   * The reads that wait for a turn. A shared read is queued for each of its users, and runs in the first of their
+   * turns.
+   */
   readonly #waiting = new FairQueue<Read>();
   #workers = 0;
 
@@ -67,7 +73,10 @@ export class CatchUpReads {
     this.#workers -= 1;
   }
 
-  /** @returns an error that a retry would not fix. */
+  /**
+   * Tries one catch-up read.
+   * @returns an error that a retry would not fix.
+   */
   async #attempt({ feed, partition, offset }: Read): Promise<unknown> {
     if (feed.isClosed || (offset !== "start" && partition.chunkAt(offset) !== undefined)) return undefined;
     const deadline = new AbortController();

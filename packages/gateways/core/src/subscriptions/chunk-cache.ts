@@ -5,18 +5,18 @@ import type { Clock } from "@varve/runtime";
 import type { Chunk } from "./chunk.ts";
 import { streamCacheMs } from "./limits.ts";
 
-/** One partition of a subscribed topic. */
+/** The read position and cached records of one partition of a topic that has subscribers on this node. */
 export class FeedPartition {
   readonly partition: number;
-  /** Where the live read continues. Earlier offsets are in the cache or need a catch-up read. */
+  /** The offset at which the live read continues. Earlier offsets are in the cache or need a catch-up read. */
   head: number;
   /** The highest last stable offset seen. */
   end: number;
-  /** The highest log start seen. Cached records before it have been deleted. */
+  /** The highest log start offset seen. Cached records before it have been deleted from the log. */
   start = 0;
-  /** When the last successful lookup of `start` began. Monotonic. */
+  /** The monotonic time at which the last successful lookup of `start` began. */
   startCheckedMs: number = Number.NEGATIVE_INFINITY;
-  /** Ordered by `from`. They may overlap. */
+  /** The partition's cached runs of records, ordered by their first offset. They may overlap. */
   readonly chunks: Chunk[] = [];
 
   constructor(partition: number, head: number) {
@@ -32,12 +32,15 @@ export class FeedPartition {
   }
 }
 
-/** Evicts the oldest chunk first. A subscriber never holds on to a chunk, however slow it is. */
+/**
+ * Caches fetched records for subscribers, and evicts the oldest chunk first. A subscriber never holds on to a
+ * chunk, however slow it is.
+ */
 export class ChunkCache {
   readonly #clock: Clock;
   readonly #bytesMax: number;
   readonly #account = { bytes: 0 };
-  /** Oldest first. */
+  /** The cached chunks, oldest first. */
   readonly #entries = new Map<Chunk, { readonly partition: FeedPartition; readonly addedMs: number }>();
 
   constructor(clock: Clock, bytesMax: number) {
@@ -60,7 +63,10 @@ export class ChunkCache {
     if (this.bytes > this.#bytesMax) this.trim();
   }
 
-  /** The newest chunk may exceed the budget, or its subscribers would never advance. */
+  /**
+   * Evicts old chunks until the cache fits its budget. The newest chunk always stays, or its subscribers would
+   * never advance.
+   */
   trim(): void {
     const expiredMs = this.#clock.monotonicMs() - streamCacheMs;
     // Freeing a tenth more lets the next chunks in without a trim each.

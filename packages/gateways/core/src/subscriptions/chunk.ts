@@ -14,27 +14,27 @@ export type RecordEncoder<Encoded extends string | Uint8Array> = (
   decoded?: DecodedRecord,
 ) => Encoded;
 
-/** The objects around a record's bytes. */
+/** The estimated heap of the objects around a record's bytes. */
 const recordObjectBytes = 400;
-/** A batch that decodes to more is split. */
+/** The size of a chunk of cached records. A batch that decodes to more is split. */
 const chunkBytesMax = 2_097_152;
 
-/** Everything that a partition holds from `from` up to but excluding `next`. */
+/** A cached range of a partition: all its records from offset `from` up to but excluding `next`. */
 export class Chunk {
   readonly from: number;
   next: number;
-  /** Set if the offsets cannot be read. */
+  /** Why this range of offsets cannot be read. Undefined for an ordinary chunk. */
   readonly gap: GapReason | undefined;
   readonly records: SharedRecord[] = [];
   /** The latest leader epoch of the fetch that the records came from. */
   epoch: number | undefined;
   /** The memory that the chunk keeps alive. */
   bytes: number = recordObjectBytes;
-  /** When the records arrived from the log, or earlier. Monotonic. */
+  /** A lower bound for the monotonic time at which the records arrived from the log. */
   fetchedMs: number = Number.POSITIVE_INFINITY;
-  /** When they arrived, or later. Monotonic. */
+  /** An upper bound for the monotonic time at which the records arrived from the log. */
   readMs: number = Number.NEGATIVE_INFINITY;
-  /** The total of the cache that holds the chunk. */
+  /** The byte counter of the cache that holds the chunk. */
   account: { bytes: number } | undefined;
 
   constructor(from: number, next: number, gap?: GapReason) {
@@ -56,10 +56,10 @@ export class Chunk {
 
 export class SharedRecord {
   readonly record: ConsumerRecord;
-  /** What the record counts against a quota and an event's size. */
+  /** The bytes that the record counts against a quota and against an event's size. */
   readonly bytes: number;
   readonly #chunk: Chunk;
-  /** Alternately an encoder and its result. */
+  /** The cache of `encoded`, as a flat list that alternates an encoder and its result. */
   #encodings: readonly unknown[] | undefined;
   #filter: RecordFilter | undefined;
   #matches = false;
@@ -72,12 +72,18 @@ export class SharedRecord {
     this.#chunk = chunk;
   }
 
-  /** A copy that is not shared, since subscribers differ in the schemas that they may read. */
+  /**
+   * Copies the record with its schema-decoded fields. The copy is not shared, since subscribers differ in the
+   * schemas that they may read.
+   */
   withDecoded(decoded: DecodedRecord): SharedRecord {
     return new SharedRecord(this.record, new Chunk(this.record.offset, this.record.offset + 1), decoded);
   }
 
-  /** @param encoder runs once for all subscribers that pass the same function. */
+  /**
+   * Returns the record in a wire format.
+   * @param encoder runs once for all subscribers that pass the same function.
+   */
   encoded<Encoded extends string | Uint8Array>(encoder: RecordEncoder<Encoded>): Encoded {
     const at = this.#encodings?.indexOf(encoder) ?? -1;
     if (at >= 0) return this.#encodings![at + 1] as Encoded;
@@ -87,7 +93,10 @@ export class SharedRecord {
     return encoded;
   }
 
-  /** Remembers the result of the last filter, which the next subscriber often has too. */
+  /**
+   * Whether the record passes a filter. The last filter's result is cached, since the next subscriber often has
+   * the same.
+   */
   matches(filter: RecordFilter): boolean {
     if (filter !== this.#filter) {
       const { partition, offset, timestamp, key, value, headers } = this.record;
@@ -102,7 +111,10 @@ export class SharedRecord {
   }
 }
 
-/** The chunks are contiguous. They end early with a gap if the batch holds corrupt records. */
+/**
+ * Splits a fetched batch into contiguous chunks for the cache. They end early with a gap if the batch holds
+ * corrupt records.
+ */
 export async function* chunksOf(fetched: ConsumedBatch, clock: Clock): AsyncGenerator<Chunk, void> {
   // The copy keeps the rest of the fetch response from staying in memory.
   const batch = fetched.copy();

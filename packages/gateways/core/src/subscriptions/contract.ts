@@ -5,24 +5,33 @@ import type { Session } from "@varve/security";
 import type { GapReason, SharedRecord } from "./chunk.ts";
 
 export interface Subscriber extends Pick<Session<unknown>, "principal" | "permissions" | "fetchQuota"> {
-  /** From `holderOf`. Give it if you know the address, which the principal lacks while access control is off. */
+  /**
+   * The user or address that the subscription is charged to, from `holderOf`. Set it if you know the address,
+   * which the principal lacks while access control is off.
+   */
   readonly holder?: string;
 }
 
 export interface SubscriptionQuery {
-  /** Names, and patterns in which `*` matches any characters. */
+  /** The topics to subscribe to: names, and patterns in which `*` matches any characters. */
   readonly topics: readonly string[];
-  /** "latest" delivers only new records. `offsets` needs one named topic, and selects its partitions. */
+  /**
+   * Where to start. "latest" delivers only new records. `offsets` needs one named topic, and selects its
+   * partitions.
+   */
   readonly start: LogPlace | { readonly offsets: ReadonlyMap<number, number> };
-  /** Needs one named topic. Default: all, including those that are added later. */
+  /** The partitions to read, if there is one named topic. By default all, including those that are added later. */
   readonly partitions?: readonly number[] | undefined;
-  /** From an event of a subscription to the same topics, on any node. Replaces `start` and `partitions`. */
+  /**
+   * A cursor to resume from, taken from an event of a subscription to the same topics on any node. Replaces
+   * `start` and `partitions`.
+   */
   readonly cursor?: string | undefined;
-  /** A CEL expression. A record that it cannot evaluate does not match. */
+  /** A CEL expression that selects records. A record that it cannot evaluate does not match. */
   readonly filter?: string | undefined;
-  /** Gives the encoders the decoded keys and values of registered schemas. */
+  /** Whether the encoders get the decoded form of keys and values that have a registered schema. */
   readonly decode?: boolean | undefined;
-  /** At most this many records per second. When more arrive, the subscription skips to the newest. */
+  /** The most records to deliver per second. When more arrive, the subscription skips to the newest. */
   readonly sample?: number | undefined;
 }
 
@@ -34,7 +43,7 @@ export interface RecordsEvent {
   cursorAfter(record: SharedRecord): string;
 }
 
-/** The offsets from `from` up to but excluding `to` are left out. */
+/** Tells a subscriber that the offsets from `from` up to but excluding `to` are left out. */
 export interface GapEvent {
   readonly kind: "gap";
   readonly topic: string;
@@ -44,24 +53,39 @@ export interface GapEvent {
   readonly reason: GapReason;
 }
 
-/** About a topic that matches a pattern. The loss of a named topic ends the subscription instead. */
+/**
+ * Tells a subscriber of a change to a topic that matches its pattern. The loss of a named topic ends the
+ * subscription instead.
+ */
 export interface TopicEvent {
   readonly kind: "topic";
   readonly topic: string;
   readonly change: "added" | "deleted" | "denied";
 }
 
-/** "position" is the first event, a keepalive, and reports progress past filtered records. */
+/**
+ * An event of a subscription. "position" is sent first, as a keepalive, and to report progress past filtered
+ * records.
+ */
 export type StreamEvent = { readonly kind: "position" } | RecordsEvent | GapEvent | TopicEvent;
 
-/** Call `Subscription.resume` when `isWritable` becomes true or `credit` rises from 0. */
+/**
+ * The receiver of a subscription's events. Call `Subscription.resume` when `isWritable` becomes true or `credit`
+ * rises from 0.
+ */
 export interface StreamSink {
-  /** While false, no event is sent. */
+  /** Whether the client's connection can take more. While false, no event is sent. */
   readonly isWritable: boolean;
-  /** Records that the next event may hold. May be Infinity. */
+  /** The most records that the next event may hold. May be Infinity. */
   readonly credit: number;
-  /** @param cursor resumes after this event. */
+  /**
+   * Sends an event to the client.
+   * @param cursor resumes after this event.
+   */
   send(event: StreamEvent, cursor: string): void;
-  /** Called once, last, with a `ClusterError` or the reason of the subscription's signal. */
+  /**
+   * Reports the end of the subscription, with a `ClusterError` or its signal's reason. Called once, after all
+   * events.
+   */
   end(error: unknown): void;
 }

@@ -8,13 +8,16 @@ import type { TopicReader } from "./topic-reader.ts";
 
 interface Check extends EpochPosition {
   readonly partition: number;
-  /** An epoch that the partition is known to have reached. */
+  /** A leader epoch that the partition is known to have reached. */
   readonly leaderEpoch: number;
 }
 
-/** `extendTo` and `admit` throw OFFSET_OUT_OF_RANGE if the log lacks a record that the feed has seen. */
+/**
+ * Detects that a subscribed topic's log was truncated. `extendTo` and `admit` throw OFFSET_OUT_OF_RANGE if the log
+ * lacks a record that this node has already read.
+ */
 export class FeedHistory {
-  /** The latest epoch seen, by partition. The cursors of the feed's subscribers share this array. */
+  /** The latest leader epoch seen, by partition. The cursors of the topic's subscribers share this array. */
   readonly epochs: number[] = [];
   /** The highest offset seen, by partition. */
   readonly #offsets: number[] = [];
@@ -39,7 +42,10 @@ export class FeedHistory {
     for (const { partition, offset = 0 } of ends) this.#advance(partition, offset, epochs[partition]!);
   }
 
-  /** Call before a chunk enters the cache. */
+  /**
+   * Checks that a chunk's leader epoch continues the history read so far. Call it before the chunk enters the
+   * cache.
+   */
   async admit(
     partition: number,
     { next, epoch }: Chunk,

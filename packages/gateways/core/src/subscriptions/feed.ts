@@ -14,7 +14,10 @@ export interface Waiter {
 }
 
 const retryMs = 200;
-/** The feed jumps to a subscriber that is further ahead. Those in between then use catch-up reads. */
+/**
+ * How far a subscriber may be ahead of the live read before that read jumps to it. Subscribers in between then use
+ * catch-up reads.
+ */
 const aheadOffsetsMax = 1_000;
 
 /** Runs one lookup at a time. The callers that arrive during one share the next. */
@@ -38,14 +41,15 @@ class SharedLookup<Result> {
   }
 }
 
+/** The one reader of a topic on this node, whose cached records all the topic's subscribers share. */
 export class Feed {
   readonly reader: TopicReader;
   readonly history: FeedHistory;
-  /** Empty until the end offsets are known. */
+  /** The topic's partitions with their cached records. Empty until the end offsets are known. */
   readonly partitions: FeedPartition[] = [];
-  /** Set when the feed has stopped for good. */
+  /** The error with which reading the topic has stopped for good, if it has. */
   failure: unknown;
-  /** Subscriptions that use the feed. */
+  /** The number of subscriptions that use this feed. */
   users = 0;
   readonly #clock: Clock;
   readonly #cache: ChunkCache;
@@ -86,12 +90,15 @@ export class Feed {
     return (await this.#ends.next()).map(({ offset }) => offset!);
   }
 
-  /** As `ends`, and extends `history` to them. The feed fails if a log was truncated under it. */
+  /**
+   * Looks up the last stable offsets, and extends `history` to them. The feed fails if a log was truncated under
+   * it.
+   */
   checkedEnds(): Promise<readonly LogEnd[]> {
     return this.#checkedEnds.next();
   }
 
-  /** As `ends`, for the log start offsets. */
+  /** The log start offsets, from a lookup that starts after this call. Concurrent callers share it. */
   starts(): Promise<readonly number[]> {
     return this.#starts.next() as Promise<readonly number[]>;
   }
@@ -106,7 +113,10 @@ export class Feed {
     this.#waiters.delete(waiter);
   }
 
-  /** A subscriber waits for `offset`, which the live read has not reached. */
+  /**
+   * Reports that a subscriber waits for `offset`, which the live read has not reached. The read jumps there if it
+   * is far ahead.
+   */
   want(partition: FeedPartition, offset: number): void {
     if (offset - partition.head <= aheadOffsetsMax || offset > partition.end || this.#consumer === undefined) return;
     partition.head = offset;
@@ -115,7 +125,10 @@ export class Feed {
     this.#wake();
   }
 
-  /** @returns whether that adds partitions. */
+  /**
+   * Raises the number of partitions that the feed reads.
+   * @returns whether that adds partitions.
+   */
   grow(partitionCount: number): boolean {
     if (partitionCount <= this.#partitionCount) return false;
     this.#partitionCount = partitionCount;

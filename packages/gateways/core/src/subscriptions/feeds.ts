@@ -22,7 +22,7 @@ export interface FeedsOptions extends Pick<GatewayOptions, "topicOf" | "catalog"
     acquire(principal: Principal): Promise<ClientLease>;
     topic(name: string): Promise<KnownTopic>;
   };
-  /** Default `streamCacheBytesMax`. */
+  /** The size of each record cache; `streamCacheBytesMax` by default. */
   readonly cacheBytes?: number | undefined;
 }
 
@@ -30,7 +30,10 @@ export interface FeedLease extends Disposable {
   readonly feed: Feed;
 }
 
-/** A subscriber's own client would let its quota or a revoked ACL stall all the others. */
+/**
+ * The principal that reads topics for all subscribers. With a subscriber's own client, its quota or a revoked ACL
+ * would stall all the others.
+ */
 const sharedReader: Principal = {
   user: "(shared reader)",
   mechanism: "certificate",
@@ -39,7 +42,7 @@ const sharedReader: Principal = {
   isSharedReader: true,
 };
 
-/** How often metadata is compared while the feeds have followers. */
+/** How often the metadata is checked for changes while there are subscribers. */
 const tickMs = 250;
 
 export class Feeds {
@@ -47,15 +50,18 @@ export class Feeds {
   readonly catchUp: CatchUpReads;
   readonly logs: LogEpochs;
   readonly #options: FeedsOptions;
-  /** Apart, so that subscribers that lag cannot evict the records that the others are about to get. */
+  /**
+   * The cache of live reads. It is separate from that of catch-up reads, so that lagging subscribers cannot evict
+   * the records that the others are about to get.
+   */
   readonly #liveCache: ChunkCache;
   readonly #catchUpCache: ChunkCache;
   readonly #feeds = new Map<TopicId, Feed>();
   readonly topicPool: FairPool = new FairPool("streamed topics", subscribedTopicsMax);
-  /** The names that each pattern matches, until the next `refresh`. */
+  /** The topic names that each pattern matches, cached until the next `refresh`. */
   readonly #matches = new Map<string, readonly string[]>();
   #catalog: ReturnType<GatewayOptions["catalog"]> | undefined;
-  /** Since the last `refresh`. */
+  /** Whether a feed has gained partitions since the last `refresh`. */
   #hasGrown = false;
   #lease: Promise<ClientLease> | undefined;
   readonly #followers = new Set<(hasChanged: boolean) => void>();
@@ -87,7 +93,7 @@ export class Feeds {
     return this.#options.topicOf(name);
   }
 
-  /** As `Gateway.topic`, which waits a moment for a topic that another node already knows. */
+  /** Looks up a topic, and waits a moment if it is unknown, since another node may already know it. */
   awaitTopic(name: string): Promise<KnownTopic> {
     return this.#options.gateway.topic(name);
   }
@@ -106,7 +112,10 @@ export class Feeds {
     return names;
   }
 
-  /** @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED */
+  /**
+   * Leases a topic's feed, which is the one reader that all its subscribers on this node share.
+   * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED
+   */
   use(holder: string, name: string, { topicId, partitionCount }: KnownTopic): FeedLease {
     const share = this.topicPool.share(holder, topicId);
     let feed = this.#feeds.get(topicId);
@@ -172,7 +181,7 @@ export class Feeds {
     return hasChanged || hasGrown;
   }
 
-  /** Frees everything. `use` still works afterwards. */
+  /** Closes all feeds and frees their cached records. `use` still works afterwards. */
   #clear(): void {
     this.#tick?.cancel();
     this.#tick = undefined;

@@ -13,7 +13,10 @@ export class SharedFilters {
   readonly #filters = new Map<string, { readonly compiled: Promise<BoundedFilter>; users: number }>();
   readonly complexPool: FairPool = new FairPool("complex filters", subscriptionFiltersMax);
 
-  /** @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED; as `compileBoundedFilter`. */
+  /**
+   * Leases a compiled CEL filter, which subscribers with the same expression share.
+   * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED; as `compileBoundedFilter`.
+   */
   async use(holder: string, expression: string): Promise<FilterLease> {
     const shared = this.#filters.get(expression) ?? { compiled: compileBoundedFilter(expression), users: 0 };
     this.#filters.set(expression, shared);

@@ -12,14 +12,17 @@ export class Sampler {
     this.#filledMs = nowMs;
   }
 
-  /** Records that may be sent now. */
+  /** How many records the sample rate allows to be sent now. */
   allowance(nowMs: number): number {
     this.#tokens = Math.min(this.#perSecond, this.#tokens + ((nowMs - this.#filledMs) * this.#perSecond) / 1_000);
     this.#filledMs = nowMs;
     return Math.floor(this.#tokens);
   }
 
-  /** @returns whether the allowance is used up. */
+  /**
+   * Counts sent records against the sample rate.
+   * @returns whether the allowance is used up.
+   */
   take(records: number): boolean {
     this.#tokens -= records;
     return this.#tokens < 1;
@@ -30,12 +33,12 @@ export class Sampler {
     return Math.min(1_000, Math.max(100, Math.ceil((partitions * 1_000) / this.#perSecond)));
   }
 
-  /** A backlog that takes less than a second is delivered in full. */
+  /** Whether to skip ahead over this many records. A backlog that takes less than a second is delivered in full. */
   shouldSkip(backlog: number): boolean {
     return backlog > this.#perSecond;
   }
 
-  /** The newest records of each partition that a skip leaves to deliver. */
+  /** How many of each partition's newest records are still delivered after a skip. */
   kept(partitions: number): number {
     return Math.ceil((this.#perSecond * this.waitMs(partitions)) / 1_000 / partitions);
   }

@@ -4,7 +4,7 @@ import { type Clock, stepBudgetMs } from "@varve/runtime";
 import { FairQueue } from "../fairness/fair-queue.ts";
 
 export interface Task {
-  /** Must not throw. Schedule the task again if it has more work. */
+  /** Does one time slice of work, and must not throw. Schedule the task again if it has more. */
   step(): void;
 }
 

@@ -8,7 +8,10 @@ export class TopicSelector {
   readonly names: readonly string[];
   readonly patterns: readonly string[];
 
-  /** @throws {ClusterError} INVALID_REQUEST, INVALID_TOPIC_EXCEPTION */
+  /**
+   * Parses a subscription's topic names and patterns.
+   * @throws {ClusterError} INVALID_REQUEST, INVALID_TOPIC_EXCEPTION
+   */
   constructor(topics: readonly string[]) {
     if (topics.length === 0 || topics.length > subscriptionTopicsMax) {
       throw new ClusterError(
@@ -45,7 +48,7 @@ export class TopicSelector {
   }
 }
 
-/** Internal topics match only a pattern that also starts with two underscores. */
+/** Compiles a topic pattern. Internal topics match only a pattern that also starts with two underscores. */
 export function matcherOf(pattern: string): (name: string) => boolean {
   const [prefix = "", ...middle] = pattern.split("*");
   const suffix = middle.pop()!;

@@ -50,7 +50,10 @@ async function addTracks(tracks: Tracks, feeds: Feeds, query: SubscriptionQuery)
   await forEachTrack(tracks, (track) => moveTo(track, tracks, start));
 }
 
-/** A pattern's topic that is deleted meanwhile is reported later, and does not fail the subscription. */
+/**
+ * Runs `locate` for each topic of a subscription. If a topic that matched a pattern is deleted meanwhile, that is
+ * reported later, and does not fail the subscription.
+ */
 async function forEachTrack({ all, selector }: Tracks, locate: (track: Track) => Promise<void>): Promise<void> {
   const attempt = (track: Track) =>
     locate(track).catch((error: unknown) => {
@@ -59,7 +62,10 @@ async function forEachTrack({ all, selector }: Tracks, locate: (track: Track) =>
   await Promise.all(all.map(attempt));
 }
 
-/** Undefined for a pattern's topic that is denied or gone, which the subscription then reports. */
+/**
+ * Looks up the topic that a cursor names. Undefined if it matched a pattern and is denied or gone, which the
+ * subscription then reports.
+ */
 async function topicAt(
   { name, topicTag }: TopicPosition,
   tracks: Tracks,
@@ -77,7 +83,7 @@ async function resume(track: Track, tracks: Tracks, { logs }: Feeds): Promise<vo
   await checkResumable(track);
 }
 
-/** Waiting at an offset beyond the end would silently skip the records before it. */
+/** Rejects a cursor that is beyond a log's end, since waiting there would silently skip the records before it. */
 async function checkResumable({ name, offsets, feed }: Track): Promise<void> {
   if (feed === undefined || offsets.every((offset = 0, partition) => offset <= (feed.partitions[partition]?.end ?? 0)))
     return;
@@ -107,7 +113,10 @@ function choose(name: string, topic: KnownTopic, partitions: readonly number[] |
   };
 }
 
-/** An offset beyond the end means the end. One that retention has deleted is reported as a gap. */
+/**
+ * Moves a subscription to its start offsets in one topic. An offset beyond the end means the end. One that
+ * retention has deleted is reported as a gap.
+ */
 async function moveTo(track: Track, tracks: Tracks, start: SubscriptionQuery["start"]): Promise<void> {
   const { offsets } = track;
   const feed = track.feed!;

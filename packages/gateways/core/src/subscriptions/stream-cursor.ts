@@ -7,21 +7,24 @@ import type { TopicSelector } from "./selector.ts";
 
 export interface TopicPosition {
   readonly name: string;
-  /** As in a page's cursor. */
+  /** The first characters of the topic id, which tell a recreated topic from the old one. */
   readonly topicTag: string;
-  /** Partitions that are added later are read too, from offset 0. */
+  /** Whether all partitions are read, so that partitions added later are read too, from offset 0. */
   readonly isWholeTopic: boolean;
   /** The next offset by partition, with holes for partitions that are not read. */
   readonly offsets: (number | undefined)[];
-  /** As in a page's cursor. */
+  /** For each partition, the latest leader epoch in the log that was read. See `Cursor.epochs`. */
   epochs?: Cursor["epochs"];
 }
 
-/** A pattern that matches nothing yet needs a cursor too: topics that appear later are read from their start. */
+/** The cursor of a pattern that matches no topic yet. With it, topics that appear later are read from their start. */
 const noTopics = "none";
 const offsetDigitsMax = 10;
 
-/** As in `audit:naQk3fZa_0.0,orders:naX81bQe_2_0-01.1c.2f`. A subscription to one named topic has a page's cursor. */
+/**
+ * Encodes a subscription's cursor, as in `audit:naQk3fZa_0.0,orders:naX81bQe_2_0-01.1c.2f`. A subscription to one
+ * named topic has the same cursor as a page of records.
+ */
 export function encodeStreamCursor(selector: TopicSelector, positions: readonly TopicPosition[]): string {
   return encodeTopics(selector, positions) || noTopics;
 }
@@ -59,7 +62,10 @@ function encodeTopic(
   return text;
 }
 
-/** @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Parses a subscription's cursor into a position per topic.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function decodeStreamCursor(selector: TopicSelector, text: string): readonly TopicPosition[] {
   // The limit leaves out the epochs, which never take more characters than it allows for the offsets.
   if (text.length > 2 * streamCursorLengthMax) throw invalid("is too long");

@@ -44,7 +44,7 @@ export class Subscription {
   readonly #openedMs: number;
   #sink: StreamSink | undefined;
   #ending: { readonly error: unknown } | undefined;
-  /** The track and the partition whose turn is next. */
+  /** The index of the topic to serve next, in round-robin order. */
   #nextTrack = 0;
   #nextPartition = 0;
   #sentMs = Number.NEGATIVE_INFINITY;
@@ -55,13 +55,13 @@ export class Subscription {
   #isCatchingUp = false;
   #isAligning = false;
   #isFetchingSchema = false;
-  /** Since when the subscriber has wanted its next step. */
+  /** The monotonic time since which the subscription has been waiting for its next step. */
   #dueMs: number | undefined;
-  /** It is new, or has run out of credit. */
+  /** Whether the subscription is new, or has run out of credit. */
   #wasPaused = true;
-  /** When it last began to ask for records. It gets none that were deleted before then. */
+  /** When the subscriber last began to ask for records. It gets none that were deleted before then. */
   #askedMs = Number.NEGATIVE_INFINITY;
-  /** Runs while the quota or the sample rate is used up. */
+  /** The timer that resumes the subscription. Set only while its quota or sample rate is used up. */
   #delay: Timer | undefined;
 
   constructor(host: SubscriptionHost, options: SubscriptionOptions) {
@@ -76,7 +76,7 @@ export class Subscription {
     else sink.end(this.#ending.error);
   }
 
-  /** The offset that it looks at next in a partition of its first topic. */
+  /** The next offset that the subscription reads in a partition of its first topic. */
   offsetIn(partition: number): number | undefined {
     return this.#options.tracks.all[0]?.offsets[partition];
   }
@@ -86,7 +86,7 @@ export class Subscription {
     this.#host.scheduler.schedule(this.#options.tracks.holder, this);
   }
 
-  /** Idempotent. */
+  /** Ends the subscription with this error. Idempotent. */
   end(error: unknown): void {
     if (this.#ending !== undefined) return;
     this.#ending = { error };
@@ -96,14 +96,14 @@ export class Subscription {
     this.#sink?.end(error);
   }
 
-  /** The host calls this a few times per second. */
+  /** Does the subscription's periodic work. Called a few times per second. */
   tick(nowMs: number, hasMetadataChanged: boolean): void {
     this.#isReconcileDue ||= hasMetadataChanged;
     this.#isPositionDue ||= nowMs - this.#sentMs >= (this.#hasUnsentProgress ? progressMs : streamKeepaliveMs);
     if ((this.#isReconcileDue || this.#isPositionDue) && this.#isWritable) this.resume();
   }
 
-  /** The scheduler calls this. */
+  /** Sends the subscriber its next event, if there is one. The scheduler calls this. */
   step(): void {
     const dueMs = this.#dueMs ?? this.#host.clock.monotonicMs();
     this.#dueMs = undefined;
@@ -180,7 +180,7 @@ export class Subscription {
     return Math.max(this.#askedMs, dueMs - streamCacheTrustMs);
   }
 
-  /** Each partition once, starting after the one that was served last. */
+  /** Yields each partition once, starting after the one that was served last. */
   *#inTurn(): Generator<readonly [Track, FeedPartition]> {
     const { all } = this.#options.tracks;
     const [firstTrack, firstPartition] = [this.#nextTrack, this.#nextPartition];
@@ -284,7 +284,10 @@ export class Subscription {
     });
   }
 
-  /** A log may have lost its tail while the subscriber was denied its topic. */
+  /**
+   * Checks the subscription's offsets against the log before a topic is read again. The log may have lost its tail
+   * while the subscriber was denied the topic.
+   */
   #alignTracks(): void {
     const { tracks } = this.#options;
     const track = tracks.all.find(({ feed, isAligned }) => !isAligned && feed?.isClosed === false);
@@ -300,7 +303,7 @@ export class Subscription {
       });
   }
 
-  /** The next step decodes the record again, from the cache. */
+  /** Pauses until a record's schema is fetched. The next step decodes the record again, from the cache. */
   #awaitSchema(fetching: Promise<unknown>): void {
     this.#isFetchingSchema = true;
     fetching.then(

@@ -15,17 +15,17 @@ import { locateStart } from "./start.ts";
 import { Subscription, type SubscriptionHost } from "./subscription.ts";
 import { Tracks } from "./tracks.ts";
 
-/** An estimate for a subscription with its part of a connection. */
+/** The estimated heap of a subscription, including its part of a connection. */
 const streamHeapBytes = 8_000;
 
 export class Subscriptions {
-  /** Shared with the subject bus. */
+  /** The node's topic readers and record caches, which the subject bus uses too. */
   readonly feeds: Feeds;
   readonly #host: SubscriptionHost;
   readonly #decoders: Decoders;
   readonly #filters = new SharedFilters();
   readonly #open = new Set<Subscription>();
-  /** Includes those that are still looking up their start. */
+  /** Limits the number of subscriptions, including those that are still looking up their start. */
   readonly #pool = new FairPool("subscriptions", subscriptionsMax);
   readonly #cluster: FeedsOptions["gateway"]["cluster"];
   #following: Disposable | undefined;
@@ -55,10 +55,10 @@ export class Subscriptions {
   }
 
   /**
-   * Resolves once the start offsets are known. Events begin with `Subscription.start`.
+   * Opens a subscription, and resolves once its start offsets are known. Events begin with `Subscription.start`.
    * @param signal ends the subscription.
-   * @throws {ClusterError} for a bad query or cursor, a named topic that is unknown or denied, or a
-   * limit; the signal's reason.
+   * @throws {ClusterError} for a bad query or cursor, a named topic that is unknown or denied, or a limit; the
+   * signal's reason.
    */
   async open(subscriber: Subscriber, query: SubscriptionQuery, signal: AbortSignal): Promise<Subscription> {
     const { sample, filter: expression = "" } = query;
@@ -119,7 +119,10 @@ export class Subscriptions {
     if (outage !== undefined) throw outage;
   }
 
-  /** Keepalives from a node that is cut off would make its topics look idle. */
+  /**
+   * The error that ends subscriptions while this node is cut off from the cluster. Its keepalives would make the
+   * topics look idle.
+   */
   #outage(): ClusterError | undefined {
     const cause = this.#cluster.unavailable?.();
     return cause === undefined ? undefined : new ClusterError("BROKER_NOT_AVAILABLE", cause);

@@ -13,7 +13,10 @@ import type { LogEnd } from "../reading/log-epochs.ts";
 import { Chunk, chunksOf } from "./chunk.ts";
 
 const fetchBytesMax = 262_144;
-/** Each idle topic polls on its own, so the wait is longer than the SDK's default. */
+/**
+ * The fetch settings for subscribed topics. Each idle topic polls on its own, so the wait is longer than the SDK's
+ * default.
+ */
 const fetchOptions = { maxWaitMs: 2_000, maxBytes: fetchBytesMax, prefetchBytes: fetchBytesMax };
 
 export interface ReadChunk {
@@ -32,7 +35,7 @@ export class TopicReader {
     this.#client = client;
   }
 
-  /** @returns an offset per partition; undefined if no record is as new as a timestamp. */
+  /** Looks up an offset in each partition. An offset is undefined if no record is as new as the requested timestamp. */
   async list(
     position: Position,
     partitions: readonly number[],
@@ -121,7 +124,7 @@ export class TopicReader {
     return gaps;
   }
 
-  /** The SDK goes by name, so it may have read a newer topic. */
+  /** Throws if the topic was deleted and created again. The SDK reads by name, so it may have read the newer topic. */
   async #checkIncarnation({ admin }: Varve, signal: AbortSignal): Promise<void> {
     const { topicId } = await admin.describeTopic(this.topic, { signal });
     if (topicId !== this.topicId)
@@ -129,7 +132,10 @@ export class TopicReader {
   }
 }
 
-/** A missing topic counts, because only this node's metadata decides that a topic is gone. */
+/**
+ * Whether a failed read is worth retrying. A missing topic is, because only this node's metadata decides that a
+ * topic is gone.
+ */
 export function isTransient(error: unknown): boolean {
   return isMissingTopic(error) || (error instanceof ClusterError && errorTable[error.code].retriable);
 }

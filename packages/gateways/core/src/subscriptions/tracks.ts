@@ -11,13 +11,16 @@ import type { TopicSelector } from "./selector.ts";
 import { checkCursorSize, type TopicPosition } from "./stream-cursor.ts";
 
 export interface Track extends TopicPosition {
-  /** Undefined while the subscriber may not read the topic. The position is kept in case it may again. */
+  /**
+   * The shared reader of the topic. Undefined while the subscriber may not read it; the position is kept in case
+   * it may again.
+   */
   feed: Feed | undefined;
   /** Keeps `feed` open. */
   lease?: Disposable | undefined;
-  /** The subscriber has been told that it may not read the topic. */
+  /** Whether the subscriber has been told that it may not read the topic. */
   isDenied: boolean;
-  /** The offsets belong to the history of `feed`. Until then, the track is not read. */
+  /** Whether the offsets have been checked against the log for truncation. Until then, the topic is not read. */
   isAligned: boolean;
 }
 
@@ -44,7 +47,10 @@ export class Tracks {
     return this.allows(name) && this.#feeds.topicOf(name)?.topicId === feed?.reader.topicId;
   }
 
-  /** Audits a denial. @throws {ClusterError} if the subscription names the topic and may not read it. */
+  /**
+   * Returns and audits the denial if the subscriber may not read a topic.
+   * @throws {ClusterError} instead, if the subscription names the topic.
+   */
   check(name: string): Failure | undefined {
     const denial = this.#permissions.check("read", { type: "topic", name });
     if (denial !== undefined && this.selector.names.includes(name)) throw new ClusterError(denial.code, denial.message);
@@ -65,6 +71,7 @@ export class Tracks {
   }
 
   /**
+   * Adds a topic to the subscription.
    * @param topic is given if the subscriber may read it.
    * @throws {ClusterError} if that exceeds a limit.
    */
@@ -77,7 +84,8 @@ export class Tracks {
   }
 
   /**
-   * Makes one change per event, so that the cursor always matches what the subscriber was told.
+   * Updates the subscription's topics after a change of metadata or ACLs. Makes one change per event, so that the
+   * cursor always matches what the subscriber was told.
    * @throws {ClusterError} if a named topic is gone or denied, or a limit is exceeded.
    */
   *reconcile(): Generator<TopicEvent> {
@@ -92,7 +100,8 @@ export class Tracks {
   }
 
   /**
-   * Moves the track back to where its history diverges from its feed's, whose epochs it has from then on.
+   * Moves a subscriber's offsets back to where the log was truncated, if it was, and adopts the feed's leader
+   * epochs.
    * @returns the last stable offsets.
    * @throws {ClusterError}
    */

@@ -4,7 +4,10 @@ import type { BusCaller } from "@varve/gateway";
 import { type AclOperation, type AclResource, clusterResource } from "@varve/model";
 import { ExchangeError } from "../errors.ts";
 
-/** @throws {ExchangeError} "denied", which is audited. */
+/**
+ * Requires an ACL operation on the cluster.
+ * @throws {ExchangeError} "denied", which is audited.
+ */
 export function requireAcl(
   { session }: BusCaller,
   operation: AclOperation,

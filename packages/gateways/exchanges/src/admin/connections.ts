@@ -28,7 +28,7 @@ export class Connections {
     this.#caller = caller;
   }
 
-  /** By node, oldest first. A node that does not respond adds none. */
+  /** Lists client connections by node, oldest first. A node that does not respond adds none. */
   async list(selection: ConnectionSelection, skip: number, limit: number): Promise<ConnectionsResponse> {
     const allowed = this.#within("describe", selection);
     const nodes = this.#model.context.gateway.links.liveNodes().toSorted((one, other) => one - other);
@@ -63,7 +63,10 @@ export class Connections {
     return found;
   }
 
-  /** @returns how many it has closed. */
+  /**
+   * Closes the selected connections on all nodes.
+   * @returns how many it has closed.
+   */
   async close(selection: ConnectionSelection, reason: string): Promise<number> {
     const allowed = this.#within("alter", selection);
     const request = { ...allowed, skip: 0, limit: 0, closeWith: reason.slice(0, 200) };

@@ -33,19 +33,25 @@ import { requireOwnPrefix } from "../topology/twins.ts";
 import { Draft } from "../topology/writer.ts";
 import { parseArguments, parsePolicy } from "./json-arguments.ts";
 
-/** What declaring would do now. */
+/** The predicted outcome of one declaration, and the function that carries it out. */
 interface Plan extends Partial<DeclareOutcome> {
   readonly isNew: boolean;
   apply(session: HostSession): Promise<unknown>;
-  /** What may have turned out otherwise. */
+  /** After `apply`, returns the parts of the outcome that may differ from the prediction. */
   applied?(): Partial<DeclareOutcome>;
 }
 
 const plainOutcome: DeclareOutcome = { isNew: false, isDenied: false, adoptsTopic: false, ignoredArguments: [] };
-/** The sessions neither publish nor own anything. */
+/**
+ * The options of the sessions that only declare. They neither publish nor own anything, so the callbacks do
+ * nothing.
+ */
 const sessionOptions = { hold: () => () => {}, lost() {} };
 
-/** @throws {ExchangeError} "unavailable" */
+/**
+ * Declares the exchanges, queues and bindings of an admin request, with one outcome each.
+ * @throws {ExchangeError} "unavailable"
+ */
 export async function declare(
   context: ProtocolContext,
   caller: BusCaller,

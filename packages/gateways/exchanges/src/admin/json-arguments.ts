@@ -7,7 +7,10 @@ import type { Policy } from "../topology/values.ts";
 
 const depthMax = 16;
 
-/** @throws {ExchangeError} "precondition", as does `parsePolicy`. */
+/**
+ * Parses JSON text into an AMQP arguments table.
+ * @throws {ExchangeError} "precondition"
+ */
 export function parseArguments(json: string): HeaderTable {
   return tableOf(parseObject(json), 1);
 }
@@ -20,7 +23,10 @@ export function parsePolicy(json: string): Policy | undefined {
   return values.length === 0 ? undefined : (policy as Policy);
 }
 
-/** For people: bytes become a list of numbers, and an integer beyond 2^53 a string. */
+/**
+ * Formats an arguments table as JSON for display: bytes become a list of numbers, and an integer beyond 2^53 a
+ * string.
+ */
 export function argumentsJson(table: HeaderTable): string {
   return JSON.stringify(plainOf({ kind: "table", entries: table }));
 }

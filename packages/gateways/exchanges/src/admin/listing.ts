@@ -71,14 +71,17 @@ export async function listDeclarations(
 class Smallest<Value> {
   readonly #count: number;
   #values = new Map<string, Value>();
-  /** Larger keys have been dropped. */
+  /** The largest key that is still kept. Larger keys have been dropped. */
   #keyMax: string | undefined;
 
   constructor(count: number) {
     this.#count = count;
   }
 
-  /** @returns the first value that was offered for the key. */
+  /**
+   * Offers a value for a key.
+   * @returns the first value that was offered for that key.
+   */
   offer(key: string, value: Value): Value {
     const known = this.#values.get(key);
     if (known !== undefined || (this.#keyMax !== undefined && key > this.#keyMax)) return known ?? value;

@@ -25,7 +25,7 @@ import { Policies } from "./policies.ts";
 import { figuresOf } from "./queue-figures.ts";
 import { VirtualHosts } from "./virtual-hosts.ts";
 
-/** A listing does not wait long for a queue whose node is down. */
+/** How long a listing waits for a queue's message counts, in case the queue's node is down. */
 const figuresMsMax = 5_000;
 
 export interface ManagedQueue extends QueueDescription {
@@ -39,7 +39,10 @@ export class Management {
   readonly #model: Model;
   readonly #caller: BusCaller;
 
-  /** Resolves once this node has every declaration that has resolved anywhere. */
+  /**
+   * Opens the management view for a caller. Resolves once this node has every declaration that has completed on
+   * any node.
+   */
   static async open(context: ProtocolContext, session: BusCaller["session"]): Promise<Management> {
     const model = modelOf(context);
     await model.whenCurrent();
@@ -75,14 +78,14 @@ export class Management {
     }
   }
 
-  /** The names of those that the caller may see, sorted. */
+  /** The names of the virtual hosts that the caller may see, sorted. */
   async hostNames(): Promise<string[]> {
     const names = new Set([defaultVirtualHost]);
     await this.#visit((entry) => entry.kind !== "removed" && "virtualHost" in entry && names.add(entry.virtualHost));
     return [...names].filter((name) => isHostShown(this.#model.state, this.#caller, name)).sort();
   }
 
-  /** Those that the caller may see, unsorted, and without the predeclared exchanges. */
+  /** The declarations of one kind that the caller may see, unsorted, and without the predeclared exchanges. */
   async list<Kind extends Declared["kind"]>(
     kind: Kind,
     virtualHost: string | undefined,
@@ -103,7 +106,7 @@ export class Management {
     return [...predeclaredTypes.keys()].map((name) => this.#model.state.exchange(virtualHost, name)!);
   }
 
-  /** Undefined too if the caller may not see it, as with `queue`. */
+  /** Looks up an exchange. Undefined if it does not exist, or the caller may not see it. */
   exchange(virtualHost: string, name: string): ExchangeEntry | undefined {
     const { state } = this.#model;
     const exchange = state.exchange(virtualHost, name);
@@ -125,7 +128,7 @@ export class Management {
     );
   }
 
-  /** On all nodes. Only its figures have those of an exclusive queue. */
+  /** Counts a queue's consumers on all nodes. Those of an exclusive queue are missing; only `figuresOf` has them. */
   consumersOf({ id }: QueueEntry): number {
     return this.#model.state.consumersOf(id);
   }
@@ -138,7 +141,10 @@ export class Management {
     return { ...descriptionOf(this.#model, queue), appliedPolicy };
   }
 
-  /** @returns undefined if the queue is gone, or its node cannot tell. */
+  /**
+   * Fetches a queue's message counts.
+   * @returns undefined if the queue is gone, or its node cannot tell.
+   */
   figuresOf(queue: QueueEntry): Promise<QueueFigures | undefined> {
     const model = this.#model;
     return model.tasks

@@ -32,13 +32,20 @@ export class Policies {
     return this.#caller.session.permissions.allows("describe", clusterResource);
   }
 
-  /** Sorted by name. @throws {ExchangeError} "denied" */
+  /**
+   * Lists a virtual host's policies, sorted by name.
+   * @throws {ExchangeError} "denied"
+   */
   list(virtualHost: string): PolicyEntry[] {
     requireAcl(this.#caller, "describe");
     return [...this.#model.state.policiesOf(virtualHost)].sort((one, other) => (one.name < other.name ? -1 : 1));
   }
 
-  /** Needs `alter` on the cluster, since a policy can drop or divert any queue's messages. @returns whether it is new. */
+  /**
+   * Creates or replaces a policy. Needs `alter` on the cluster, since a policy can drop or divert any queue's
+   * messages.
+   * @returns whether it is new.
+   */
   async put(spec: PolicySpec): Promise<boolean> {
     const { state } = this.#model;
     const { virtualHost, name } = spec;
@@ -85,7 +92,7 @@ export class Policies {
   }
 }
 
-/** Every value must be valid for any queue, since a stored declaration is never rejected. */
+/** Validates a policy. Every value must be valid for any queue, since a stored declaration is never rejected. */
 function checkPolicy(spec: PolicySpec): void {
   const { virtualHost, name, applyTo, definition } = spec;
   const invalid = (problem: string) => new ExchangeError("precondition", `invalid policy '${name}': ${problem}`);

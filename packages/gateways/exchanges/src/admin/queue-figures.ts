@@ -17,7 +17,12 @@ export function serveExclusiveFigures(model: Model, store: QueueStore, claims: C
   });
 }
 
-/** @returns undefined if its node cannot tell. @throws {ExchangeError} @throws {ClusterError} */
+/**
+ * Fetches a queue's message counts.
+ * @returns undefined if the queue's node cannot tell.
+ * @throws {ExchangeError}
+ * @throws {ClusterError}
+ */
 export async function figuresOf(
   model: Model,
   queue: QueueEntry,

@@ -28,14 +28,20 @@ export class VirtualHosts {
     this.#connections = connections;
   }
 
-  /** @throws {ExchangeError} "not-found", also if the caller may not see it. */
+  /**
+   * Returns a virtual host's settings.
+   * @throws {ExchangeError} "not-found", also if the caller may not see it.
+   */
   get(name: string): HostSettings {
     const { state } = this.#model;
     if (!isHostShown(state, this.#caller, name)) throw new ExchangeError("not-found", `no vhost '${name}'`);
     return state.virtualHost(name) ?? defaults;
   }
 
-  /** Absent settings stay as they are. @returns whether it is new. */
+  /**
+   * Creates a virtual host or changes its settings. Absent settings stay as they are.
+   * @returns whether it is new.
+   */
   async put(
     name: string,
     settings: { readonly [Key in keyof HostSettings]?: HostSettings[Key] | undefined },
@@ -74,8 +80,8 @@ export class VirtualHosts {
   }
 
   /**
-   * Keeps any other virtual host from getting its topic prefix, by creating it if it exists only by use. Call it
-   * before granting ACLs on that prefix; like a grant, it needs `alter` on the cluster.
+   * Reserves a virtual host's topic prefix against other hosts, by creating the host if it exists only by use.
+   * Call it before granting ACLs on that prefix; like a grant, it needs `alter` on the cluster.
    * @throws {ExchangeError} "precondition" if another host or a gateway has the prefix already.
    */
   async reservePrefix(name: string): Promise<void> {
@@ -93,9 +99,9 @@ export class VirtualHosts {
   }
 
   /**
-   * Closes its connections, and deletes its queues, exchanges and policies. Safe to repeat.
-   * @param revoke runs first if the host was created and has no twin, since a later twin would inherit its ACLs. It
-   * gets the topics with the host's prefix that none of its queues has created.
+   * Deletes a virtual host with its queues, exchanges and policies, and closes its connections. Safe to repeat.
+   * @param revoke runs first if the host was created and no other has its topic prefix, since a later one would
+   * inherit its ACLs. It gets the topics with that prefix that none of the host's queues has created.
    */
   async delete(name: string, revoke: (otherTopics: readonly string[]) => Promise<void>): Promise<void> {
     requireAcl(this.#caller, "alter");
@@ -119,7 +125,7 @@ export class VirtualHosts {
     return [...topics];
   }
 
-  /** The host's own entry goes last, so that a repeat after a failure still finds it. */
+  /** Deletes everything in a virtual host. Its own entry goes last, so that a repeat after a failure still finds it. */
   async #deleteAll(name: string): Promise<void> {
     const { state, tasks, writer } = this.#model;
     await this.#connections.close({ virtualHost: name }, `vhost '${name}' is deleted`);

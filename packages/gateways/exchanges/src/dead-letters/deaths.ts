@@ -3,7 +3,7 @@
 import type { Death, Message } from "../message/message.ts";
 import type { Queue } from "../topology/contract.ts";
 
-/** Entries in one message's history. The oldest are dropped. */
+/** The most entries in one message's dead-letter history. The oldest are dropped. */
 export const deathsMax = 128;
 
 /** The message as it goes to the queue's dead-letter exchange. */
@@ -28,7 +28,10 @@ export function deadMessage(queue: Queue, message: Message, reason: Death["reaso
   };
 }
 
-/** Whether the message has died in the queue before, and no consumer has rejected it then or since. */
+/**
+ * Whether dead-lettering into this queue would loop: the message has died there before, and no consumer has
+ * rejected it then or since.
+ */
 export function closesLoop({ deaths = [] }: Message, queue: Queue): boolean {
   for (const { queue: name, reason } of deaths) {
     if (reason === "rejected") return false;

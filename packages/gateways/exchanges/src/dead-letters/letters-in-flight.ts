@@ -11,9 +11,15 @@ export const groupHeader: string = `${deadLetterHeaderPrefix}group`;
 const lettersMax = 2_000;
 const letterBytesMax = 8_388_608;
 const stallMs = 250;
-/** As a multiple of the two bounds above: what all letters in flight may take. */
+/**
+ * The limit on all dead letters in flight, including those of stalled queues, as a multiple of `lettersMax` and
+ * `letterBytesMax`.
+ */
 const totalShareMax = 16;
-/** The share of the other queues halves with each whole share that the stalled ones hold, down to this. */
+/**
+ * The least fraction of the in-flight limit that is left to healthy queues. Their fraction halves with each whole
+ * limit that stalled queues hold.
+ */
 const shareMin = 1 / 64;
 
 interface Load {
@@ -22,7 +28,7 @@ interface Load {
 }
 
 interface GroupLoad extends Load {
-  /** When its first letter arrived or its last one ended (monotonic). */
+  /** The monotonic time at which the queue's first dead letter arrived or its latest one was finished. */
   progressMs: number;
 }
 
@@ -31,16 +37,19 @@ export class LettersInFlight {
   readonly #filterChanged: () => void;
   readonly #hasLists: () => boolean;
   readonly #groups = new Map<string, GroupLoad>();
-  /** Each stays until none of its letters is in flight. */
+  /** The share groups whose dead letters make no progress. Each stays until none of its letters is in flight. */
   readonly #stalled = new Set<string>();
   readonly #stalledLoad: Load = { letters: 0, bytes: 0 };
-  /** Of the other groups. */
+  /** The count and size of the dead letters in flight for groups that are not stalled. */
   readonly #load: Load = { letters: 0, bytes: 0 };
   /** The stalled groups that the filter leaves out. Their later letters wait in the topic, in order. */
   readonly #skipped = new Set<string>();
   #timer: Timer | undefined;
 
-  /** @param hasLists whether every broker knows the test `oneOf`, which fits more groups into a filter. */
+  /**
+   * Creates the tracker of dead letters in flight.
+   * @param hasLists whether every broker knows the filter test `oneOf`, which fits more groups into a filter.
+   */
   constructor(clock: Clock, filterChanged: () => void, hasLists: () => boolean) {
     this.#clock = clock;
     this.#filterChanged = filterChanged;
@@ -61,7 +70,10 @@ export class LettersInFlight {
     return 0;
   }
 
-  /** @returns what to call when the letter is no longer in flight. */
+  /**
+   * Counts a dead letter as in flight.
+   * @returns a function to call when it no longer is.
+   */
   add(groupId: string, bytes: number): () => void {
     const group = this.#groups.get(groupId) ?? { letters: 0, bytes: 0, progressMs: this.#clock.monotonicMs() };
     this.#groups.set(groupId, group);
@@ -81,7 +93,7 @@ export class LettersInFlight {
       addTo(load, letters, bytes);
   }
 
-  /** Sets aside every group that has stored no letter for `stallMs`. */
+  /** Marks as stalled every group that has stored no dead letter for `stallMs`. */
   #setAside(): void {
     this.#timer = undefined;
     if (this.credit() > 0) return;
@@ -97,7 +109,10 @@ export class LettersInFlight {
     this.#filterChanged();
   }
 
-  /** The groups with the most letters in flight come first, since they probably have the most waiting. */
+  /**
+   * Chooses the stalled groups that the job filter excludes. Those with the most letters in flight come first,
+   * since they probably have the most waiting.
+   */
   #chooseSkipped(): void {
     const lengthOf = (ids: readonly string[]) => filterWithout(ids, this.#hasLists()).length;
     const loadOf = (groupId: string) => shareOf(this.#groups.get(groupId)!);

@@ -38,17 +38,23 @@ const noBytes = new Uint8Array(0);
 const reviewMs = 1_000;
 const probeMsMax = 2_000;
 const retryMs = 1_000;
-/** The ids of the queues that have stored a waiting letter, separated by commas. */
+/** The header of a waiting dead letter that lists the queues which have already stored it, as comma-separated ids. */
 const storedInHeader = `${deadLetterHeaderPrefix}stored-in`;
 const waitMsMin = 500;
 const waitMsMax = 60_000;
-/** Letters that failed together return at this many different times, so that a short target can take more of them. */
+/**
+ * The number of different retry times for dead letters that failed together, so that a target queue with a low
+ * length limit can take more of them.
+ */
 const waitSteps = 16;
-/** A letter then moves to the end of the topic, or it would keep all later records on disk. */
+/**
+ * The attempts after which a dead letter moves to the end of its topic, where it no longer keeps all later records
+ * on disk.
+ */
 const attemptsPerRecordMax = 50;
 
 /**
- * As `DeadLetter`, but never rejects, and drops nothing.
+ * Tries once to route a dead letter. Unlike `DeadLetter`, it never rejects and drops nothing.
  * @param storedIn the ids of the queues that have the letter from earlier attempts. They get no second copy.
  */
 export type OfferLetter = (
@@ -59,7 +65,7 @@ export type OfferLetter = (
 ) => Promise<{ readonly isDone: boolean; readonly storedIn: readonly string[] }>;
 
 export class Relay implements LoopConsumer {
-  /** Also the id of its group. */
+  /** The topic of dead letters that this relay reads, which is also the id of its share group. */
   readonly #topic: string;
   readonly #service: string;
   readonly #gateway: Gateway;
@@ -67,12 +73,15 @@ export class Relay implements LoopConsumer {
   readonly #deadLetter: DeadLetter;
   readonly #offerLetter: OfferLetter;
   readonly #inFlight: LettersInFlight;
-  /** Set while this node takes letters. */
+  /** The loop that acquires dead letters. Set only while this node relays them. */
   #loop: QueueLoop | undefined;
   #reviewing = new AbortController();
   #hasTopic = false;
 
-  /** Runs until the node stops. @param topic the staging topic or the waiting topic. */
+  /**
+   * Creates a relay, which routes dead letters to their exchanges until the node stops.
+   * @param topic the staging topic or the waiting topic.
+   */
   constructor(topic: string, gateway: Gateway, topology: Topology, deadLetter: DeadLetter, offerLetter: OfferLetter) {
     this.#topic = topic;
     this.#service = topic === stagingTopic ? "amqp.dead-letter-relay" : "amqp.waiting-letter-relay";
@@ -89,7 +98,10 @@ export class Relay implements LoopConsumer {
     void this.#run();
   }
 
-  /** A queue with a dead-letter exchange is in use, so the staging topic may just have been created. */
+  /**
+   * Tells the relay that a queue with a dead-letter exchange is in use, so the staging topic may just have been
+   * created.
+   */
   expectLetters(): void {
     if (!this.#hasTopic) this.#reviewing.abort();
   }
@@ -103,7 +115,7 @@ export class Relay implements LoopConsumer {
     return true;
   }
 
-  /** The next review starts another loop. */
+  /** Stops relaying after an error. The next periodic check starts another loop. */
   fail(error: ClusterError): void {
     const { ports, node } = this.#gateway;
     if (!node.signal.aborted) ports.logger.warn("cannot read AMQP dead letters", { cause: error.message });
@@ -152,7 +164,7 @@ export class Relay implements LoopConsumer {
     loop.started.catch((error) => this.#loop === loop && this.fail(error));
   }
 
-  /** False if the node lacks the gateway or does not respond. */
+  /** Whether another node can relay dead letters. False if it lacks the gateway or does not respond. */
   async #relays(nodeId: NodeId): Promise<boolean> {
     const { ports, links } = this.#gateway;
     const deadline = new AbortController();
@@ -189,7 +201,10 @@ export class Relay implements LoopConsumer {
     this.#loop?.wake(this);
   }
 
-  /** @returns false if the record must wait for another attempt. */
+  /**
+   * Routes one dead letter through its queue's dead-letter exchange.
+   * @returns false if it must wait for another attempt.
+   */
   async #route(queue: Queue, record: ConsumerRecord, attempt: number): Promise<boolean> {
     const { key, value } = record;
     const own = record.headers.filter((header) => !header.key.startsWith(deadLetterHeaderPrefix));
@@ -221,7 +236,10 @@ export class Relay implements LoopConsumer {
     return this.#gateway.cluster.featureLevel() >= featureLevels.waitingLetters;
   }
 
-  /** Until the waiting topic exists, letters wait where they are. */
+  /**
+   * The topic in which a dead letter waits for its retry. Until the waiting topic exists, letters wait where they
+   * are.
+   */
   #placeToWait(): string {
     const { busTopics, node, topicOf } = this.#gateway;
     if (!this.#mayUseWaitingTopic) return this.#topic;
@@ -237,8 +255,9 @@ export class Relay implements LoopConsumer {
 }
 
 /**
- * A worker may use the queue's group on a topic of its own, and a leader dead-letters an unreadable record of the
- * shared topic in every group. Neither is the queue's message, so neither may pass its dead-letter exchange.
+ * Whether a dead letter really is this queue's message, and so may pass its dead-letter exchange. It need not be:
+ * a worker may use the queue's group on a topic of its own, and a leader dead-letters an unreadable record of the
+ * shared topic in every group.
  */
 function isFrom(queue: Queue, letter: ConsumerRecord): boolean {
   const { topic, isShared } = placeOf(queue);
@@ -246,7 +265,10 @@ function isFrom(queue: Queue, letter: ConsumerRecord): boolean {
   return !isShared || namesQueue(letter, queue);
 }
 
-/** Any other cause comes from a failed delivery or an SDK worker, or was not kept. */
+/**
+ * Maps a dead letter's recorded cause to RabbitMQ's reason. An unknown or missing cause, as from a failed delivery
+ * or an SDK worker, is judged by the number of attempts.
+ */
 function reasonOf(letter: ConsumerRecord, { rules: { deliveryLimit = Infinity } }: Queue): Death["reason"] {
   const cause = letter.header(`${deadLetterHeaderPrefix}error`);
   const attempts = Number(letter.header(`${deadLetterHeaderPrefix}attempts`));

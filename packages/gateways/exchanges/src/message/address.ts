@@ -6,15 +6,16 @@ export type Address =
   | { readonly kind: "queue"; readonly name: string }
   | { readonly kind: "exchange"; readonly exchange: string; readonly routingKey: string };
 
-/** A topic is a routing key of this exchange. */
+/** The exchange behind topic addresses, where a topic's name is a routing key. */
 export const topicExchange = "amq.topic";
 
-/** Names and routing keys are short strings in AMQP 0-9-1. */
+/** The longest name or routing key in an address, since these are short strings in AMQP 0-9-1. */
 const nameBytesMax = 255;
 const encoder = new TextEncoder();
 
 /**
- * @param options.isTopic what a bare name is.
+ * Parses an AMQP 1.0 or STOMP address.
+ * @param options.isTopic whether a bare name means a topic, and not a queue.
  * @throws {ExchangeError} "invalid"
  */
 export function parseAddress(text: string, { isTopic = false }: { readonly isTopic?: boolean } = {}): Address {
@@ -26,7 +27,7 @@ export function parseAddress(text: string, { isTopic = false }: { readonly isTop
   return address;
 }
 
-/** A form that `parseAddress` reads as the same address, whatever `isTopic` is. */
+/** Formats an address so that `parseAddress` reads it back the same, whatever `isTopic` is. */
 export function formatAddress(address: Address): string {
   if (address.kind === "queue") return `/queue/${address.name}`;
   if (address.exchange === topicExchange) return `/topic/${address.routingKey}`;
@@ -34,7 +35,7 @@ export function formatAddress(address: Address): string {
   return `/exchange/${parts.join("/")}`;
 }
 
-/** A subscriber's pattern. ActiveMQ writes a final `#` as `>`. */
+/** Returns the binding key for a subscriber's address. A final `>`, as ActiveMQ writes it, becomes `#`. */
 export function bindingKeyOf({ exchange, routingKey }: Extract<Address, { kind: "exchange" }>): string {
   return exchange === topicExchange ? routingKey.replace(/(^|\.)>$/, "$1#") : routingKey;
 }
@@ -49,7 +50,7 @@ function split(text: string, isTopic: boolean): Address {
   return { kind: "exchange", exchange: exchange!, routingKey: key.join("/") };
 }
 
-/** A `%` that starts no escape is itself. */
+/** Decodes the percent escapes in a part of an address. A `%` that starts no escape stays as it is. */
 function unescaped(part: string): string {
   try {
     return decodeURIComponent(part);

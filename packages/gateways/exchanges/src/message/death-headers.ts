@@ -2,7 +2,7 @@
 
 import type { Death, HeaderValue } from "./message.ts";
 
-/** `x-death` and its summaries. Empty without a death. */
+/** Builds the header `x-death` and its summary headers. Empty for a message that was never dead-lettered. */
 export function deathHeaders(deaths: readonly Death[]): [string, HeaderValue][] {
   const [last] = deaths;
   if (last === undefined) return [];

@@ -5,7 +5,7 @@ import type { HeaderValue } from "./message.ts";
 
 export type Field = string | Uint8Array | null;
 
-/** Of lists and tables. It exceeds what the protocols accept. */
+/** The deepest nesting of lists and tables in a stored header. It exceeds what the protocols accept. */
 const depthMax = 64;
 const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
@@ -27,7 +27,10 @@ export function fieldOf(value: HeaderValue): Field {
   return JSON.stringify(jsonOf(value));
 }
 
-/** Bytes that do not fit their type, as from another producer, are text if they are UTF-8. */
+/**
+ * Decodes a record header into a typed value. Bytes that do not fit their type, as from another producer, are text
+ * if they are UTF-8.
+ */
 export function headerValueOf(bytes: Uint8Array | null, type: string | undefined): HeaderValue {
   if (bytes === null || type === "y") return bytes;
   try {
@@ -46,7 +49,10 @@ function scalarOf(text: string, type: string | undefined): HeaderValue | undefin
   return undefined;
 }
 
-/** Strings, booleans, null and lists are themselves. Any other value is an object whose one key is its type. */
+/**
+ * Converts a header value to its stored JSON. Strings, booleans, null and lists are themselves. Any other value is
+ * an object whose one key is its type.
+ */
 function jsonOf(value: HeaderValue): unknown {
   if (typeof value === "string" || typeof value === "boolean" || value === null) return value;
   if (value instanceof Uint8Array) return { y: btoa(subjectOfBytes(value)) };
@@ -63,7 +69,10 @@ function nestedOf(text: string): HeaderValue | undefined {
   }
 }
 
-/** @throws if the JSON has another form. */
+/**
+ * Converts stored JSON back to a header value.
+ * @throws if `jsonOf` could not have written it.
+ */
 function fromJson(json: unknown, depth: number): HeaderValue {
   if (depth > depthMax) throw new RangeError("too deep");
   if (typeof json === "string" || typeof json === "boolean" || json === null) return json;

@@ -1,6 +1,9 @@
 // A message as AMQP 0-9-1, AMQP 1.0 and STOMP share it. Its record: docs/formats/amqp-messages.md.
 
-/** An integer is a bigint of any size, and a number is a floating-point value. */
+/**
+ * The typed value of a message header or an argument. An integer is a bigint of any size, and a number is a
+ * floating-point value.
+ */
 export type HeaderValue =
   | string
   | bigint
@@ -18,27 +21,33 @@ export interface MessageProperties {
   readonly contentType?: string | undefined;
   readonly contentEncoding?: string | undefined;
   readonly correlationId?: string | undefined;
-  /** A queue's name in the same virtual host, or an address such as `/topic/NAME` that `parseAddress` takes. */
+  /**
+   * Where to send replies: a queue's name in the same virtual host, or an address such as `/topic/NAME` that
+   * `parseAddress` accepts.
+   */
   readonly replyTo?: string | undefined;
   readonly messageId?: string | undefined;
   /** AMQP 0-9-1's type, AMQP 1.0's subject and JMSType. */
   readonly type?: string | undefined;
-  /** A publisher may name only its own user. */
+  /** The user who published the message. A publisher may name only its own user. */
   readonly userId?: string | undefined;
   readonly appId?: string | undefined;
-  /** Unix time, as the sender gave it. */
+  /** The message's timestamp in Unix milliseconds, as the sender gave it. */
   readonly timestampMs?: number | undefined;
-  /** From 0 to 255. */
+  /** The message's priority, from 0 to 255. */
   readonly priority?: number | undefined;
-  /** Only passed on: every message is stored. */
+  /** The sender's persistence flag. It is only passed on, since every message is stored. */
   readonly isPersistent?: boolean | undefined;
-  /** Counted from the arrival in each queue. Dead-lettering removes it. */
+  /** The message's time to live, counted from its arrival in each queue. Dead-lettering removes it. */
   readonly ttlMs?: number | undefined;
-  /** Unix time. Dead-lettering removes it. */
+  /** When the message expires, in Unix milliseconds. Dead-lettering removes it. */
   readonly expiresAtMs?: number | undefined;
   /** Unix time before which no consumer gets the message. */
   readonly deliverAtMs?: number | undefined;
-  /** The messages of one group are delivered one at a time, in order. It is the record's key. */
+  /**
+   * The message group, which becomes the record's key. The messages of one group are delivered one at a time, in
+   * order.
+   */
   readonly groupId?: string | undefined;
 }
 
@@ -50,27 +59,30 @@ export interface Death {
   readonly lastTimeMs: number;
   readonly exchange: string;
   readonly routingKeys: readonly string[];
-  /** The message's own, which was removed. */
+  /** The message's own TTL, which dead-lettering has removed. */
   readonly ttlMs?: number | undefined;
 }
 
 export interface Message {
-  /** The record's value. */
+  /** The message's body, which is stored as the record's value. */
   readonly body: Uint8Array;
-  /** Empty for the default exchange, whose routing key is a queue's name. */
+  /**
+   * The exchange that the message was published to. Empty for the default exchange, whose routing key is a queue's
+   * name.
+   */
   readonly exchange: string;
   readonly routingKey: string;
   /** Further routing keys, from the headers `CC` and `BCC`. They are not stored. */
   readonly moreRoutingKeys?: readonly string[] | undefined;
   readonly properties: MessageProperties;
-  /** The application's own. */
+  /** The headers that the publishing application has set. */
   readonly headers: HeaderTable;
   /**
    * The sender's encoding of all but the body, so that its protocol loses no type or order. A stored one
    * is untrusted, since any producer can write it. `ttlMs`, `expiresAtMs` and `deaths` override it.
    */
   readonly original?: { readonly protocol: "amqp091" | "amqp10"; readonly bytes: Uint8Array } | undefined;
-  /** The latest first. Only dead-lettering sets it. */
+  /** The message's dead-letter history, the latest first. Only dead-lettering sets it. */
   readonly deaths?: readonly Death[] | undefined;
 }
 

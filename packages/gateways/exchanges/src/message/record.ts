@@ -5,10 +5,13 @@ import { amqpHeaders, messageHeaders, protocolHeaderPrefix, queueHeaders } from 
 import { type Field, fieldOf, headerValueOf, typeOf } from "./header-values.ts";
 import { type Death, type HeaderValue, type Message, type MessageProperties, withBody } from "./message.ts";
 
-/** What a queue makes of a message's properties and its own arguments. */
+/**
+ * The delivery options of one queue's copy of a message, derived from the message's properties and the queue's
+ * arguments.
+ */
 export interface StoredRules {
   readonly expiresAtMs?: number | undefined;
-  /** 0 is the same as none. */
+  /** The job's priority. 0 is the same as none. */
   readonly priority?: number | undefined;
   readonly deliverAtMs?: number | undefined;
 }
@@ -49,7 +52,7 @@ const reasons: readonly unknown[] = ["rejected", "expired", "maxlen", "delivery_
 
 const ignoredHeaders: readonly string[] = Object.values(queueHeaders);
 
-/** How each header that is not the application's changes the message. */
+/** For each record header that is not the application's, the function that applies it to the message being decoded. */
 const readers = new Map<string, (message: MessageDraft, value: Uint8Array) => unknown>([
   ...ignoredHeaders.map((name) => [name, () => {}] as const),
   ...textProperties.map(([property, name]) => [name, propertyReader(property, textOf)] as const),
@@ -100,10 +103,16 @@ export function copyOf(record: MessageRecord, stored: StoredRules, target?: Head
   return headers.length === 0 ? record : { ...record, headers: [...record.headers, ...headers] };
 }
 
-/** By a record's headers, which the consecutive jobs of a batch may share: their message without a body. */
+/**
+ * The last decoded message, without a body, cached by its record's headers, which consecutive jobs of a batch may
+ * share.
+ */
 let lastDecoded: { readonly headers: object; readonly queueName: string; readonly message: Message } | undefined;
 
-/** Never throws. A record of another producer is a persistent message through the default exchange. */
+/**
+ * Decodes a record into a message, and never throws. A record of another producer becomes a persistent message
+ * through the default exchange.
+ */
 export function messageOf({ value, headers }: Pick<ConsumerRecord, "value" | "headers">, queueName: string): Message {
   if (lastDecoded?.headers !== headers || lastDecoded.queueName !== queueName)
     lastDecoded = { headers, queueName, message: readHeaders(headers, queueName) };
@@ -142,7 +151,10 @@ function readHeaders(stored: ConsumerRecord["headers"], queueName: string): Mess
   return message;
 }
 
-/** Whether `messageOf` makes something of it. The others differ between the copies of a message. */
+/**
+ * Whether a record header is part of the message that `messageOf` decodes. Other headers differ between a
+ * message's copies.
+ */
 export function isMessageHeader(name: string): boolean {
   if (readers.has(name)) return !ignoredHeaders.includes(name);
   return !name.startsWith(protocolHeaderPrefix) || name === amqpHeaders.types || name.startsWith(amqpHeaders.escaped);
@@ -161,7 +173,7 @@ function textOf(value: Uint8Array): string {
   return decoder.decode(value);
 }
 
-/** Within what `numberOf` and a queue's leader read. */
+/** Formats a number for a header, clamped to the range that `numberOf` and a queue's leader can parse. */
 function decimal(value: number): string {
   return String(Math.min(Math.max(Math.trunc(value) || 0, 0), 999_999_999_999_999));
 }

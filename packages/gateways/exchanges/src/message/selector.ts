@@ -13,13 +13,19 @@ import type { Message } from "./message.ts";
 import { recordOf } from "./record.ts";
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-/** Many bindings test one message. */
+/** Caches each message's header lookup, since the selectors of many bindings test the same message. */
 const lookups = new WeakMap<Message, HeaderLookup>();
 
-/** @param budget is charged with the text that it tests. Once that is negative, the result means nothing. */
+/**
+ * A compiled JMS selector, which tests a message.
+ * @param budget is charged with the text that it tests. Once that is negative, the result means nothing.
+ */
 export type Selector = (message: Message, budget?: { characters: number }) => boolean;
 
-/** @throws {ExchangeError} "invalid" */
+/**
+ * Compiles a JMS message selector.
+ * @throws {ExchangeError} "invalid"
+ */
 export function selectorOf(text: string): Selector {
   selectorFilterOf(text);
   const matches = compileSelector(text);
@@ -39,7 +45,10 @@ export function selectorBytesOf(text: string): number {
   return 1_000 + 200 * Math.min(text.length, selectorLengthMax);
 }
 
-/** The selector as a worker's job filter. @throws {ExchangeError} "invalid" */
+/**
+ * Translates a JMS selector into a share group's job filter.
+ * @throws {ExchangeError} "invalid"
+ */
 export function selectorFilterOf(text: string): string {
   const filter = JSON.stringify({ selector: text });
   try {
@@ -51,8 +60,9 @@ export function selectorFilterOf(text: string): string {
 }
 
 /**
- * A queue's leader tests the header as any producer wrote it; only a gateway can check its proof.
- * @throws {ExchangeError} "invalid" if the selector names the user id.
+ * Rejects a selector that names the user id. A queue's leader would test the header as any producer wrote it,
+ * since only a gateway can check its signature.
+ * @throws {ExchangeError} "invalid"
  */
 export function requireNoUserId(text: string): void {
   if (!text.includes("JMSXUserID") && !text.includes(amqpHeaders.userId)) return;

@@ -12,11 +12,14 @@ import { messageHeadersMax } from "./limits.ts";
 export interface CheckHost {
   readonly gateway: Gateway;
   readonly topology: Topology;
-  /** False without access control, where a client's user is not known. */
+  /**
+   * Whether a message's user id must be the publisher's. False without access control, where a client's user is
+   * not known.
+   */
   readonly checksUserIds: boolean;
 }
 
-/** A denial is audited. */
+/** Checks whether a caller may publish this message. A denial is audited. */
 export function checkMessage(
   { gateway, topology, checksUserIds }: CheckHost,
   caller: BusCaller,
@@ -44,7 +47,10 @@ export function checkMessage(
   return failure && new ExchangeError("denied", failure.message);
 }
 
-/** Other reply addresses are not checked, as on RabbitMQ: Celery names a queue even if it expects no reply. */
+/**
+ * Returns the routing key of a reply address on the bus exchange, which needs an ACL check. Other reply addresses
+ * are not checked, as on RabbitMQ: Celery names a queue even if it expects no reply.
+ */
 function busKeyOf(virtualHost: string, replyTo: string): string | undefined {
   if (!replyTo.includes("/")) return undefined;
   try {

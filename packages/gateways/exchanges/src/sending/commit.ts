@@ -24,7 +24,11 @@ export interface CommitOptions {
 
 const commitMsMax = 25_000;
 
-/** @returns one result per message. @throws {ExchangeError} */
+/**
+ * Routes and stores a transaction's messages, all or none.
+ * @returns one result per message.
+ * @throws {ExchangeError}
+ */
 export async function commitMessages(
   options: CommitOptions,
   messages: readonly Message[],
@@ -84,7 +88,11 @@ export async function commitMessages(
   }
 }
 
-/** @returns a promise if it must be repeated after that. @throws {ExchangeError} if a queue is full. */
+/**
+ * Checks a transaction's messages against their queues' length limits.
+ * @returns a promise if the check must be repeated once it resolves.
+ * @throws {ExchangeError} if a queue is full.
+ */
 function admitAll(copies: readonly PlacedCopy[], sequence: number): Promise<void> | undefined {
   const byLimit: Map<LengthLimit | undefined, PlacedCopy[]> = Map.groupBy(copies, ({ target }) => target.limit);
   for (const [limit, some] of byLimit) {

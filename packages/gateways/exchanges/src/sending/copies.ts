@@ -24,15 +24,15 @@ export interface Target {
   readonly destination: Destination;
   /** Resolves once the topic exists. */
   readonly ensure: () => Promise<KnownTopic>;
-  /** Undefined for a record that serves several queues, and for the bus topic. */
+  /** The queue that owns this topic. Undefined for a record that serves several queues, and for the bus topic. */
   readonly queue?: Queue | undefined;
   readonly limit?: LengthLimit | undefined;
 }
 
-/** A record without its value, which is the message's body. */
+/** One record to write for a routed message, without its value, which is the message's body. */
 export interface Copy extends Omit<DirectRecord, "value"> {
   readonly target: Target;
-  /** The queues that it serves, if its target has none. */
+  /** The ids of the queues that this record serves, if its target has no single queue. */
   readonly queueIds?: readonly string[] | undefined;
 }
 
@@ -42,7 +42,7 @@ export function recordOfCopy({ key, headers, partition }: Copy, value: Uint8Arra
 
 export interface Routed {
   readonly copies: readonly Copy[];
-  /** Those that it matched. */
+  /** The queues that the message has matched. */
   readonly queues: readonly Queue[];
 }
 
@@ -55,24 +55,33 @@ export interface CopierOptions {
   expectLetters(): void;
 }
 
-/** A TTL of 0 means "only if a consumer is waiting", which takes a write and a read here. */
+/**
+ * The lifetime that stands in for a TTL of 0. That TTL means "only if a consumer is waiting", but delivery takes a
+ * write and a read here.
+ */
 const zeroTtlMs = 100;
-/** The same if a consumer on this node has credit for the message, so that a slow write does not expire it. */
+/**
+ * The lifetime that stands in for a TTL of 0 if a consumer on this node has credit for the message, so that a slow
+ * write does not expire it.
+ */
 const reservedTtlMs = 10_000;
 /** How long a declared queue's topic may be missing from this node's metadata. */
 const unknownTopicMs = 30_000;
 const pollMs = 20;
-/** The copies of a larger message are not kept for the next one, since their headers may pin its memory. */
+/**
+ * The largest body whose routed records are cached for the next message, since their headers may keep the message
+ * in memory.
+ */
 const reusedBodyBytesMax = 65_536;
 const noBody = new Uint8Array(0);
 
-/** Temporary queues that make the same job of a message, and so can share its records. */
+/** A group of temporary queues that would store a message identically, and so can share one record. */
 interface SharedRecord {
   readonly rules: StoredRules;
   readonly ids: string[];
 }
 
-/** Copies that hold for each message that differs only in its body, until the topology changes. */
+/** A cached routing result. It holds for each message that differs only in its body, until the declarations change. */
 interface Reusable extends Routed {
   readonly virtualHost: string;
   readonly message: Message;
@@ -84,7 +93,7 @@ export class Copier implements LengthLimitHost {
   sequence = 0;
   readonly #options: CopierOptions;
   readonly #queues: PerQueue<Target>;
-  /** By topic. */
+  /** The write targets of the topics that many queues share, by topic name. */
   readonly #common = new Map<string, Target>();
   #last: Reusable | undefined;
 
@@ -95,7 +104,8 @@ export class Copier implements LengthLimitHost {
   }
 
   /**
-   * The topology must be current. A dead letter is not recorded, and skips the queues in which it would loop.
+   * Routes a message, and builds the records to write. This node's declarations must be current. A dead letter is
+   * not written to the bus topic, and skips the queues in which it would loop.
    * @param skipped the ids of queues that get no copy.
    */
   route(
@@ -233,7 +243,10 @@ export class Copier implements LengthLimitHost {
     return { destination: gateway.publisher.destination(storage.topic, ensure, topicId), ensure, queue, limit };
   }
 
-  /** Only a declaration creates it, so that a late message cannot bring a deleted topic back. */
+  /**
+   * Waits for a queue's topic to appear in the metadata. Only a declaration creates it, so that a late message
+   * cannot bring a deleted topic back.
+   */
   async #awaitTopic(queue: Queue, name: string): Promise<KnownTopic> {
     const { gateway, topology } = this.#options;
     await gateway.node.client();
@@ -246,7 +259,10 @@ export class Copier implements LengthLimitHost {
   }
 }
 
-/** @param arrivalMs when the message is due in the queue. */
+/**
+ * Computes when a message expires in a queue.
+ * @param arrivalMs when the message is due in the queue.
+ */
 function expiryOf({ properties }: Message, arrivalMs: number, ttlMs: number): number | undefined {
   const expiresAtMs = Math.min(arrivalMs + ttlMs, properties.expiresAtMs ?? Infinity);
   return expiresAtMs === Infinity ? undefined : expiresAtMs;

@@ -11,12 +11,15 @@ import type { Queue, QueueRules } from "../topology/contract.ts";
 
 export interface LengthLimitHost {
   readonly clock: Clock;
-  /** Of the latest message that this node has received. */
+  /** The sequence number of the latest message that this node has received. */
   readonly sequence: number;
 }
 
 const trustedMs = 1_000;
-/** "Far below" leaves space for this many nodes to add as much. */
+/**
+ * The factor by which a queue must be below its length limit for this node to trust its own count. It leaves space
+ * for this many nodes to add as much.
+ */
 const headroom = 4;
 
 export class QueueFullError extends ExchangeError {
@@ -40,7 +43,10 @@ export class LengthLimit {
   #nextRound: Promise<void> | undefined;
   #isReviewDue = false;
 
-  /** @param measure also drops the excess, unless the queue rejects messages. Never rejects. */
+  /**
+   * Creates this node's guard of a queue's length limit.
+   * @param measure measures the queue, and drops the excess unless the queue rejects messages. Never rejects.
+   */
   constructor(host: LengthLimitHost, rules: QueueRules, measure: () => Promise<QueueSize>) {
     this.rejects = rules.overflow !== "drop-head";
     this.#host = host;
@@ -48,7 +54,7 @@ export class LengthLimit {
     this.#measure = measure;
   }
 
-  /** Whether the queue takes these messages. Await a promise, and then ask again. */
+  /** Whether the queue's length limit allows these messages. If the result is a promise, await it and ask again. */
   admits(count: number, bytes: number, sequence: number): boolean | Promise<void> {
     if (!this.rejects) return true;
     if (this.#round !== undefined) return this.#round;
@@ -57,14 +63,17 @@ export class LengthLimit {
     return (fits && this.#isRecent && (this.#inFlight > 0 || this.#isFarBelow)) || this.#startRound();
   }
 
-  /** A message is being written. Call `leave` when it has settled. */
+  /** Counts a message that is being written. Call `leave` when it is stored or has failed. */
   enter(bytes: number): void {
     this.#count += 1;
     this.#bytes += bytes;
     this.#inFlight += 1;
   }
 
-  /** @returns a promise for when the excess is dropped, if there may be some. */
+  /**
+   * Records that a message's write has ended.
+   * @returns a promise for when the excess is dropped, if there may be some.
+   */
   leave(): Promise<void> | undefined {
     this.#inFlight -= 1;
     if (this.#inFlight === 0) this.#onIdle?.();
@@ -88,7 +97,7 @@ export class LengthLimit {
     return isWithin(this.#rules, { count: this.#count * headroom, bytes: this.#bytes * headroom });
   }
 
-  /** Resolves after a round that begins after the call. */
+  /** Measures the queue and drops its excess messages, in a pass that begins after this call. */
   #trim(): Promise<void> {
     this.#nextRound ??= Promise.resolve(this.#round).then(() => {
       this.#nextRound = undefined;

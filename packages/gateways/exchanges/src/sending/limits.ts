@@ -1,7 +1,13 @@
 // The limits of publishing. docs/reference/limits.md lists them.
 
-/** Of the application, in one message. Far below the number at which a leader gives a record up. */
+/**
+ * The most application headers in one message. It is far below the number at which a queue's leader gives up on a
+ * record.
+ */
 export const messageHeadersMax = 1_000;
-/** In one transaction, counted for each copy: the headers of its record, and `copyOverheadFields`. */
+/**
+ * The most header fields in one transaction. Each stored copy counts its record's headers plus
+ * `copyOverheadFields`.
+ */
 export const transactionFieldsMax = 8_000_000;
 export const copyOverheadFields = 10;

@@ -3,7 +3,10 @@
 
 import type { Destination, DirectRecord, PublishChannel, Published } from "@varve/gateway";
 
-/** Above the channel's window, so the connection is paused while copies wait. */
+/**
+ * The bytes in flight from which further copies of a message wait. It exceeds the channel's window, so the
+ * connection is paused meanwhile.
+ */
 const inFlightBytesMax = 8_388_608;
 
 interface Write {
@@ -16,7 +19,10 @@ export class PacedChannel {
   readonly #published: Published;
   #backlog: { readonly writes: Write[]; next: number; readonly written: PromiseWithResolvers<void> } | undefined;
 
-  /** @param published called for each record, in the order of the writes. */
+  /**
+   * Wraps a channel to limit its bytes in flight.
+   * @param published called for each record, in the order of the writes.
+   */
   constructor(channel: PublishChannel, published: Published) {
     this.#channel = channel;
     this.#published = (failure, position) => {
@@ -25,12 +31,15 @@ export class PacedChannel {
     };
   }
 
-  /** Undefined unless copies are waiting. Await it before routing another message. */
+  /**
+   * Resolves once the waiting records are passed to the channel; undefined if none wait. Await it before routing
+   * another message.
+   */
   whenWritten(): Promise<void> | undefined {
     return this.#backlog?.written.promise;
   }
 
-  /** As `PublishChannel.write`. */
+  /** Writes a record to a topic, or queues it while too many bytes are in flight. */
   write(destination: Destination, record: DirectRecord): void {
     if (this.#backlog === undefined && this.#channel.bytes < inFlightBytesMax)
       return this.#channel.write(destination, record, this.#published);

@@ -28,19 +28,25 @@ const pendingMax = 16_384;
 const blockedCheckMs = 250;
 const noCopies: readonly Copy[] = [];
 
-/** A message from `publish` until its callback. */
+/** The state of one message from `publish` until its callback. */
 class Entry {
   readonly published: (result: PublishResult) => void;
   result: PublishResult = "stored";
-  /** Its routing, its unsettled copies, and the work that follows them. */
+  /**
+   * How many things the message's result still waits for: its routing, its unfinished writes, and the work that
+   * follows them.
+   */
   waits = 1;
-  /** The copies that were written. */
+  /** The records that were written for the message. */
   copies: readonly Copy[] = noCopies;
   settledCopies = 0;
-  /** Set until the topology has allowed its confirm. */
+  /**
+   * The queues that the message was routed to. Set until `Topology.isKept` has been asked whether it may be
+   * confirmed.
+   */
   queues: readonly Queue[] | undefined;
   next: Entry | undefined;
-  /** See `publish`. */
+  /** For a dead letter that is retried, the ids of the queues that already have it. */
   readonly storedIn: Set<string> | undefined;
 
   constructor(published: (result: PublishResult) => void, storedIn?: Set<string>) {
@@ -49,7 +55,7 @@ class Entry {
   }
 }
 
-/** Resolves once the next step may begin. Never rejects. */
+/** One queued operation of a sender. Its promise resolves once the next may begin, and never rejects. */
 type Step = () => Promise<void> | undefined;
 
 export class OrderedSender implements Sender {
@@ -58,14 +64,17 @@ export class OrderedSender implements Sender {
   readonly #caller: BusCaller;
   readonly #virtualHost: string;
   readonly #options: SenderOptions;
-  /** The node's own, for dead letters, whose exchange was checked when their queue was declared. */
+  /**
+   * Whether this is the node's own sender for dead letters, whose exchange was checked when their queue was
+   * declared.
+   */
   readonly #isInternal: boolean;
   #channel: PacedChannel | undefined;
   #first: Entry | undefined;
   #last: Entry | undefined;
-  /** The entry of the copy that settled last, until it is reported. Copies settle in order. */
+  /** The message whose record finished last, until it is reported. Records finish in order. */
   #settling: Entry | undefined;
-  /** Set while a step waits: those after it. */
+  /** The operations that are queued behind one that waits. Undefined while none waits. */
   #steps: Step[] | undefined;
   #release: (() => void) | undefined;
   #isReportDue = false;
@@ -84,7 +93,10 @@ export class OrderedSender implements Sender {
     return this.#host.topology.checkPublish(this.#caller, this.#virtualHost, exchange, routingKey);
   }
 
-  /** @param storedIn for a dead letter that is retried: the ids of the queues that have it. The call adds to them. */
+  /**
+   * Routes and stores a message.
+   * @param storedIn for a dead letter that is retried: the ids of the queues that have it. The call adds to them.
+   */
   publish(message: Message, published: (result: PublishResult) => void, storedIn?: Set<string>): void {
     const entry = this.#add(published, storedIn);
     const sequence = ++this.#host.copier.sequence;
@@ -113,7 +125,10 @@ export class OrderedSender implements Sender {
     return entry;
   }
 
-  /** Not part of `publish`, which would then allocate the closure's scope for every message. */
+  /**
+   * Submits a message after the earlier operations. It is separate from `publish`, which would otherwise allocate
+   * the closure's scope for every message.
+   */
   #submitInTurn(entry: Entry, message: Message, sequence: number): void {
     this.#inTurn(() => this.#submit(entry, message, sequence));
   }
@@ -124,7 +139,10 @@ export class OrderedSender implements Sender {
     this.#began(undefined);
   }
 
-  /** @param wait what later steps must wait for. */
+  /**
+   * Follows the start of an operation, and pauses the connection if work piles up.
+   * @param wait what later operations must wait for.
+   */
   #began(wait: Promise<void> | undefined): void {
     if (wait !== undefined) void this.#continueAfter(wait);
     if (this.#steps?.length || this.pending > pendingMax) this.#release ??= this.#options.hold();
@@ -162,7 +180,10 @@ export class OrderedSender implements Sender {
     );
   }
 
-  /** @returns a promise if it must be repeated after that. */
+  /**
+   * Routes a message and writes its records.
+   * @returns a promise if the call must be repeated once that resolves.
+   */
   #write(entry: Entry, message: Message, sequence: number): Promise<void> | undefined {
     const routed = this.#route(message, entry.storedIn);
     if (routed instanceof ExchangeError) entry.result = routed;
@@ -209,7 +230,10 @@ export class OrderedSender implements Sender {
     else this.#doneAfter(trimmed, entry);
   }
 
-  /** A message for a queue that is deleted meanwhile is confirmed, as if it had come first. */
+  /**
+   * Whether a failed write of this copy fails the message. It does not if the queue was deleted meanwhile: the
+   * message is confirmed, as if it had come first.
+   */
   #matters({ target: { queue } }: Copy): boolean {
     return queue === undefined || this.#host.topology.queueById(queue.id) !== undefined;
   }
@@ -234,7 +258,10 @@ export class OrderedSender implements Sender {
     void work.then(() => this.#done(entry, true));
   }
 
-  /** @param mayCallBack false inside a call to this sender. */
+  /**
+   * Counts down one of the things that a message's result waits for.
+   * @param mayCallBack false inside a call to this sender.
+   */
   #done(entry: Entry, mayCallBack: boolean): void {
     entry.waits -= 1;
     if (entry.waits > 0 || this.#isHeld(entry)) return;
@@ -244,7 +271,7 @@ export class OrderedSender implements Sender {
     else this.#reportSoon();
   }
 
-  /** Whether its result must wait for the conditional deletion of its queue. */
+  /** Whether a message's result must wait, because its queue is being deleted if it is empty. */
   #isHeld(entry: Entry): boolean {
     const { queues } = entry;
     entry.queues = undefined;
@@ -320,7 +347,7 @@ export class OrderedSender implements Sender {
     return commitMessages({ gateway, topology, copier, caller: this.#caller, route, storeAlone }, messages);
   }
 
-  /** One record needs no transaction. */
+  /** Stores a transaction's only record, which needs no Kafka transaction. */
   #storeAlone(copy: PlacedCopy): Promise<void> {
     return new Promise((resolve, reject) => {
       const entry = new Entry((result) => (result instanceof ExchangeError ? reject(result) : resolve()));
@@ -340,7 +367,7 @@ function withoutQueues(copies: readonly Copy[], queues: readonly Queue[]): Copy[
   return copies.filter(({ target }) => !queues.includes(target.queue!));
 }
 
-/** Rethrows a bug. */
+/** Converts an error to an `ExchangeError`, and rethrows one that is a bug. */
 function exchangeErrorOf(error: unknown): ExchangeError {
   const known = translated(error);
   if (known instanceof ExchangeError) return known;

@@ -37,7 +37,7 @@ const warningIntervalMs = 60_000;
 
 export class Senders {
   readonly #host: SenderHost;
-  /** For each queue's dead letters, which keep their order. */
+  /** The sender of each queue's dead letters, which keeps them in order. */
   readonly #letters: PerQueue<{ readonly sender: OrderedSender; readonly warnings: ThrottledLogger }>;
 
   constructor({ context: { gateway, config }, topology, consumers, stores }: SendersOptions) {
@@ -63,7 +63,10 @@ export class Senders {
     return new OrderedSender(this.#host, caller, virtualHost, options);
   }
 
-  /** Drops a message that can never be stored, as RabbitMQ does. */
+  /**
+   * Routes a message through its queue's dead-letter exchange. One that can never be stored is dropped, as on
+   * RabbitMQ.
+   */
   readonly deadLetter: DeadLetter = (queue, message, reason) =>
     new Promise((resolve, reject) => {
       if (queue.rules.deadLetterExchange === undefined) return resolve();

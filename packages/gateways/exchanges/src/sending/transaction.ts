@@ -10,22 +10,31 @@ import { retrying } from "../stores/group/failures.ts";
 import type { Topology } from "../topology/contract.ts";
 import { type Copy, recordOfCopy } from "./copies.ts";
 
-/** If the node dies during a commit, the readers of its queues wait this long, and a second for each 8 MB. */
+/**
+ * The least transaction timeout; each 8 MB adds a second. If the node dies during a commit, the readers of its
+ * queues wait that long.
+ */
 export const transactionMsMin = 3_000;
 const bytesPerMs = 8_000;
-/** Another producer's open transaction may hide the records for much longer. */
+/**
+ * How long a commit waits for its records to become readable. Another producer's open transaction may hide them
+ * for much longer.
+ */
 const visibleMsMax = 1_000;
 
 export interface PlacedCopy extends Copy {
   readonly record: DirectRecord;
 }
 
-/** One partition keeps the order of the committed records without a key. */
+/** Prepares a record for a transaction. Records without a key all go to one partition, which keeps their order. */
 export function placed(copy: Copy, body: Uint8Array): PlacedCopy {
   return { ...copy, record: recordOfCopy(copy.key === null ? { ...copy, partition: 0 } : copy, body) };
 }
 
-/** Repeats a transaction that a failover has aborted. @throws {ExchangeError} */
+/**
+ * Writes records in one transaction, and repeats it if a failover has aborted it.
+ * @throws {ExchangeError}
+ */
 export function storeAtomically(
   gateway: Gateway,
   topology: Topology,
@@ -41,7 +50,7 @@ export function storeAtomically(
     for (const target of new Set(wanted.map(({ target }) => target))) await untilAborted(target.ensure(), signal);
     using lease = await gateway.acquire(gatewayNodePrincipal("amqp"), signal);
     const { varve } = lease;
-    /** The last of each partition. */
+    /** The receipt of the last record in each partition. */
     const receipts = new Map<string, Receipt>();
     const written = Promise.withResolvers<void>();
     let unsettled = wanted.length;
@@ -73,7 +82,10 @@ export function storeAtomically(
   });
 }
 
-/** A commit reaches its partitions just after it resolves, and a get must not come first. Never rejects. */
+/**
+ * Waits until committed records are readable. A commit reaches its partitions just after it resolves, and a
+ * `basic.get` must not come first. Never rejects.
+ */
 async function awaitVisible({ ports: { clock }, node }: Gateway, varve: Varve, receipt: Receipt): Promise<void> {
   const { topic, partition, offset = 0 } = receipt;
   const options = { partitions: [partition], isolation: "read-committed", signal: node.signal } as const;

@@ -5,7 +5,7 @@ import { type Clock, sleep } from "@varve/runtime";
 const drainAcksMsMax = 2_000;
 const pollMs = 20;
 
-/** Stop the deliveries first. Resolves once nothing awaits an ack, or the time is over. */
+/** Waits until no delivery awaits an ack, or the time is over. Stop the deliveries first. */
 export async function awaitAcks(clock: Clock, hasUnacked: () => boolean): Promise<void> {
   for (let waitedMs = 0; waitedMs < drainAcksMsMax && hasUnacked(); waitedMs += pollMs) await sleep(clock, pollMs);
 }

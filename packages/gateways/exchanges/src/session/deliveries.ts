@@ -10,7 +10,7 @@ import type { Tasks } from "../topology/tasks.ts";
 
 type Stored = (failure: ExchangeError | undefined) => void;
 
-/** The acks between two calls of `settled`. */
+/** Counts the pending acks that were made between two calls of `settled`. */
 class Generation {
   pending = 0;
   done: (() => void) | undefined;
@@ -20,7 +20,7 @@ class Generation {
   };
 }
 
-/** Most deliveries need neither. */
+/** A delivery's consumer timeout and its completion callback. Most deliveries have neither. */
 interface Watch {
   readonly timer: Timer | undefined;
   readonly ended: (() => void) | undefined;
@@ -72,7 +72,10 @@ export class Deliveries {
     return this.#first !== undefined;
   }
 
-  /** @param ended called once its ack is durable or has failed. */
+  /**
+   * Adds a delivery to the session's unsettled ones.
+   * @param ended called once its ack is durable or has failed.
+   */
   track(
     delivery: Delivery,
     queue: Queue,
@@ -89,7 +92,7 @@ export class Deliveries {
     return tracked;
   }
 
-  /** In the order of their delivery. */
+  /** Gives up all unsettled messages, in the order of their delivery. */
   abandonAll(): void {
     while (this.#first !== undefined) this.#first.settle("abandon");
   }
@@ -104,7 +107,7 @@ export class Deliveries {
     await this.#earlier;
   }
 
-  /** `Delivery.settle`. */
+  /** Acknowledges a tracked delivery, as `Delivery.settle` specifies. */
   settle(tracked: TrackedDelivery, ackType: DeliveryEnd, stored: Stored | undefined): void {
     const { previous, next, watch } = tracked;
     if (previous === undefined && tracked !== this.#first) return;
@@ -131,7 +134,7 @@ function inOrder(...callbacks: (Stored | undefined)[]): Stored {
   };
 }
 
-/** It starts with RabbitMQ's words. */
+/** Builds the error for a delivery whose ack has timed out. Its text starts with RabbitMQ's words. */
 function timeoutError({ virtualHost, name, rules }: Queue, timeoutMs: number): ExchangeError {
   const owner = timeoutMs === rules.consumerTimeoutMs ? "" : "the consumer of ";
   const cause = `${owner}${describe("queue", virtualHost, name)} has an x-consumer-timeout of ${timeoutMs} ms`;

@@ -9,9 +9,9 @@ import { serveJson } from "../topology/node-calls.ts";
 
 export const connectionsService = "amqp.connections";
 export const consumersService = "amqp.consumers";
-/** In one response. */
+/** The most connections that a node lists in one response. */
 export const connectionsPerCallMax = 500;
-/** Of larger client properties, only the connection's name is kept. */
+/** The longest client properties that are listed in full. Beyond that, only the connection's name is kept. */
 const propertiesLengthMax = 2_048;
 
 export interface ListedConnection extends Omit<ClientConnection, "properties" | "channels"> {
@@ -23,26 +23,26 @@ export interface ListedConnection extends Omit<ClientConnection, "properties" | 
   readonly propertiesJson: string;
 }
 
-/** Absent fields select all connections. */
+/** Selects client connections to list or close. An absent field matches all. */
 export interface ConnectionSelection {
   readonly name?: string | undefined;
   readonly virtualHost?: string | undefined;
-  /** As it is listed. Without a login, that is any name that the client gave. */
+  /** The user name as the connection is listed. Without a login, that is any name that the client gave. */
   readonly user?: string | undefined;
-  /** The user whose ACLs apply to it. */
+  /** The user whose ACLs apply to the connection. */
   readonly principal?: string | undefined;
 }
 
 export interface ConnectionsRequest extends ConnectionSelection {
   readonly skip: number;
   readonly limit: number;
-  /** Closes all selected connections, and tells their clients this. */
+  /** If set, all selected connections are closed, and their clients are told this reason. */
   readonly closeWith?: string | undefined;
 }
 
 export interface ConnectionsResponse {
   readonly selected: number;
-  /** Oldest first. */
+  /** The node's selected connections, oldest first. */
   readonly connections: readonly ListedConnection[];
 }
 

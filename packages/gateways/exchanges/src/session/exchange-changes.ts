@@ -26,14 +26,14 @@ import { claimPrefix } from "../topology/twins.ts";
 import { storeTable } from "../topology/values.ts";
 import type { Draft } from "../topology/writer.ts";
 
-/** A session, as the declarations see it. */
+/** What declaring and deleting need to know about the session that asks for it. */
 export interface Declarer {
   readonly caller: BusCaller;
   readonly virtualHost: string;
-  /** The ids of its exclusive queues. */
+  /** The ids of the session's exclusive queues. */
   readonly exclusiveIds: Set<string>;
   readonly isClosed: boolean;
-  /** Its exclusive queues or its claims are gone. */
+  /** Reports that the session's exclusive queues or its consumer registrations are gone. */
   lose(): void;
 }
 
@@ -136,7 +136,7 @@ export function decideBinding(model: Model, session: Declarer, spec: BindingSpec
   };
 }
 
-/** Succeeds if the binding or either end is missing. */
+/** Removes a binding. Succeeds if the binding or either of its ends is missing. */
 export async function unbind(model: Model, session: Declarer, spec: BindingSpec, signal: AbortSignal): Promise<void> {
   const sources = await model.writer.change((draft) => {
     const { source, destination } = endsOf(model, session, spec);
@@ -153,7 +153,10 @@ export function sourcesOf({ state }: Model, destinationId: string): ExchangeEntr
   return [...sources].filter((source): source is ExchangeEntry => source?.isAutoDelete === true);
 }
 
-/** Deletes those that have lost their last binding. The reaper would too, but only after the caller's response. */
+/**
+ * Deletes the auto-delete exchanges that have lost their last binding. The background cleanup would too, but only
+ * after the caller's response.
+ */
 export async function collectExchanges(
   model: Model,
   exchanges: readonly ExchangeEntry[],
@@ -173,7 +176,10 @@ export function requireUnreserved(kind: "queue" | "exchange", name: string): voi
     throw new ExchangeError("denied", `${kind} name '${name}' contains reserved prefix '${reservedPrefix}*'`);
 }
 
-/** @throws {ExchangeError} "locked" if the queue is exclusive to another session. */
+/**
+ * Checks that a session may use a queue.
+ * @throws {ExchangeError} "locked" if it is exclusive to another session.
+ */
 export function requireUnlocked({ exclusiveIds }: Declarer, queue: QueueEntry): void {
   if (queue.isExclusive && !exclusiveIds.has(queue.id)) throw lockedError(queue);
 }
@@ -193,7 +199,7 @@ function bindingKey(source: ExchangeEntry, destination: ExchangeEntry | QueueEnt
   return keys.binding(destination.id, digest);
 }
 
-/** Checks the caller's permissions. */
+/** Looks up a binding's source and destination, and checks the caller's permissions on them. */
 function endsOf({ state, access }: Model, session: Declarer, spec: BindingSpec) {
   const { caller, virtualHost } = session;
   const isQueue = spec.destinationKind === "queue";

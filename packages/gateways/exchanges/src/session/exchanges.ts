@@ -20,7 +20,10 @@ import { Session, type SessionNode } from "./session.ts";
 
 const nodes = new WeakMap<Gateway, Exchanges>();
 
-/** The node's only one. Call it when the protocol starts, since the node also relays dead letters. */
+/**
+ * Returns the node's single `Exchanges` instance. Call it when the protocol starts, since the node also relays
+ * dead letters.
+ */
 export function exchangesOf(context: ProtocolContext): Exchanges {
   const exchanges = nodes.get(context.gateway) ?? new NodeExchanges(context);
   nodes.set(context.gateway, exchanges);

@@ -3,27 +3,27 @@
 import type { Queue } from "../topology/contract.ts";
 
 export interface LocalConsumer {
-  /** `x-priority`. */
+  /** The consumer's priority, from `x-priority`. */
   readonly priority: number;
-  /** It takes only some messages, so no other consumer or message can rely on its credit. */
+  /** Whether the consumer accepts only some messages, so that no other consumer or message can rely on its credit. */
   readonly hasSelector: boolean;
-  /** Its credit, whatever the others have. */
+  /** The consumer's credit, regardless of consumers with a higher priority. */
   ownCredit(): number;
   wake(): void;
 }
 
 class QueueCredit {
   readonly consumers = new Set<LocalConsumer>();
-  /** Those that gave way to a higher priority, and must be woken. */
+  /** The consumers that gave way to a higher priority, and must be woken. */
   readonly yielded = new Set<LocalConsumer>();
-  /** No consumer has a higher priority. */
+  /** An upper bound for the priorities of the queue's consumers. */
   priorityMax: number = Number.NEGATIVE_INFINITY;
-  /** When each reservation ends, ascending. Monotonic. */
+  /** The monotonic end times, ascending, of the credits that are reserved for messages being written. */
   readonly reservations: number[] = [];
 }
 
 export class LocalConsumers {
-  /** By queue id. */
+  /** The credit of each queue's consumers on this node, by queue id. */
   readonly #queues = new Map<string, QueueCredit>();
 
   add({ id }: Queue, consumer: LocalConsumer): void {

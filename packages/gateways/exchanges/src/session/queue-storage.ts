@@ -25,12 +25,16 @@ import {
 
 const stablePollMs = 50;
 
-/** Only a share group's length is known to the publishers that it must reject, and only its dead letters can wait. */
+/**
+ * Whether a queue's state lives in its node's memory, and not in a share group. An exclusive queue still needs a
+ * group if it rejects publishers when full, who must know its length, or if its dead letters must be able to wait.
+ */
 export function isInMemory({ isExclusive, rules }: QueueSpec & { readonly rules: QueueRules }): boolean {
   return isExclusive && rules.overflow === "drop-head" && !rules.keepsDeadLetters;
 }
 
 /**
+ * Chooses the storage of a new queue.
  * @param caller must be allowed to claim the topic. Undefined only for a forecast that no client sees.
  * @returns undefined while the topic that the queue would get is being removed.
  */
@@ -67,7 +71,10 @@ export function descriptionOf({ context: { gateway } }: Model, queue: QueueEntry
   return { ...queueSpecOf(queue), type: queueTypeOf(queue), ...place };
 }
 
-/** @throws {ExchangeError} "denied", "precondition" */
+/**
+ * Checks that the caller may create this queue.
+ * @throws {ExchangeError} "denied", "precondition"
+ */
 export function requireCreatable(model: Model, caller: BusCaller, { virtualHost, name, storage, rules }: Queue): void {
   const { access, context } = model;
   const resource = storage.kind === "topic" ? storage.topic : topicNameOf(virtualHost, name);

@@ -45,7 +45,10 @@ import { awaitStable, isInMemory, requireCreatable, storageOf } from "./queue-st
 interface Owned {
   readonly session: Declarer;
   expiry: Timer | undefined;
-  /** Under way at the session's request, so the queue's end is no loss to it. */
+  /**
+   * The number of deletions under way at the session's own request. While there is one, the queue's end is not
+   * reported as a loss.
+   */
   deletions: number;
 }
 
@@ -70,11 +73,14 @@ export class Queues {
   readonly #model: Model;
   readonly exclusiveStore: TemporaryStore;
   readonly #creations = new Semaphore(creationsInFlightMax);
-  /** When the last creation succeeded. Monotonic. */
+  /** The monotonic time at which a queue creation last succeeded. */
   #createdMs = Number.NEGATIVE_INFINITY;
-  /** By id. This node deletes any other entry that it owns, such as one from a write that timed out. */
+  /**
+   * The exclusive queues of this node's sessions, by id. The node deletes any other entry that it owns, such as
+   * one from a write that timed out.
+   */
   readonly #owned = new Map<string, Owned>();
-  /** When this node last stored a use of a queue with `x-expires`. Monotonic. */
+  /** The monotonic time at which this node last stored a use of each queue with `x-expires`. */
   readonly #usedMs = new WeakMap<QueueEntry, number>();
 
   constructor(model: Model, exclusiveStore: TemporaryStore) {
@@ -88,7 +94,7 @@ export class Queues {
     return storage.kind === "exclusive" ? this.exclusiveStore : this.#model.groupStore;
   }
 
-  /** Waits while the queue is being created, or has lost its owner and is about to be deleted. */
+  /** Looks up a queue. Waits while it is being created, or has lost its owner and is about to be deleted. */
   async find(virtualHost: string, name: string, signal: AbortSignal): Promise<QueueEntry | undefined> {
     const { state, mirror } = this.#model;
     const key = keys.queue(virtualHost, name);
@@ -97,7 +103,7 @@ export class Queues {
     return state.queue(virtualHost, name);
   }
 
-  /** An existing queue that the session may use. */
+  /** Returns an existing queue, and throws unless the session may use it. */
   async require(
     session: Declarer,
     name: string,
@@ -114,7 +120,10 @@ export class Queues {
     return queue;
   }
 
-  /** @param isImplicit takes any existing queue as it is. */
+  /**
+   * Declares a queue.
+   * @param isImplicit accepts any existing queue as it is, whatever its arguments.
+   */
   async declare(
     session: Declarer,
     given: QueueSpec,
@@ -179,7 +188,7 @@ export class Queues {
     return state.queueById(id) !== undefined;
   }
 
-  /** Starts or stops the `x-expires` of an exclusive queue. */
+  /** Starts or stops the `x-expires` timer of an exclusive queue. */
   setIdle({ id, rules }: Queue, isIdle: boolean): void {
     const owned = this.#owned.get(id);
     if (owned === undefined || rules.expiresMs === undefined) return;
@@ -293,7 +302,10 @@ export class Queues {
     );
   }
 
-  /** While the caller waits, each creation that succeeds restarts its time limit, so that a burst does not time out. */
+  /**
+   * Waits for a permit to create a queue. Each other creation that succeeds restarts the caller's time limit, so
+   * that a burst does not time out.
+   */
   async #admitCreation(signal: AbortSignal): Promise<Disposable> {
     if (!this.#creations.isExhausted) return this.#creations.acquire(signal);
     this.#model.tasks.restartLimit(signal, () => this.#createdMs);
@@ -303,7 +315,10 @@ export class Queues {
     return permit;
   }
 
-  /** @returns undefined if another queue has taken its name or its topic. */
+  /**
+   * Creates a new queue.
+   * @returns undefined if another queue has taken its name or its topic.
+   */
   async #create(session: Declarer, queue: NewQueue, signal: AbortSignal): Promise<QueueEntry | undefined> {
     const { state, leases } = this.#model;
     const { id, storage } = queue;
@@ -341,7 +356,10 @@ export class Queues {
     }, signal);
   }
 
-  /** The entry comes first, so that the reaper knows of any storage that a crash leaves. */
+  /**
+   * Creates a queue with its storage. The catalog entry comes first, so that the background cleanup knows of any
+   * storage that a crash leaves.
+   */
   async #createStored(queue: NewQueue, signal: AbortSignal): Promise<void> {
     const { state, writer, groupStore, streamStore } = this.#model;
     const { id, storage } = queue;

@@ -265,7 +265,7 @@ export class Session implements HostSession, Declarer, ConsumerHost {
     this.end("this node lost contact with its cluster, so the connection's exclusive queues and consumers ended");
   }
 
-  /** Has the protocol close the connection. */
+  /** Ends the session, by asking its protocol to close the connection. */
   end(message: string): void {
     if (this.#isLost) return;
     this.#isLost = true;
@@ -278,7 +278,7 @@ export class Session implements HostSession, Declarer, ConsumerHost {
     return this.isClosed ? Promise.reject(closedError()) : this.#node.model.tasks.run(goal, work);
   }
 
-  /** Stops waiting at the time limit. The work goes on. */
+  /** Waits for a closing session's work, up to a time limit. The work goes on after that. */
   async #finish(work: Promise<unknown>): Promise<void> {
     await this.#node.model.tasks.run("finish", (signal) => untilAborted(work, signal)).catch(exchangeErrorOf);
   }

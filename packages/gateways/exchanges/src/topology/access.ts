@@ -14,17 +14,20 @@ import type { Declarations } from "./declarations.ts";
 import { clientNameOf, defaultVirtualHost, describe, isSecretName, topicNameOf } from "./names.ts";
 import { wordsOf } from "./routing/topic-trie.ts";
 
-/** An exchange or a queue, which need not exist. */
+/** An exchange or a queue whose ACLs are checked. It need not exist. */
 export interface Target {
   readonly kind: "queue" | "exchange";
   readonly virtualHost: string;
   readonly name: string;
   readonly resource: string;
-  /** Who has declared it, if it exists. */
+  /** The user who declared the exchange or queue, if it exists. */
   readonly user?: string;
 }
 
-/** Its routing keys are subjects of the bus, so ACLs on key prefixes apply. */
+/**
+ * Whether this is the bus exchange, whose routing keys are subjects that other protocols share. ACLs on key
+ * prefixes apply to it.
+ */
 export function isBusExchange(virtualHost: string, name: string): boolean {
   return name === "amq.topic" && virtualHost === defaultVirtualHost;
 }
@@ -33,7 +36,7 @@ export function unwrap(error: ExchangeError | undefined): void {
   if (error !== undefined) throw error;
 }
 
-/** Each check returns the denial, if any, and audits it. */
+/** Checks ACLs on exchanges, queues and routing keys. Each check returns the denial, if any, and audits it. */
 export class Access {
   readonly #state: Declarations;
   readonly #routes: Routes;
@@ -64,7 +67,10 @@ export class Access {
     );
   }
 
-  /** The core's `claimTopic` for a new queue. @throws {ExchangeError} "denied" */
+  /**
+   * Yields the topics that the caller may create or adopt for a new queue.
+   * @throws {ExchangeError} "denied"
+   */
   *claimTopic(caller: BusCaller, virtualHost: string, name: string): Generator<string, void> {
     try {
       yield* claimTopic(caller, clientNameOf(virtualHost, name));
@@ -74,7 +80,8 @@ export class Access {
   }
 
   /**
-   * Checks a declaration of something that exists. A caller that may not know of it is denied as if it were new.
+   * Checks the declaration of an existing exchange or queue. A caller that may not know of it is denied as if it
+   * were new.
    * @param uses the operations of which one suffices, besides `create`.
    */
   checkRedeclare(
@@ -88,13 +95,16 @@ export class Access {
     return uses.some((use) => permissions.isGranted(use, resource)) ? undefined : this.check(caller, "create", target);
   }
 
-  /** Whether the caller may learn that it exists. Permission to create it suffices. */
+  /** Checks that the caller may learn whether an exchange or queue exists. Permission to create it suffices. */
   checkDescribe(caller: BusCaller, target: Target): ExchangeError | undefined {
     const mayCreate = caller.session.permissions.allows("create", { type: "topic", name: target.resource });
     return mayCreate ? undefined : this.check(caller, "describe", target);
   }
 
-  /** @param routingKey undefined for messages with any key. */
+  /**
+   * Checks that the caller may publish to an exchange.
+   * @param routingKey undefined for messages with any key.
+   */
   checkWrite(caller: BusCaller, virtualHost: string, exchange: string, routingKey?: string): ExchangeError | undefined {
     if (exchange === "" && routingKey !== undefined)
       return this.check(caller, "write", this.target("queue", virtualHost, routingKey));
@@ -105,7 +115,7 @@ export class Access {
       : this.checkKey(caller, "write", routingKey);
   }
 
-  /** A routing key of the bus exchange. */
+  /** Checks the caller's access to one routing key of the bus exchange. */
   checkKey(
     { session, clientId }: BusCaller,
     operation: "read" | "write",
@@ -116,8 +126,8 @@ export class Access {
   }
 
   /**
-   * A binding key of the bus exchange.
-   * @param needsAll whether every key that it matches must be allowed, or only some.
+   * Checks the caller's access to a binding key of the bus exchange.
+   * @param needsAll whether every routing key that it matches must be allowed, or only some.
    */
   checkPattern(
     caller: BusCaller,
@@ -142,7 +152,10 @@ export class Access {
     return wordsOf(pattern).some(isWildcard) && this.#restrictedPrefixes(caller, "read", pattern).length > 0;
   }
 
-  /** The start of a pattern with a wildcard, in each topic where the caller may not use all such keys. */
+  /**
+   * Returns a wildcard pattern's literal prefix for each topic in which the caller may not use all keys with that
+   * prefix.
+   */
   #restrictedPrefixes({ session, clientId }: BusCaller, operation: "read" | "write", pattern: string) {
     const words = wordsOf(subjectOfText(pattern));
     const levels = words.slice(0, words.findIndex(isWildcard));

@@ -14,9 +14,9 @@ export const localRandomType = "x-local-random";
 export type RoutingType = (typeof routingTypes)[number] | typeof hashType | typeof localRandomType;
 export const delayedType = "x-delayed-message";
 
-/** RabbitMQ's limit: ten years. */
+/** The longest duration in a queue argument, which is RabbitMQ's limit of ten years. */
 const durationMsMax = 315_360_000_000;
-/** RabbitMQ 4's default. */
+/** The default delivery limit of a quorum queue, as in RabbitMQ 4. */
 const quorumDeliveryLimit = 20;
 const effectiveQueueArguments = [
   "x-message-ttl",
@@ -39,9 +39,15 @@ export const streamArguments: readonly string[] = [
 const hashArguments = ["hash-header", "hash-property"];
 const hashProperties = ["message_id", "correlation_id", "timestamp"] as const;
 const ageUnitsMs = { s: 1_000, m: 60_000, h: 3_600_000, D: 86_400_000, M: 2_592_000_000, Y: 31_536_000_000 };
-/** It has an effect too, but a redeclaration need not repeat it. */
+/**
+ * The argument that limits how long a delivery may await its ack. Unlike other effective arguments, a
+ * redeclaration need not repeat it.
+ */
 export const consumerTimeoutArgument = "x-consumer-timeout";
-/** RabbitMQ ignores a difference in any other but `x-queue-type`, whose classic and quorum are the same here. */
+/**
+ * The queue arguments that a redeclaration must repeat. RabbitMQ also compares `x-queue-type`, but classic and
+ * quorum queues are the same here.
+ */
 export const comparedQueueArguments: readonly string[] = [
   ...effectiveQueueArguments,
   "x-max-in-memory-length",
@@ -52,10 +58,10 @@ export const comparedQueueArguments: readonly string[] = [
 ];
 
 const defaultRules: QueueRules = { overflow: "drop-head", maxPriority: 0, isSingleActiveConsumer: false };
-/** Of a queue that was created by its first use. It has the priorities of JMS. */
+/** The behaviour of a queue that was created by its first use, which has the priorities of JMS. */
 export const implicitRules: QueueRules = { ...defaultRules, maxPriority: 9, defaultPriority: 4 };
 
-/** Reads one table. Each method throws "precondition" for a bad value. */
+/** Reads the arguments of one declaration. Each method throws "precondition" for a bad value. */
 class ArgumentReader {
   readonly #table: HeaderTable;
   readonly #subject: string;
@@ -65,7 +71,7 @@ class ArgumentReader {
     this.#subject = subject;
   }
 
-  /** Never throws, for an argument that stored declarations may have with any value. */
+  /** Reads an argument without validating it, since stored declarations may have it with any value. */
   unchecked(name: string): HeaderValue | undefined {
     return argumentOf(this.#table, name);
   }
@@ -103,7 +109,10 @@ class ArgumentReader {
   }
 }
 
-/** For a new queue, which stores it. Without a dead-letter exchange a limit would drop messages, so there is none. */
+/**
+ * The default delivery limit to store with a new quorum queue. There is none without a dead-letter exchange, since
+ * the limit would drop messages.
+ */
 export function defaultDeliveryLimitOf(queue: QueueSpec, featureLevel: number): number | undefined {
   const read = new ArgumentReader(queue.arguments, queue.name, queue.policy);
   const isWanted =
@@ -115,7 +124,10 @@ export function defaultDeliveryLimitOf(queue: QueueSpec, featureLevel: number): 
     : undefined;
 }
 
-/** @throws {ExchangeError} "precondition" */
+/**
+ * Parses a queue's arguments into the rules that apply to it.
+ * @throws {ExchangeError} "precondition"
+ */
 export function queueRulesOf(
   virtualHost: string,
   queue: QueueSpec & { readonly defaultDeliveryLimit?: number | undefined },
@@ -148,7 +160,7 @@ export function queueRulesOf(
   return rules;
 }
 
-/** @param text as in `7D`. */
+/** Parses a stream's maximum age, such as `7D`, into milliseconds. */
 export function ageMsOf(text: string): number | undefined {
   const [, count, unit] = /^(\d+)([smhDMY])$/.exec(text) ?? [];
   const ageMs = Number(count) * ageUnitsMs[unit as keyof typeof ageUnitsMs];
@@ -186,12 +198,15 @@ export function consumerTimeoutOf(table: HeaderTable = []): number | undefined {
 export interface ExchangeRules {
   readonly routing: RoutingType;
   readonly alternate: string | undefined;
-  /** What a consistent-hash exchange hashes in place of the routing key. */
+  /** The header that a consistent-hash exchange hashes in place of the routing key. */
   readonly hashHeader?: string | undefined;
   readonly hashProperty?: (typeof hashProperties)[number] | undefined;
 }
 
-/** @throws {ExchangeError} "invalid" for an unknown type; "precondition" */
+/**
+ * Parses an exchange's type and arguments.
+ * @throws {ExchangeError} "invalid" for an unknown type; "precondition"
+ */
 export function exchangeRulesOf(virtualHost: string, exchange: ExchangeSpec): ExchangeRules {
   const read = new ArgumentReader(
     exchange.arguments,
@@ -217,7 +232,10 @@ export function exchangeRulesOf(virtualHost: string, exchange: ExchangeSpec): Ex
   throw new ExchangeError("invalid", `unknown exchange type '${exchange.type.slice(0, 255)}'; the types are ${known}`);
 }
 
-/** @throws {ExchangeError} "precondition" */
+/**
+ * Validates the arguments of a binding on a headers exchange.
+ * @throws {ExchangeError} "precondition"
+ */
 export function checkHeadersBinding(table: HeaderTable): void {
   new ArgumentReader(table, "a binding").choice("x-match", ["all", "any", "all-with-x", "any-with-x"]);
 }
@@ -233,7 +251,10 @@ export function ignoredQueueArguments(table: HeaderTable): string[] {
   return table.filter(isIgnored).map(([name]) => name);
 }
 
-/** Only a headers exchange reads any, and it compares `x-` arguments only if `x-match` says so. */
+/**
+ * Lists a binding's arguments that have no effect. Only a headers exchange reads any, and it compares `x-`
+ * arguments only if `x-match` says so.
+ */
 export function ignoredBindingArguments(routing: RoutingType | undefined, table: HeaderTable): string[] {
   const names = table.map(([name]) => name);
   if (routing !== "headers") return names;
@@ -253,7 +274,10 @@ function exchangeArgumentsOf(type: string): string[] {
   ];
 }
 
-/** @throws {ExchangeError} "precondition" */
+/**
+ * Checks that a redeclaration matches the existing queue.
+ * @throws {ExchangeError} "precondition"
+ */
 export function requireEquivalentQueue(virtualHost: string, received: QueueSpec, current: QueueSpec): void {
   const compare = comparer(describe("queue", virtualHost, current.name));
   if (!current.isExclusive) compare("durable", received.isDurable, current.isDurable);
@@ -265,7 +289,10 @@ export function requireEquivalentQueue(virtualHost: string, received: QueueSpec,
     compare(name, argumentOf(received.arguments, name), argumentOf(current.arguments, name));
 }
 
-/** @throws {ExchangeError} "precondition" */
+/**
+ * Checks that a redeclaration matches the existing exchange.
+ * @throws {ExchangeError} "precondition"
+ */
 export function requireEquivalentExchange(virtualHost: string, received: ExchangeSpec, current: ExchangeSpec): void {
   const compare = comparer(describe("exchange", virtualHost, current.name));
   compare("type", received.type, current.type);

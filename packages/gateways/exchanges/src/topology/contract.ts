@@ -7,26 +7,35 @@ import type { Message } from "../message/message.ts";
 import type { MessageRecord } from "../message/record.ts";
 
 export type QueueStorage =
-  /** A lasting queue: a topic of its own with a share group. */
+  /**
+   * The storage of a lasting queue (neither auto-delete, server-named nor exclusive): its own topic with a share
+   * group.
+   */
   | { readonly kind: "topic"; readonly topic: string; readonly groupId: string; readonly ownsTopic: boolean }
   /** An auto-delete or server-named queue: a share group that filters a common topic. */
   | {
       readonly kind: "shared";
       readonly groupId: string;
-      /** Its filter also takes a record that lists several queues. Needs `featureLevels.listFilters`. */
+      /**
+       * Whether the queue's filter also matches a record that lists several queues. Needs
+       * `featureLevels.listFilters`.
+       */
       readonly readsLists?: true | undefined;
     }
   /** An exclusive or reply queue: its owner's node reads a common topic and tracks the acks. */
   | { readonly kind: "exclusive" };
 
-/** A stream is a topic without a share group. Each consumer reads all of it from an offset. */
+/**
+ * The retention limits of a stream queue, which is a topic without a share group. Each consumer reads all of it
+ * from an offset.
+ */
 export interface StreamRules {
   readonly maxAgeMs: number | undefined;
   readonly maxBytes: number | undefined;
   readonly segmentBytes: number | undefined;
 }
 
-/** The arguments that have an effect. */
+/** A queue's behaviour, as parsed from those of its arguments that have an effect. */
 export interface QueueRules {
   readonly messageTtlMs?: number | undefined;
   readonly maxLength?: number | undefined;
@@ -34,71 +43,78 @@ export interface QueueRules {
   readonly overflow: "drop-head" | "reject-publish" | "reject-publish-dlx";
   readonly deadLetterExchange?: string | undefined;
   readonly deadLetterRoutingKey?: string | undefined;
-  /** A dead letter that no target stores waits, and is not dropped. */
+  /** Whether a dead letter that no target queue stores waits for a retry, and is not dropped. */
   readonly keepsDeadLetters?: boolean | undefined;
   readonly deliveryLimit?: number | undefined;
-  /** No client has asked for `deliveryLimit`, so it must lose no message. */
+  /** Whether `deliveryLimit` is a default that no client has asked for, and so must lose no message. */
   readonly isLimitByDefault?: boolean | undefined;
-  /** 0 ignores priorities. */
+  /** The highest message priority that the queue distinguishes. With 0 it ignores priorities. */
   readonly maxPriority: number;
-  /** Of a message that has none; by default 0. */
+  /** The priority of a message that has none; 0 by default. */
   readonly defaultPriority?: number | undefined;
   readonly isSingleActiveConsumer: boolean;
-  /** A consumer with a higher priority replaces the single active one. */
+  /** Whether a consumer with a higher priority replaces the single active consumer. */
   readonly hasTakeovers?: boolean | undefined;
   /** How long a delivery may await its ack. */
   readonly consumerTimeoutMs?: number | undefined;
-  /** How long the queue may be unused. */
+  /** How long the queue may be unused before it is deleted (`x-expires`). */
   readonly expiresMs?: number | undefined;
   readonly stream?: StreamRules | undefined;
 }
 
 export interface Queue {
-  /** Short and random. A queue that is declared again has another. */
+  /** The queue's short, random id. A queue that is deleted and declared again has another. */
   readonly id: string;
   readonly virtualHost: string;
   readonly name: string;
   readonly storage: QueueStorage;
-  /** Of a lasting queue, once it is created. */
+  /** The id of the queue's own topic, if it has one and that has been created. */
   readonly topicId?: string | undefined;
   readonly rules: QueueRules;
 }
 
 export interface Route {
-  /** Each once. */
+  /** The queues that the message is routed to, without duplicates. */
   readonly queues: readonly Queue[];
-  /** From `x-delay`, if the message passed a delayed exchange. */
+  /** The message's delay from its `x-delay` header, if it passed a delayed exchange. */
   readonly delayMs: number;
-  /** An equal message may get other queues. */
+  /** Whether routing made a random choice, so that an equal message may get other queues. */
   readonly isRandom: boolean;
 }
 
-/** This node's copy of the declarations. */
+/** This node's copy of the declared exchanges, queues and bindings, by which it routes messages. */
 export interface Topology {
   readonly topics: QueueTopics;
-  /** Rises with each change of the copy. */
+  /** A counter that rises with each change of this node's copy of the declarations. */
   readonly changes: number;
-  /** Undefined while the copy is current. Otherwise await it before routing; it rejects after 30 s. */
+  /**
+   * Resolves once this node's declarations are current, or rejects after 30 s. Await it before routing. Undefined
+   * if they are current now.
+   */
   whenCurrent(): Promise<void> | undefined;
-  /** Follows exchange bindings and alternate exchanges. @returns undefined if the exchange does not exist. */
+  /**
+   * Finds the queues for a message, following exchange bindings and alternate exchanges.
+   * @returns undefined if the exchange does not exist.
+   */
   route(virtualHost: string, message: Message): Route | ExchangeError | undefined;
-  /** Whether the caller may publish there, and the exchange exists and is not internal. */
+  /** Returns an error unless the caller may publish to the exchange, and it exists and is not internal. */
   checkPublish(caller: BusCaller, virtualHost: string, exchange: string, routingKey: string): ExchangeError | undefined;
-  /** Whether the caller may still have this message of the queue. Cheap. */
+  /** Returns an error unless the caller may still receive this message of the queue. Cheap enough for each delivery. */
   checkDelivery(caller: BusCaller, queue: Queue, message: Message): ExchangeError | undefined;
   /**
-   * Call it before confirming a stored message. It waits while its queues are being deleted if empty.
-   * @param queues of the message's route; at least one.
-   * @returns false if all were deleted so, and the message counts as unroutable. It rejects after 30 s.
+   * Whether a stored message may be confirmed. Waits while its queues are being deleted with `ifEmpty`, and
+   * rejects after 30 s.
+   * @param queues those that the message was routed to; at least one.
+   * @returns false if all were deleted that way, so that the message counts as unroutable.
    */
   isKept(queues: readonly Queue[]): boolean | Promise<boolean>;
-  /** The record of a message that has passed the checks of publishing. It proves the message's `userId`. */
+  /** Encodes a message that has passed the publish checks as a record, with a signature that proves its `userId`. */
   recordOf(message: Message): MessageRecord;
-  /** Any record as a message, without a `userId` that is not proven. Never throws. */
+  /** Decodes any record as a message, and drops a `userId` that has no valid signature. Never throws. */
   messageOf(record: Pick<ConsumerRecord, "value" | "headers">, queueName: string): Message;
   queueById(id: string): Queue | undefined;
-  /** Linearizable, unlike this copy. */
+  /** Whether the queue still exists, by a linearizable read and not from this node's copy. */
   isDeclared(queue: Queue, signal: AbortSignal): Promise<boolean>;
-  /** Also a recently deleted queue, if it had a dead-letter exchange. */
+  /** Finds the queue of a share group. Also finds a recently deleted queue, if it had a dead-letter exchange. */
   queueOfGroup(groupId: string): Queue | undefined;
 }

@@ -17,7 +17,7 @@ import { BindingIndex } from "./routing/binding-index.ts";
 import { addTo, removeFrom } from "./set-map.ts";
 import { UsageTable } from "./usage.ts";
 
-/** By name. Routing looks here, so that it builds no key. */
+/** The exchanges and queues of one virtual host, by name, so that routing need not build a catalog key. */
 interface VirtualHost {
   readonly exchanges: Map<string, ExchangeEntry>;
   readonly queues: Map<string, QueueEntry>;
@@ -29,13 +29,13 @@ const deletedQueuesMax = 1_000;
 
 export class Declarations {
   readonly usage: UsageTable = new UsageTable();
-  /** How often an entry was set. */
+  /** How often an entry has been set or deleted. */
   changes = 0;
   readonly #entries = new Map<string, Entry>();
   readonly #hosts = new Map<string, VirtualHost>();
   readonly #byId = new Map<string, ExchangeEntry | QueueEntry>();
   readonly #byGroup = new Map<string, QueueEntry>();
-  /** By group, the last deleted queues whose dead letters may still be on their way. */
+  /** The last deleted queues whose dead letters may still be on their way, by share group. */
   readonly #deleted = new Map<string, QueueEntry>();
   readonly #bySource = new Map<string, BindingIndex>();
   readonly #byDestination = new Map<string, Set<BindingEntry>>();
@@ -64,12 +64,15 @@ export class Declarations {
     return this.#byGroup.size;
   }
 
-  /** 0 if there is no such entry. */
+  /** The catalog version of an entry, or 0 if there is no such entry. */
   versionOf(key: string): number {
     return this.#entries.get(key)?.version ?? 0;
   }
 
-  /** Server-named queues do not count, since any user may declare one anywhere. */
+  /**
+   * Whether a virtual host was created or has a declaration. Server-named queues do not count, since any user may
+   * declare one anywhere.
+   */
   hasVirtualHost(name: string): boolean {
     if (name === defaultVirtualHost || this.virtualHost(name) !== undefined) return true;
     const host = this.#hosts.get(name);
@@ -78,7 +81,7 @@ export class Declarations {
     return host.exchanges.size > 0;
   }
 
-  /** Undefined for one that exists only by use. */
+  /** Returns the entry of a virtual host that was created explicitly. Undefined for one that exists only by use. */
   virtualHost(name: string): VirtualHostEntry | undefined {
     return this.#entries.get(keys.virtualHost(name)) as VirtualHostEntry | undefined;
   }
@@ -96,7 +99,7 @@ export class Declarations {
       yield [prefix, [...hosts].filter((host) => this.hasVirtualHost(host))];
   }
 
-  /** Without the predeclared exchanges. */
+  /** Yields the exchanges and queues of a virtual host, without the predeclared exchanges. */
   *declaredIn(virtualHost: string): Iterable<ExchangeEntry | QueueEntry> {
     const host = this.#hosts.get(virtualHost);
     yield* host?.exchanges.values() ?? none;
@@ -111,7 +114,7 @@ export class Declarations {
     return this.#hosts.get(virtualHost)?.exchanges.get(name) ?? predeclaredExchange(virtualHost, name);
   }
 
-  /** Not one that is being created. The same holds for `byId`. */
+  /** Looks up a queue by name. Like `byId`, it does not find a queue that is still being created. */
   queue(virtualHost: string, name: string): QueueEntry | undefined {
     return this.#hosts.get(virtualHost)?.queues.get(name);
   }
@@ -140,7 +143,7 @@ export class Declarations {
     return this.#byDestination.get(id) ?? none;
   }
 
-  /** Whether both its ends exist. */
+  /** Whether a binding's source and destination both exist. */
   isLive({ sourceId, destinationId }: BindingEntry): boolean {
     return this.byId(sourceId) !== undefined && this.byId(destinationId) !== undefined;
   }
@@ -163,7 +166,10 @@ export class Declarations {
     return use?.kind === "use" && use.wasUsed;
   }
 
-  /** Replaces or deletes the entry. @returns the earlier one. */
+  /**
+   * Replaces or deletes an entry, and updates the indexes.
+   * @returns the earlier entry.
+   */
   set(key: string, entry: Entry | undefined): Entry | undefined {
     this.changes += 1;
     const before = this.#entries.get(key);

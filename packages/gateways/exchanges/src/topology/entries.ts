@@ -27,14 +27,14 @@ export const keys = {
 
 interface Declared {
   readonly virtualHost: string;
-  /** The user against whose limits it counts. */
+  /** The user against whose limits the declaration counts. */
   readonly user: string;
 }
 
 export interface VirtualHostValue extends Declared {
   readonly description: string;
   readonly tags: readonly string[];
-  /** For a lasting queue that names no type. */
+  /** The queue type for a lasting queue whose declaration names none. */
   readonly defaultQueueType: "classic" | "quorum";
 }
 
@@ -43,14 +43,14 @@ export interface PolicyValue extends Declared {
   readonly pattern: string;
   readonly applyTo: string;
   readonly priority: number;
-  /** By RabbitMQ's keys, such as `message-ttl`. */
+  /** The policy's settings under RabbitMQ's keys, such as `message-ttl`. */
   readonly definition: Policy;
 }
 
-/** What a policy has given a queue or an exchange. The reaper keeps it current. */
+/** What a policy has given a queue or an exchange. A background task (the reaper) keeps it current. */
 export interface AppliedPolicy {
   readonly name: string;
-  /** The arguments that it adds or lowers. */
+  /** The arguments that the policy adds or lowers. */
   readonly overrides: Policy;
 }
 
@@ -62,50 +62,62 @@ export interface ExchangeValue extends Declared, ExchangeSpec {
 export interface QueueValue extends Declared, QueueSpec {
   readonly id: string;
   readonly storage: QueueStorage;
-  /** Of its topic, once that exists. */
+  /** The id of the queue's topic, once that exists. */
   readonly topicId?: string | undefined;
   readonly applied?: AppliedPolicy | undefined;
-  /** Created by its first use. */
+  /** Whether the queue was created by its first use, and not by a declaration. */
   readonly isImplicit?: boolean | undefined;
-  /** Applies in place of `x-delivery-limit`. */
+  /** The delivery limit that applies because the queue has no `x-delivery-limit`. */
   readonly defaultDeliveryLimit?: number | undefined;
-  /** Its storage is being created, and it takes no messages yet. */
+  /** Whether the queue's storage is still being created. Until then it takes no messages. */
   readonly isCreating?: boolean | undefined;
 }
 
-/** It names its ends by id, so it ends with either, and never applies to a successor. */
+/**
+ * A stored binding. It names its source and destination by id, so it ends with either, and never applies to a
+ * successor of the same name.
+ */
 export interface BindingValue extends Declared, BindingSpec {
   readonly sourceId: string;
   readonly destinationId: string;
-  /** The source's. */
+  /** The routing type of the binding's source exchange. */
   readonly routing: RoutingType;
   /**
-   * Its user may read only some of the keys that it matches. It takes only messages that were published to its
-   * source, since the keys of others are not checked at delivery.
+   * Whether the binding's user may read only some of the keys that it matches. It then takes only messages that
+   * were published directly to its source, since the keys of others are not checked at delivery.
    */
   readonly isRestricted?: boolean | undefined;
 }
 
-/** One node's consumers of a queue. */
+/** A claim: the stored record of one node's consumers of a queue. */
 export interface ClaimValue {
   readonly queueId: string;
   readonly consumers: number;
   readonly isExclusive: boolean;
-  /** Higher than that of the queue's earlier claims. The lowest has the single active consumer. */
+  /**
+   * The node's place in line, which is higher than that of the queue's earlier claims. The node with the lowest
+   * has the single active consumer.
+   */
   readonly rank: number;
-  /** The highest of its consumers, if the queue has takeovers. Absent means 0. */
+  /** The highest priority among the node's consumers, if the queue has `hasTakeovers`. Absent means 0. */
   readonly priority?: number | undefined;
 }
 
-/** While it exists, no node confirms a message for the queue, which is being deleted if it is empty. */
+/**
+ * A hold: the stored mark that a queue is being deleted with `ifEmpty`. While it exists, no node confirms a
+ * message for the queue.
+ */
 export interface HoldValue {
   readonly queueId: string;
 }
 
-/** Rewritten by each new binding of an exchange, and by each new claim on a queue or renewal of its `x-expires`. */
+/**
+ * The stored mark that an exchange or queue is in use. It is rewritten by each new binding of an exchange, and by
+ * each new claim on a queue or renewal of its `x-expires`.
+ */
 export interface UseValue {
   readonly id: string;
-  /** It has had a binding or a consumer, so auto-delete applies. */
+  /** Whether the exchange or queue has had a binding or a consumer, so that auto-delete applies. */
   readonly wasUsed: boolean;
 }
 
@@ -119,7 +131,7 @@ export interface LeaseValue {
   readonly isReleased?: boolean | undefined;
 }
 
-/** Signs the messages that have a `user-id`. It never changes. */
+/** The cluster's secret for signing the messages that have a `user-id`. It never changes. */
 export interface SecretValue {
   readonly secret: string;
 }
@@ -133,13 +145,13 @@ interface Stored<Kind> {
   readonly kind: Kind;
   readonly key: string;
   readonly version: number;
-  /** Of the key and the value. */
+  /** The size of the entry's key and value together. */
   readonly bytes: number;
   readonly owner: CatalogOwner | undefined;
 }
 
 interface Guarded {
-  /** The topic name under which ACLs apply to it. */
+  /** The topic name under which ACLs apply to the exchange or queue. */
   readonly resource: string;
 }
 
@@ -205,7 +217,10 @@ export function encodeValue(value: Value): Uint8Array {
   return encoder.encode(JSON.stringify(stored));
 }
 
-/** @returns undefined for a kind that a later release has added. */
+/**
+ * Decodes a row of the exchanges' catalog table.
+ * @returns undefined for a kind that a later release has added.
+ */
 export function decodeEntry({ key, value, version, owner }: CatalogEntry): Entry | undefined {
   const kind = kinds.find((known) => key.startsWith(`${known}\0`));
   if (kind === undefined) return undefined;
@@ -275,7 +290,10 @@ function bindingEntryOf(key: string, version: number, bytes: number, value: Bind
   };
 }
 
-/** @throws {ExchangeError} "precondition" */
+/**
+ * Derives a queue's rules from its stored declaration.
+ * @throws {ExchangeError} "precondition"
+ */
 export function rulesOf(queue: Omit<QueueValue, "id" | "user" | "storage">): QueueRules {
   if (queue.isImplicit && queue.applied === undefined) return implicitRules;
   const rules = queueRulesOf(queue.virtualHost, withApplied(queue));
@@ -287,7 +305,7 @@ function withApplied<Spec extends Pick<QueueValue, "policy" | "applied">>(spec: 
   return spec.applied === undefined ? spec : { ...spec, policy: { ...spec.policy, ...spec.applied.overrides } };
 }
 
-/** Without the fields that are not stored. */
+/** Copies a queue's declaration without the fields that are not stored. */
 export function queueValueOf(queue: QueueValue): QueueValue {
   const { id, virtualHost, user, storage, topicId, applied, isImplicit, defaultDeliveryLimit } = queue;
   return { ...queueSpecOf(queue), id, virtualHost, user, storage, topicId, applied, isImplicit, defaultDeliveryLimit };
@@ -308,7 +326,7 @@ export function bindingSpecOf(binding: BindingSpec): BindingSpec {
   return { source, destination, destinationKind, routingKey, arguments: binding.arguments, selector };
 }
 
-/** Every virtual host has them, without entries. */
+/** The types of the predeclared exchanges, by name. Every virtual host has these, without stored entries. */
 export const predeclaredTypes: ReadonlyMap<string, RoutingType> = new Map([
   ["amq.direct", "direct"],
   ["amq.fanout", "fanout"],
@@ -317,10 +335,13 @@ export const predeclaredTypes: ReadonlyMap<string, RoutingType> = new Map([
   ["amq.topic", "topic"],
 ]);
 
-/** By name, the entry that was built last. Each publish looks its exchange up. */
+/** Caches the last built entry of each predeclared exchange, by name, since each publish looks its exchange up. */
 const lastPredeclared = new Map<string, ExchangeEntry>();
 
-/** Its version is 0, which a write can check like that of an absent entry. */
+/**
+ * Builds the entry of a predeclared exchange. Its version is 0, which a write can check like that of an absent
+ * entry.
+ */
 export function predeclaredExchange(virtualHost: string, name: string): ExchangeEntry | undefined {
   const routing = predeclaredTypes.get(name);
   if (routing === undefined) return undefined;

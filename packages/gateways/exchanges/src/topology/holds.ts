@@ -14,7 +14,7 @@ import { addTo, removeFrom } from "./set-map.ts";
 import type { Tasks } from "./tasks.ts";
 import type { Draft, Writer } from "./writer.ts";
 
-/** The parts of `Model` that holds use. */
+/** The parts of `Model` that `Holds` needs to pause confirms while a queue is deleted with `ifEmpty`. */
 export interface HoldHost {
   readonly tasks: Tasks;
   readonly mirror: Mirror;
@@ -29,13 +29,19 @@ const doubtfulQueuesMax = 10_000;
 
 export class Holds {
   readonly #model: HoldHost;
-  /** The keys of the holds, by queue id. */
+  /** The catalog keys of the holds that pause each queue's confirms, by queue id. */
   readonly #byQueue = new Map<string, Set<string>>();
-  /** The keys that this node is using. It deletes any other that it owns, such as one from a write that timed out. */
+  /**
+   * The keys of the holds that this node is using. It deletes any other that it owns, such as one from a write
+   * that timed out.
+   */
   readonly #own = new Set<string>();
-  /** The ids of the latest queues that had a hold, or that were deleted while this node could have missed one. */
+  /**
+   * The ids of the latest queues that may have been deleted with `ifEmpty`: they had a hold, or were deleted while
+   * this node could have missed one.
+   */
   readonly #doubtful = new Set<string>();
-  /** Shared by the messages that wait for one queue, by its id. */
+  /** The wait for the end of each queue's hold, by queue id. All messages for that queue share it. */
   readonly #waits = new Map<string, Promise<void>>();
 
   constructor(model: HoldHost) {
@@ -69,7 +75,10 @@ export class Holds {
     }
   }
 
-  /** `Topology.isKept`. */
+  /**
+   * Whether a stored message may be confirmed. Waits while its queues are being deleted with `ifEmpty`; see
+   * `Topology.isKept`.
+   */
   isKept(queues: readonly Queue[]): boolean | Promise<boolean> {
     const { leases, mirror } = this.#model;
     const wait = leases.whenCurrent() ?? (mirror.isWhole ? undefined : this.#whenReleased(queues[0]!.id));

@@ -7,7 +7,7 @@ import { ExchangeError } from "../errors.ts";
 import { topicPrefixOf } from "./names.ts";
 import { hostResourceOf } from "./visibility.ts";
 
-/** Clients choose the hosts, so only this many uses are remembered. */
+/** The most uses of a virtual host without permission that are remembered, since clients choose the names. */
 const toleratedMax = 100;
 
 export function noRightsError({ session }: BusCaller, virtualHost: string): ExchangeError {
@@ -17,31 +17,43 @@ export function noRightsError({ session }: BusCaller, virtualHost: string): Exch
 
 export class HostRights {
   readonly #context: ProtocolContext;
-  /** The uses without a right that this node has admitted below the feature level, by user and host. */
+  /**
+   * The uses of a virtual host without permission that this node has tolerated because of a low feature level, by
+   * user and host.
+   */
   readonly #tolerated = new Map<string, { readonly user: string; readonly virtualHost: string }>();
 
   constructor(context: ProtocolContext) {
     this.#context = context;
   }
 
-  /** The rules wait for their feature level, so that health can first name what they will reject. */
+  /**
+   * Whether using a virtual host needs a permission in it. This waits for a feature level, so that health can
+   * first name what will be rejected.
+   */
   get isEnforced(): boolean {
     const { config, gateway } = this.#context;
     return config["access.control"] === "enforce" && gateway.cluster.featureLevel() >= featureLevels.virtualHostRights;
   }
 
-  /** Whether the caller has a right in the host, or needs none. The host need not exist. Not audited. */
+  /** Whether the caller has a permission in the virtual host, or needs none. The host need not exist. Not audited. */
   has({ session }: BusCaller, virtualHost: string): boolean {
     const isOpen = this.#context.config["access.control"] !== "enforce";
     return isOpen || session.permissions.isGrantedUnder(topicPrefixOf(virtualHost));
   }
 
-  /** Requires a right at any feature level. @throws {ExchangeError} "denied", which is audited. */
+  /**
+   * Requires a permission in the virtual host, at any feature level.
+   * @throws {ExchangeError} "denied", which is audited.
+   */
   require(caller: BusCaller, virtualHost: string): void {
     if (this.#isDenied(caller, virtualHost)) throw noRightsError(caller, virtualHost);
   }
 
-  /** Whether a client may use the host. The lack of a right is audited, and below the feature level only reported. */
+  /**
+   * Whether a client may use the virtual host. A missing permission is audited, but below the feature level it is
+   * tolerated and only reported.
+   */
   admits(caller: BusCaller, virtualHost: string): boolean {
     const isDenied = this.#isDenied(caller, virtualHost);
     if (this.isEnforced) return !isDenied;
@@ -66,7 +78,10 @@ export class HostRights {
     }
   }
 
-  /** Audits the lack of a right, also in permissive mode, where it is no denial. */
+  /**
+   * Whether a missing permission in the virtual host denies the caller. It is audited even in permissive mode,
+   * where it does not.
+   */
   #isDenied({ session: { permissions } }: BusCaller, virtualHost: string): boolean {
     if (permissions.isGrantedUnder(topicPrefixOf(virtualHost))) return false;
     return permissions.check("describe", hostResourceOf(virtualHost)) !== undefined;

@@ -5,17 +5,20 @@ import { selectorBytesOf } from "../message/selector.ts";
 import type { Entry } from "./entries.ts";
 import { wordsOf } from "./routing/topic-trie.ts";
 
-/** For each exchange with bindings, each destination of bindings, and each virtual host in use. */
+/**
+ * The heap of the routing indexes for each exchange with bindings, each destination of bindings, and each virtual
+ * host in use.
+ */
 export const indexBytes = { source: 450, destination: 200, virtualHost: 850 } as const;
 
-/** A node of the routing trie with its word. Patterns that share a start take less. */
+/** The heap of one node of the routing trie with its word. Patterns that share a start take less. */
 const wordBytes = 80;
 const directKeyBytes = 160;
-/** The acks and the reader of an exclusive queue. Only its owner has them, but it may be any node. */
+/** The heap for the acks and the reader of an exclusive queue. Only its owner has them, but that may be any node. */
 const exclusiveQueueBytes = 1_500;
 const patternBytes = { base: 12_000, perCharacter: 100 };
 
-/** The entry's part of the routing indexes, and its compiled selector or pattern. */
+/** Estimates the heap that an entry adds to the routing indexes, with its compiled selector or pattern. */
 export function derivedBytesOf(entry: Entry): number {
   if (entry.kind === "policy") return patternBytes.base + patternBytes.perCharacter * expandedSize(entry.pattern);
   if (entry.kind === "queue") return entry.storage.kind === "exclusive" ? exclusiveQueueBytes : 0;

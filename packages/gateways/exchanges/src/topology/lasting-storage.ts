@@ -12,10 +12,13 @@ import { baseSettings, isForeign, placeOf, queueTopicConfig } from "../stores/gr
 import type { Queue } from "./contract.ts";
 import type { Model } from "./model.ts";
 
-/** Resolves if the queue's name is still reserved, so that it has no successor. Also refreshes the metadata. */
+/** Checks that a deleted queue's name is still reserved, and so has no successor. Also refreshes the metadata. */
 type Confirm = () => Promise<void>;
 
-/** Safe to repeat. @throws {ClusterError} */
+/**
+ * Removes the share group and topic that a deleted queue has left. Safe to repeat.
+ * @throws {ClusterError}
+ */
 export async function removeLasting(model: Model, queue: Queue, confirm: Confirm, signal: AbortSignal): Promise<void> {
   const { topics } = model;
   const { gateway } = model.context;
@@ -39,7 +42,7 @@ export async function removeLasting(model: Model, queue: Queue, confirm: Confirm
   await tryRemoveGroup(topicId);
 }
 
-/** Deletes the group, unless it is a worker's or still reads a topic. */
+/** Deletes a deleted queue's share group, unless it is an SDK worker's or still reads a topic. */
 async function removeGroup(
   gateway: Gateway,
   queue: Queue,

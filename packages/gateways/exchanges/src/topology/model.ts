@@ -28,7 +28,7 @@ import { Writer } from "./writer.ts";
 
 const models = new WeakMap<Gateway, Model>();
 
-/** The node's only one. It follows the catalog until the node shuts down. */
+/** Returns the node's single model of exchanges and queues, which follows the catalog until the node shuts down. */
 export function modelOf(context: ProtocolContext): Model {
   const model = models.get(context.gateway) ?? new Model(context);
   models.set(context.gateway, model);
@@ -80,7 +80,10 @@ export class Model implements Topology {
     context.broker.addHealthSource(() => this.hostRights.findings());
   }
 
-  /** @throws {ExchangeError} "unavailable" while this node is fenced. */
+  /**
+   * This node's identity as the owner of catalog entries.
+   * @throws {ExchangeError} "unavailable" while it is fenced.
+   */
   owner(): CatalogOwner {
     const { owner } = this.context.catalog;
     if (owner === undefined) throw new ExchangeError("unavailable", "this node is not part of the cluster now");
@@ -92,18 +95,21 @@ export class Model implements Topology {
     return owner !== undefined && owner.nodeId === own?.nodeId && owner.epoch === own.epoch;
   }
 
-  /** @throws {ExchangeError} "precondition" while a node may not know the stored form. */
+  /**
+   * Requires the feature level at which every node knows a feature's stored form.
+   * @throws {ExchangeError} "precondition"
+   */
   requireManagementLevel(feature: string, level: number = featureLevels.amqpManagement): void {
     if (this.context.gateway.cluster.featureLevel() < level)
       throw new ExchangeError("precondition", `${feature} needs feature level ${level}; upgrade every node`);
   }
 
-  /** Warns once by name about each. */
+  /** Logs a warning about arguments that have no effect, once per name. */
   warnIgnored(kind: string, names: readonly string[]): void {
     for (const name of names) this.context.gateway.ignoredOptions.warn("amqp", kind, name);
   }
 
-  /** 24 hexadecimal digits. */
+  /** Generates a random id of 24 hexadecimal digits. */
   newId(): string {
     const bytes = this.context.gateway.ports.entropy.bytes(12);
     return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");

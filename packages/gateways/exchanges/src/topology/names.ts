@@ -6,18 +6,21 @@ import { ExchangeError } from "../errors.ts";
 import { nameBytesMax } from "../limits.ts";
 
 export const defaultVirtualHost = "/";
-/** Clients cannot declare such a name. */
+/** The prefix of the exchange and queue names that clients cannot declare. */
 export const reservedPrefix = "amq.";
 export const serverNamePrefix = "amq.gen-";
 export const replyName = "amq.rabbitmq.reply-to";
 export const replyPrefix: string = `${replyName}.`;
 
-/** What a virtual host's name can be in a topic's. Without a dot, its prefix is not the start of a longer one. */
+/**
+ * Matches a virtual host name that can appear unchanged in a topic name. It has no dot, so its topic prefix is not
+ * the start of a longer one.
+ */
 const plainHost = /^(?!amqp?$)[a-zA-Z0-9][\w-]{0,99}$/;
 
 const encoder = new TextEncoder();
 
-/** As RabbitMQ's errors name it, since some clients parse them. */
+/** Names a queue or exchange in the words of RabbitMQ's errors, since some clients parse them. */
 export function describe(kind: "queue" | "exchange", virtualHost: string, name: string): string {
   return `${kind} '${name.slice(0, nameBytesMax)}' in vhost '${virtualHost}'`;
 }
@@ -30,19 +33,25 @@ export function isTooLong(name: string): boolean {
   return name.length > nameBytesMax / 3 && (name.length > nameBytesMax || encoder.encode(name).length > nameBytesMax);
 }
 
-/** @throws {ExchangeError} "precondition" */
+/**
+ * Validates the name of an exchange, queue or virtual host.
+ * @throws {ExchangeError} "precondition"
+ */
 export function checkName(kind: string, name: string): void {
   if (isTooLong(name)) throw new ExchangeError("precondition", `${kind} may have at most ${nameBytesMax} bytes`);
   if (/[\0\p{Surrogate}]/u.test(name))
     throw new ExchangeError("precondition", `${kind} must be Unicode text without NUL`);
 }
 
-/** Such a name cannot be guessed, so sending to it needs no ACL. */
+/** Whether a queue's name is server-generated. Such a name cannot be guessed, so sending to it needs no ACL. */
 export function isSecretName(queue: string): boolean {
   return queue.startsWith(serverNamePrefix) || queue.startsWith(replyPrefix);
 }
 
-/** The topic that a queue has unless it is taken. ACLs know an exchange, or a queue without a topic, by it. */
+/**
+ * The topic name that a queue gets unless it is taken. It is also the ACL resource of an exchange, or of a queue
+ * without a topic.
+ */
 export function topicNameOf(virtualHost: string, name: string): string {
   return homeTopicOf(clientNameOf(virtualHost, name));
 }
@@ -52,7 +61,10 @@ export function clientNameOf(virtualHost: string, name: string): ClientName {
   return { protocol: "amqp", wanted: topicPrefixOf(virtualHost) + name, identity: [virtualHost, name] };
 }
 
-/** Empty for `/`. Two virtual hosts can have the same one, as `shop` and `/shop` do. */
+/**
+ * The prefix of a virtual host's topic names; empty for `/`. Two hosts can have the same prefix, as `shop` and
+ * `/shop` do.
+ */
 export function topicPrefixOf(virtualHost: string): string {
   if (virtualHost === defaultVirtualHost) return "";
   const host = virtualHost.replace(/^\//, "");
@@ -61,7 +73,10 @@ export function topicPrefixOf(virtualHost: string): string {
   return `${words.join("-")}-${digestOf([virtualHost])}.`;
 }
 
-/** The share group of a temporary queue. Listings and metrics show it, so it has only the start of a secret name. */
+/**
+ * The share group id of a temporary queue. Listings and metrics show it, so it has only the start of a
+ * server-generated name.
+ */
 export function sharedGroupIdOf(name: string, queueId: string): string {
   const shown = name.slice(0, isSecretName(name) ? serverNamePrefix.length + 4 : 64);
   return `amqp.${shown.replace(/[^\w-]/g, "_")}.${queueId}`;

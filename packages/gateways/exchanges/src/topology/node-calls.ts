@@ -16,7 +16,7 @@ export function serveJson<Request>(
   );
 }
 
-/** As `NodeLinks.call`. */
+/** Calls a service on a node with a JSON request and response. It fails as `NodeLinks.call` does. */
 export async function callJson<Response>(
   links: NodeLinks,
   nodeId: NodeId,

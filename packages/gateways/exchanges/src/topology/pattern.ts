@@ -7,18 +7,25 @@ import { ExchangeError } from "../errors.ts";
 import { patternSizeMax } from "../limits.ts";
 
 export interface NamePattern {
-  /** Whether it matches any part of the name. */
+  /** Whether the pattern matches any part of the name. */
   test(name: string): boolean;
 }
 
-/** A quoted text, an escape, a character class, or any other single character. */
+/**
+ * Matches one token of a regular expression: a quoted text, an escape, a character class, or any other single
+ * character.
+ */
 const token = /\\Q.*?(?:\\E|$)|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*(?:\]|$)|./gs;
 
 export function startsWithLookahead(pattern: string): boolean {
   return /^\^\(\?[=!]/.test(pattern);
 }
 
-/** @param flags as in `(?i)`. @throws {ExchangeError} "precondition" */
+/**
+ * Compiles a client's regular expression for matching names.
+ * @param flags inline flags, as in `(?i)`.
+ * @throws {ExchangeError} "precondition"
+ */
 export function compilePattern(pattern: string, flags = ""): NamePattern {
   if (pattern.length > patternSizeMax || expandedSize(pattern) > patternSizeMax)
     throw new ExchangeError(
@@ -36,7 +43,7 @@ export function compilePattern(pattern: string, flags = ""): NamePattern {
   }
 }
 
-/** Splits off the leading lookaheads. One that is optional, or in an alternative, is left for RE2 to reject. */
+/** Splits off a pattern's leading lookaheads. One that is optional, or in an alternative, is left for RE2 to reject. */
 function conditionsOf(pattern: string): { readonly source: string; readonly isWanted: boolean }[] {
   const whole = [{ source: pattern, isWanted: true }];
   if (!startsWithLookahead(pattern)) return whole;

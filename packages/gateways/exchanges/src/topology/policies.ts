@@ -47,7 +47,7 @@ export async function keysConcernedBy({ state, context }: Model, virtualHost: st
   return concerned;
 }
 
-/** What the host's policies give it now. A stream takes none. */
+/** Returns what its virtual host's policies give a queue or exchange now. No policy applies to a stream. */
 export function policyFor(
   state: Declarations,
   virtualHost: string,
@@ -74,13 +74,19 @@ export function warnAboutStreamPolicies(model: Model, entry: Entry | undefined):
       model.warnIgnored("policy for a stream", [policy.name]);
 }
 
-/** Whether the policies have changed for it. An exclusive queue keeps those of its declaration. */
+/**
+ * Whether the policy that applies to a queue or exchange has changed. An exclusive queue keeps the one from its
+ * declaration.
+ */
 export function awaitsPolicy(state: Declarations, entry: Entry | undefined): entry is QueueEntry | ExchangeEntry {
   if (entry?.kind !== "exchange" && (entry?.kind !== "queue" || entry.isExclusive || entry.isCreating)) return false;
   return JSON.stringify(entry.applied) !== JSON.stringify(policyFor(state, entry.virtualHost, entry));
 }
 
-/** The group changes first, so that the entry shows only a policy that is in force. Safe to repeat. */
+/**
+ * Applies the current policy to a queue or exchange. The share group changes first, so that the entry shows only a
+ * policy that is in force. Safe to repeat.
+ */
 export async function applyPolicy(
   { state, groupStore, writer }: Model,
   key: string,

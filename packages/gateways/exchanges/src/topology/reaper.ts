@@ -23,7 +23,10 @@ const changeGoal = "delete what has ended";
 const policyGoal = "apply a policy";
 const removalGoal = "remove a deleted queue's storage";
 
-/** Runs until the shard unloads. */
+/**
+ * Starts the background cleanup of unused and deleted queues, exchanges and bindings. It runs until the catalog
+ * shard unloads.
+ */
 export function reapExchanges(context: ProtocolContext, table: HostedTable): void {
   new Reaper(modelOf(context), table).start();
 }
@@ -31,11 +34,14 @@ export function reapExchanges(context: ProtocolContext, table: HostedTable): voi
 class Reaper {
   readonly #model: Model;
   readonly #table: HostedTable;
-  /** The keys to look at. */
+  /** The keys of the entries that the reaper has yet to examine. */
   #dirty = new Set<string>();
   #isReviewing = false;
   readonly #signal: AbortSignal;
-  /** By an entry's key its deletion, by a queue's id its expiry, and by `topic ID` the check of its topic. */
+  /**
+   * The reaper's scheduled tasks: an entry's deletion under its key, a queue's expiry under its id, and the check
+   * of its topic under `topic ID`.
+   */
   readonly #changes: Cleaner;
   readonly #removals: Cleaner;
   readonly #policies: Cleaner;
@@ -119,7 +125,10 @@ class Reaper {
     this.#isReviewing = false;
   }
 
-  /** An expiry starts when this reaper sees the queue unused, so a failover only postpones it. */
+  /**
+   * Schedules a queue's expiry. The time counts from when this reaper sees the queue unused, so a failover only
+   * postpones it.
+   */
   #watch({ id, rules: { expiresMs }, isExclusive, isCreating }: QueueEntry): void {
     const { state } = this.#model;
     this.#watchTopic(id);
@@ -130,7 +139,10 @@ class Reaper {
     this.#changes.schedule(id, expire, expiresMs + expirySlackMs(expiresMs));
   }
 
-  /** Deleting a queue's topic deletes the queue, so that its consumers are cancelled and it can be declared again. */
+  /**
+   * Schedules the deletion of a queue whose topic was deleted, so that its consumers are cancelled and it can be
+   * declared again.
+   */
   #watchTopic(id: string): void {
     const { state, context } = this.#model;
     const isLost = ({ storage, topicId }: QueueEntry) =>
@@ -167,7 +179,10 @@ class Reaper {
     return this.#model.tasks.run(changeGoal, (signal) => this.#model.writer.store(decide, signal));
   }
 
-  /** @param isRepeat its group is deleted once more, since an older broker may have recreated it. */
+  /**
+   * Schedules the removal of a deleted queue's storage.
+   * @param isRepeat whether its group is being deleted once more, since an older broker may have recreated it.
+   */
   #removeLater(key: string, isRepeat: boolean): void {
     const remove = (signal: AbortSignal) => this.#remove(key, isRepeat, anySignal([signal, this.#table.signal]));
     const run = () => this.#model.tasks.run(removalGoal, remove, removalMsMax);

@@ -3,7 +3,10 @@
 import { type ExchangeEntry, keys, type QueueEntry, queueValueOf } from "./entries.ts";
 import type { Draft } from "./writer.ts";
 
-/** The reaper deletes its bindings, which have no effect meanwhile, and removes its storage. */
+/**
+ * Adds a queue's deletion to a draft. The reaper later removes its storage and its bindings, which have no effect
+ * meanwhile.
+ */
 export function dropQueue(draft: Draft, queue: QueueEntry): void {
   const { storage } = queue;
   draft.delete(queue.key);
@@ -19,7 +22,7 @@ export function dropExchange(draft: Draft, exchange: ExchangeEntry): void {
   draft.delete(keys.use(exchange.id));
 }
 
-/** The node that held or was creating it was fenced. */
+/** Whether the node that owned or was creating the queue has been fenced. */
 export function isAbandoned(queue: QueueEntry): boolean {
   return (queue.isExclusive || queue.isCreating === true) && queue.owner === undefined;
 }
@@ -37,7 +40,10 @@ export function collect(draft: Draft, key: string): void {
     dropQueue(draft, entry);
 }
 
-/** A use of a queue with `x-expires` is not stored if one was within this time, so it expires this much later. */
+/**
+ * The least interval between stored uses of a queue with `x-expires`. The queue expires this much later to make up
+ * for it.
+ */
 export function expirySlackMs(expiresMs: number): number {
   return Math.min(expiresMs / 10, 10_000);
 }

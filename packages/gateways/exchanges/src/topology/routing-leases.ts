@@ -13,13 +13,16 @@ import { type Entry, encodeValue, keys } from "./entries.ts";
 import type { Mirror } from "./mirror.ts";
 import { exchangeErrorOf, type Tasks } from "./tasks.ts";
 
-/** Takes a version in decimal, and responds once the node has applied it. */
+/**
+ * The node-to-node service that takes a version of the declarations in decimal, and responds once the node has
+ * applied it.
+ */
 const applyService = "exchanges.apply";
-/** Allows for clocks that run at different rates. */
+/** How long another node's routing lease is assumed to last, with a margin for clocks that run at different rates. */
 const observedLeaseMs = leaseMs * 1.05;
 const entryLifetimeMs = 60_000;
 const callRetryMs = 100;
-/** A new cluster raises its feature level once all nodes are up. */
+/** How long to wait for the feature level that leases need. A new cluster raises its level once all nodes are up. */
 const featureLevelMs = 20_000;
 
 export class RoutingLeases {
@@ -27,16 +30,22 @@ export class RoutingLeases {
   readonly #clock: Clock;
   readonly #mirror: Mirror;
   readonly #tasks: Tasks;
-  /** When each other node's lease ends at the latest. It began before this node saw its entry. Monotonic. */
+  /**
+   * The latest monotonic time at which each other node's lease can end. A lease began before this node saw its
+   * entry.
+   */
   readonly #othersEndMs = new Map<NodeId, number>();
   #endMs = Number.NEGATIVE_INFINITY;
   #usedMs = Number.NEGATIVE_INFINITY;
   #renewing: Promise<void> | undefined;
   #acquiring: Promise<void> | undefined;
   #timer: Timer | undefined;
-  /** A renewal that began before a release grants nothing. */
+  /** How often this node has released its lease. A renewal that began before a release grants nothing. */
   #releases = 0;
-  /** Undefined if more than a lease has changed since it began. */
+  /**
+   * The last run of `spread`, which later callers can share. Undefined if anything but a lease has changed since
+   * it began.
+   */
   #spreading: Promise<unknown> | undefined;
 
   constructor(context: ProtocolContext, mirror: Mirror, tasks: Tasks) {
@@ -54,7 +63,7 @@ export class RoutingLeases {
     });
   }
 
-  /** `Topology.whenCurrent`. */
+  /** Resolves once this node may route by its copy of the declarations. Undefined if it may now. */
   whenCurrent(): Promise<void> | undefined {
     this.#usedMs = this.#clock.monotonicMs();
     if (this.isCurrent) return undefined;
@@ -66,7 +75,7 @@ export class RoutingLeases {
     return this.#acquiring;
   }
 
-  /** Resolves once no node routes by an older copy than this node has now. It takes at most one lease. */
+  /** Resolves once no node routes by older declarations than this node has now. It takes at most one lease period. */
   async spread(signal: AbortSignal): Promise<void> {
     while (!this.#mirror.isWhole) await this.#mirror.until(() => true, signal);
     const { version } = this.#mirror;

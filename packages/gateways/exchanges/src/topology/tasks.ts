@@ -9,7 +9,10 @@ import { operationMsMax, retryMs } from "../limits.ts";
 const limitCodes: readonly ErrorCode[] = ["POLICY_VIOLATION", "THROTTLING_QUOTA_EXCEEDED"];
 const warningIntervalMs = 30_000;
 
-/** @throws the error itself if it is a bug. */
+/**
+ * Converts an error to an `ExchangeError`.
+ * @throws the error itself if it is a bug.
+ */
 export function exchangeErrorOf(error: unknown): ExchangeError {
   if (error instanceof ExchangeError) return error;
   if (!(error instanceof ClusterError)) throw error;
@@ -20,7 +23,10 @@ export class Tasks {
   /** Aborts when the node shuts down. */
   readonly closing: AbortSignal;
   readonly #ports: GatewayPorts;
-  /** One listener serves them all, since adding one costs as much as the signal has. */
+  /**
+   * The controllers of the running tasks. One shutdown listener serves them all, since adding a listener costs
+   * more the more a signal has.
+   */
   readonly #running = new Set<AbortController>();
   readonly #timers = new Set<Timer>();
   readonly #restarts = new WeakMap<AbortSignal, () => number>();
@@ -36,7 +42,11 @@ export class Tasks {
     });
   }
 
-  /** @param goal completes "could not". @throws {ExchangeError} */
+  /**
+   * Runs work under a time limit, and aborts it at shutdown.
+   * @param goal completes "could not" in an error.
+   * @throws {ExchangeError}
+   */
   async run<Result>(
     goal: string,
     work: (signal: AbortSignal) => Promise<Result>,
@@ -75,7 +85,7 @@ export class Tasks {
     this.#restarts.set(signal, restartMs);
   }
 
-  /** As `Clock.setTimer`, but the callback does not run after the shutdown. */
+  /** Sets a timer whose callback does not run after the shutdown. */
   after(delayMs: number, callback: () => void): Timer {
     const timer = this.#ports.clock.setTimer(delayMs, () => {
       this.#timers.delete(handle);

@@ -12,7 +12,7 @@ import { defaultVirtualHost, topicPrefixOf } from "./names.ts";
 import { hostResourceOf } from "./visibility.ts";
 import type { Draft } from "./writer.ts";
 
-/** Clients choose the names, so later prefixes are not logged. */
+/** The most topic prefixes for which a shared-prefix warning is logged, since clients choose the names. */
 const warningsMax = 256;
 const namedPrincipalsMax = 5;
 
@@ -30,7 +30,11 @@ function twinProblem(name: string, twin: string): string {
   );
 }
 
-/** Also makes a concurrent creation of a twin decide again. @throws {ExchangeError} "precondition" */
+/**
+ * Rejects a virtual host if another has the same topic prefix (a twin). Also makes a concurrent creation of a twin
+ * conflict and retry.
+ * @throws {ExchangeError} "precondition"
+ */
 export function requireNoTwin(draft: Draft, name: string): void {
   const [twin] = draft.state.twinsOf(name);
   if (twin !== undefined) throw new ExchangeError("precondition", twinProblem(name, twin));
@@ -49,9 +53,9 @@ export function requireNoGatewayPrefix(name: string, kind: Rejection = "precondi
 }
 
 /**
- * Rejects the first use of a virtual host whose twin was created. Where rights are enforced, it also rejects one
- * with any twin, or with a gateway's prefix.
- * @throws {ExchangeError} of that kind.
+ * Rejects the first use of a virtual host if an explicitly created host has the same topic prefix. Where host
+ * permissions are enforced, it also rejects a prefix shared with any host or gateway.
+ * @throws {ExchangeError} of the given kind.
  */
 export function requireOwnPrefix({ state, hostRights }: Hosts, name: string, kind: Rejection = "precondition"): void {
   const { isEnforced } = hostRights;
@@ -63,8 +67,9 @@ export function requireOwnPrefix({ state, hostRights }: Hosts, name: string, kin
 }
 
 /**
- * As `requireOwnPrefix`, for a draft that may bring the host into use. Twins' declarations have different keys, so
- * two nodes could store one each. So every first declaration also rewrites one shared entry, and the loser decides again.
+ * Checks a virtual host's topic prefix like `requireOwnPrefix`, for a write that may bring the host into use. Two
+ * nodes could each store a first declaration in hosts with the same prefix. So every first declaration also
+ * rewrites one shared entry, and the loser retries.
  */
 export function claimPrefix(hosts: Hosts, draft: Draft, name: string): void {
   requireOwnPrefix(hosts, name);
@@ -99,7 +104,10 @@ export function* sharedPrefixFindings(state: Declarations, broker: LocalBroker):
   }
 }
 
-/** Warns once for each prefix, also about twins that the node finds when it starts. */
+/**
+ * Warns once about each topic prefix that several virtual hosts share, including those that the node finds at its
+ * start.
+ */
 export function warnAboutTwins({ state, listeners }: Mirror, logger: Logger): void {
   const warned = new Set<string>();
   listeners.add((_, entry) => {

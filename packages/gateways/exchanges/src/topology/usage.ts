@@ -19,7 +19,10 @@ const limitNames: Readonly<Record<keyof Usage, StateLimitName>> = {
 };
 const measures = Object.keys(limitNames) as (keyof Usage)[];
 
-/** @param bytes of its entry. */
+/**
+ * Computes what one declaration counts against the limits.
+ * @param bytes the size of its stored entry.
+ */
 function usageOf(declaration: Declaration, bytes: number): Usage {
   const usage = { entries: 1, bytes, storedQueues: 0, comparisons: 0 };
   if ("storage" in declaration && declaration.storage.kind !== "exclusive") usage.storedQueues = 1;
@@ -52,7 +55,10 @@ export class UsageTable {
     if (measure === "bytes") yield { ...cluster, used: this.#bytes, max: clusterBytesMax };
   }
 
-  /** @param sign -1 for one that is removed. */
+  /**
+   * Adds a declaration to the usage totals.
+   * @param sign -1 to subtract one that is removed.
+   */
   count(declaration: Declaration | undefined, bytes: number, sign: 1 | -1): void {
     this.#entries += sign;
     if (declaration === undefined) return;

@@ -13,7 +13,7 @@ import type { Mirror } from "./mirror.ts";
 import type { Tasks } from "./tasks.ts";
 import type { Writer } from "./writer.ts";
 
-/** The parts of `Model` that proofs use. */
+/** The parts of `Model` that are needed to sign and verify messages' user ids. */
 export interface ProofHost {
   readonly context: ProtocolContext;
   readonly tasks: Tasks;
@@ -26,7 +26,10 @@ const utf8 = new TextEncoder();
 
 export class UserProofs {
   readonly #model: ProofHost;
-  /** Undefined without access control, where no user is known and nothing is proven. */
+  /**
+   * The hash functions for signing user ids. Undefined without access control, where no user is known and nothing
+   * is signed.
+   */
   readonly #hashing: Hashing | undefined;
   #secret: Uint8Array | undefined;
 
@@ -49,14 +52,14 @@ export class UserProofs {
     );
   }
 
-  /** `Topology.recordOf`. */
+  /** Encodes a message as a record, with a signature that proves its `userId`. */
   recordOf(message: Message): MessageRecord {
     const record = recordOf(message);
     const proof = message.properties.userId === undefined ? undefined : this.#proofOf(record.value, record.headers);
     return proof === undefined ? record : { ...record, headers: [...record.headers, [amqpHeaders.userProof, proof]] };
   }
 
-  /** `Topology.messageOf`. */
+  /** Decodes a record as a message, and drops a `userId` that has no valid signature. */
   messageOf(record: Pick<ConsumerRecord, "value" | "headers">, queueName: string): Message {
     const message = messageOf(record, queueName);
     if (this.#hashing === undefined || message.properties.userId === undefined) return message;
@@ -67,7 +70,7 @@ export class UserProofs {
     return { ...message, properties: { ...message.properties, userId: undefined }, original: undefined };
   }
 
-  /** Layout: docs/formats/amqp-messages.md. */
+  /** Computes the signature of a message's user id. Layout: docs/formats/amqp-messages.md. */
   #proofOf(body: Uint8Array, headers: readonly (readonly [string, Field])[]): Uint8Array | undefined {
     if (this.#hashing === undefined || this.#secret === undefined) return undefined;
     const fields = [this.#hashing.hash("sha256", body), ...headers.filter(([name]) => isMessageHeader(name)).flat()];

@@ -3,11 +3,17 @@
 import { digestOf } from "@varve/model";
 import type { HeaderTable, HeaderValue } from "../message/message.ts";
 
-/** Strings, booleans and null are themselves. Other values are a type letter and the content. */
+/**
+ * An argument's value as stored in JSON. Strings, booleans and null are themselves. Other values are a type letter
+ * and the content.
+ */
 export type StoredValue = string | boolean | null | readonly [type: string, content: unknown];
 export type StoredTable = readonly (readonly [name: string, value: StoredValue])[];
 
-/** Arguments from an import. They override the declared ones, and a redeclaration need not repeat them. */
+/**
+ * Arguments that come from a RabbitMQ policy. They override the declared ones, and a redeclaration need not repeat
+ * them.
+ */
 export type Policy = Readonly<Record<string, string | number>>;
 
 export const noArguments: HeaderTable = [];
@@ -17,14 +23,17 @@ export function argumentOf(table: HeaderTable, name: string): HeaderValue | unde
   return undefined;
 }
 
-/** Sorted by name, so that equal tables have one form. */
+/** Converts an arguments table to its stored form, sorted by name so that equal tables have one form. */
 export function storeTable(table: HeaderTable): StoredTable {
   return table
     .map(([name, value]) => [name, storeValue(value)] as const)
     .sort(([one], [other]) => Number(one > other) - Number(one < other));
 }
 
-/** Tells apart, in an address, the bindings that have the same ends and key. Empty for a plain one. */
+/**
+ * A digest that distinguishes, in an address, bindings with the same source, destination and key. Empty for a
+ * plain binding.
+ */
 export function bindingDigestOf(binding: {
   readonly arguments: HeaderTable;
   readonly selector?: string | undefined;
@@ -57,7 +66,10 @@ function loadValue(value: StoredValue): HeaderValue {
   return { kind: "table", entries: loadTable(content as StoredTable) };
 }
 
-/** The integer 1 equals the floating-point 1, as in RabbitMQ. The cost is bounded by the smaller value. */
+/**
+ * Compares two header values. The integer 1 equals the floating-point 1, as in RabbitMQ. The cost is bounded by
+ * the smaller value.
+ */
 export function valuesEqual(one: HeaderValue | undefined, other: HeaderValue | undefined): boolean {
   if (one === other) return true;
   if (typeof one === "bigint") return typeof other === "number" && Number(one) === other;
@@ -77,7 +89,7 @@ function itemsEqual(one: ArrayLike<HeaderValue>, other: ArrayLike<HeaderValue>):
   return true;
 }
 
-/** For people. A table or a list is shown in its stored form. */
+/** Formats a header value for display. A table or a list is shown in its stored form. */
 export function valueText(value: HeaderValue): string {
   return typeof value === "object" && value !== null ? JSON.stringify(storeValue(value)) : String(value);
 }

@@ -8,7 +8,10 @@ import { defaultVirtualHost, isSecretName, topicNameOf } from "./names.ts";
 
 export type Declared = ExchangeEntry | QueueEntry | BindingEntry;
 
-/** A server-named queue shows only to its user or with `read`, since its name lets anyone send to it. */
+/**
+ * Whether the caller may see a declaration. A server-named queue shows only to its user or with `read`, since its
+ * name lets anyone send to it.
+ */
 export function isShown(state: Declarations, caller: BusCaller, entry: Declared | undefined): boolean {
   if (entry === undefined) return false;
   if (entry.kind === "binding") {
@@ -23,12 +26,12 @@ export function isShown(state: Declarations, caller: BusCaller, entry: Declared 
   return entry.user === principal.user || permissions.allows("read", resource);
 }
 
-/** ACLs know a virtual host by its default exchange, which the host's topic prefix covers. */
+/** The ACL resource of a virtual host, which is its default exchange. The host's topic prefix covers that. */
 export function hostResourceOf(virtualHost: string): AclResource {
   return { type: "topic", name: topicNameOf(virtualHost, "amq.default") };
 }
 
-/** Whether it exists, and the caller may see it or anything that was declared in it. */
+/** Whether a virtual host exists, and the caller may see it or anything that was declared in it. */
 export function isHostShown(state: Declarations, caller: BusCaller, virtualHost: string): boolean {
   if (virtualHost === defaultVirtualHost) return true;
   if (!state.hasVirtualHost(virtualHost)) return false;

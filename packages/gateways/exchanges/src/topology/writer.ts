@@ -17,10 +17,13 @@ import type { RoutingLeases } from "./routing-leases.ts";
 import type { Tasks } from "./tasks.ts";
 import { type Declaration, UsageTable } from "./usage.ts";
 
-/** A draft has at most five changes and one large value, so this many fit into a write. */
+/** The most drafts in one catalog write. A draft has at most five changes and one large value, so this many fit. */
 const draftsPerWriteMax = 100;
 
-/** One change. It is stored only if every entry that it checks, puts or deletes is still as in the copy. */
+/**
+ * An atomic change of the declarations. It is stored only if every entry that it checks, puts or deletes is still
+ * as in this node's copy.
+ */
 export class Draft {
   readonly state: Declarations;
   readonly changes: CatalogChange[] = [];
@@ -39,19 +42,25 @@ export class Draft {
       this.changes.push({ kind: "check", key, ifVersion: this.state.versionOf(key) });
   }
 
-  /** @returns the size of the entry. */
+  /**
+   * Adds the write of an entry to the draft.
+   * @returns the size of the entry.
+   */
   put(key: string, value: Value, owner?: CatalogOwnership): number {
     const encoded = encodeValue(value);
     this.changes.push({ kind: "put", key, value: encoded, owner, ifVersion: this.state.versionOf(key) });
     return key.length + encoded.length;
   }
 
-  /** Puts an entry that must be within its user's limits. */
+  /** Adds the write of a declaration, which must be within its user's limits. */
   add(key: string, declaration: Declaration, owner?: CatalogOwnership): void {
     this.added = { declaration, bytes: this.put(key, declaration, owner), isNew: this.state.versionOf(key) === 0 };
   }
 
-  /** Makes a concurrent deletion of the exchange decide again. It conflicts with no other binding. */
+  /**
+   * Marks an exchange as having a new binding, so that a concurrent deletion of it conflicts and retries. Other
+   * bindings do not conflict.
+   */
   markBound(id: string): void {
     this.changes.push({ kind: "put", key: keys.use(id), value: encodeValue({ id, wasUsed: true }) });
   }
@@ -87,7 +96,8 @@ export class Writer {
   }
 
   /**
-   * Resolves once every node routes by the change, or by the entries that made it unnecessary.
+   * Stores the change that `decide` drafts. Resolves once every node routes by it, or by the entries that made it
+   * unnecessary.
    * @param decide runs again after each conflict, so it must have no effect but on its draft.
    */
   async change<Result>(decide: (draft: Draft) => Result, signal: AbortSignal): Promise<Result> {
@@ -96,7 +106,7 @@ export class Writer {
     return result;
   }
 
-  /** As `change`, but resolves once this node's copy has it. */
+  /** Stores a change like `change`, but resolves as soon as this node's copy has it. */
   async store<Result>(decide: (draft: Draft) => Result, signal: AbortSignal): Promise<Result> {
     await this.#leases.whenCurrent();
     while (!this.#mirror.isWhole) await this.#mirror.until(() => true, signal);
@@ -127,7 +137,10 @@ export class Writer {
     this.#isWriting = false;
   }
 
-  /** @returns those that must be decided again. */
+  /**
+   * Writes a batch of drafts to the catalog.
+   * @returns those that must be decided again.
+   */
   async #write(batch: readonly Pending[], signal: AbortSignal): Promise<Pending[]> {
     const mirror = this.#mirror;
     while (!mirror.isWhole) await mirror.until(() => true, signal);
@@ -154,13 +167,20 @@ export class Writer {
     return deferred;
   }
 
-  /** The table's leader asks only its own budget, and it may keep no copy. @throws {ExchangeError} "limit" */
+  /**
+   * Checks this node's memory budget for a new entry. The table's leader checks only its own, and may keep no copy
+   * of the entries.
+   * @throws {ExchangeError} "limit"
+   */
   #requireMemory(): void {
     const rejection = this.#memory.rejectionOfNew(`a new entry in ${exchangesTable.name}`);
     if (rejection !== undefined) throw new ExchangeError("limit", rejection.message);
   }
 
-  /** Defers a draft that shares a key with an earlier one, unless both only check or mark it. */
+  /**
+   * Merges drafts into one write. Defers a draft that shares a key with an earlier one, unless both only check or
+   * mark it.
+   */
   #merge(batch: readonly Pending[]): {
     changes: Map<string, CatalogChange>;
     included: Pending[];

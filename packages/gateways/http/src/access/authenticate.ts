@@ -10,7 +10,10 @@ import { HttpError } from "../problem.ts";
 import { Caller, type CallerLogin } from "./caller.ts";
 import { loginIdOf } from "./cookie.ts";
 
-/** @throws {ClusterError} for a failed login. */
+/**
+ * Identifies the caller of an HTTP request from its credentials.
+ * @throws {ClusterError} for a failed login.
+ */
 export async function authenticate(
   context: AppContext,
   request: FastifyRequest,

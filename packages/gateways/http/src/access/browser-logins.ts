@@ -9,14 +9,14 @@ import { browserLoginMs, browserLoginsMax, browserLoginsPerUserMax } from "../li
 
 interface Login {
   readonly user: string;
-  /** People who share a user have a limit each, so that one cannot end the others' logins. */
+  /** The person behind a shared user. Each has a separate limit on logins, so that one cannot end the others'. */
   readonly person: string | undefined;
-  /** Unix time. */
+  /** When the login expires, in Unix milliseconds. */
   readonly expiresMs: number;
   readonly ending: AbortController;
   readonly expiry: Timer;
   readonly isPasswordCurrent: () => boolean;
-  /** A session token. It is renewed on each use, and never leaves this process. */
+  /** The login's session token. It is renewed on each use, and never leaves this process. */
   token: string;
 }
 
@@ -29,7 +29,7 @@ export interface ResumedLogin {
 export class BrowserLogins {
   readonly #clock: Clock;
   readonly #entropy: Entropy;
-  /** By id, oldest first. */
+  /** The active browser logins by id, oldest first. */
   readonly #logins = new Map<string, Login>();
 
   constructor({ clock, entropy }: { readonly clock: Clock; readonly entropy: Entropy }) {
@@ -37,7 +37,7 @@ export class BrowserLogins {
     this.#entropy = entropy;
   }
 
-  /** `id` is the secret for the cookie. */
+  /** Starts a browser login for a session. The returned `id` is the secret for the cookie. */
   begin(session: Session<unknown>): { readonly id: string; readonly expiresMs: number } {
     const { user, person } = session;
     const own = [...this.#logins].filter(([, login]) => login.user === user && login.person === person);
@@ -62,7 +62,10 @@ export class BrowserLogins {
     return { id, expiresMs };
   }
 
-  /** @returns undefined if there is no such login, or it is no longer valid. */
+  /**
+   * Resumes the login that a cookie names.
+   * @returns undefined if there is no such login, or it is no longer valid.
+   */
   resume(id: string | undefined, gate: Gate<unknown>): ResumedLogin | undefined {
     const login = this.#logins.get(id ?? "");
     if (login === undefined) return undefined;
@@ -79,7 +82,7 @@ export class BrowserLogins {
     }
   }
 
-  /** Also ends the login's streams. */
+  /** Ends a browser login, and the streams that were opened with it. */
   end(id: string | undefined, cause: string): void {
     const login = this.#logins.get(id ?? "");
     this.#logins.delete(id ?? "");

@@ -15,27 +15,30 @@ export interface CallerLogin {
 
 export class Caller {
   readonly principal: Principal;
-  /** As `Session.person`. */
+  /** The person behind the login, if several people share its user. See `Session.person`. */
   readonly person: string | undefined;
-  /** Whose share of the node's pools the request uses. */
+  /** The user or address whose share of the node's pools the request uses. */
   readonly holder: string;
   readonly login: CallerLogin | undefined;
-  /** As `Session.token`. */
+  /** Returns a session token with which the caller's login can be resumed. See `Session.token`. */
   readonly token: () => string;
   /** False once the user's password has changed since the request began. */
   readonly isPasswordCurrent: () => boolean;
   /** This node's view of the ACLs. The brokers check every call of `client` themselves. */
   readonly permissions: Permissions;
-  /** These two are for what the node writes and reads as itself. The brokers charge the calls of `client`. */
+  /**
+   * The produce quota for records that the node writes as itself on the caller's behalf. The brokers charge the
+   * calls of `client`.
+   */
   readonly produceQuota: RateQuota;
   readonly fetchQuota: RateQuota;
   /** When the login expires, in Unix time. */
   readonly expiresMs: number | undefined;
-  /** Set it if `signal` must not abort because the node is cut off from the cluster. */
+  /** Set this to keep `signal` from aborting when the node is cut off from the cluster. */
   outlastsOutage = false;
   readonly #gateway: Gateway;
   readonly #response: ServerResponse;
-  /** Each aborts when the login ends. */
+  /** The signals that abort when the caller's login ends. */
   readonly #endings: readonly AbortSignal[];
   #controller: AbortController | undefined;
   #lease: Promise<ClientLease> | undefined;
@@ -66,7 +69,7 @@ export class Caller {
     return this.#controller.signal;
   }
 
-  /** Valid until `signal` aborts. Never close it. */
+  /** Returns an SDK client that acts as the caller. It is valid until `signal` aborts. Never close it. */
   async client(): Promise<Varve> {
     const { signal } = this;
     signal.throwIfAborted();
@@ -74,7 +77,10 @@ export class Caller {
     return (await this.#lease).varve;
   }
 
-  /** For reading a topic, after checking the permission. Valid until `signal` aborts. */
+  /**
+   * Returns an SDK client for reading a topic, which may be the node's own, so check the caller's permission
+   * first. Valid until `signal` aborts.
+   */
   async clientFor(topic: string): Promise<ActingClient> {
     this.signal.throwIfAborted();
     return this.#keep(await actingClient(this.#gateway, this.principal, [topic], this.signal));

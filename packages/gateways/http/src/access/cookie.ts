@@ -2,7 +2,10 @@
 
 import type { IncomingMessage } from "node:http";
 
-/** Browsers share cookies between the ports of a host, so nodes on one machine need different names. */
+/**
+ * Returns the login cookie's name. Browsers share cookies between the ports of a host, so nodes on one machine
+ * need different names.
+ */
 function nameOf({ headers }: IncomingMessage): string {
   return `varve_session_${/:(\d{1,5})$/.exec(headers.host ?? "")?.[1] ?? 0}`;
 }
@@ -15,7 +18,10 @@ export function loginIdOf(request: IncomingMessage): string | undefined {
   return pairs.find((pair) => pair.startsWith(prefix))?.slice(prefix.length);
 }
 
-/** The value of a set-cookie header. @param id undefined deletes the cookie. */
+/**
+ * Builds the `set-cookie` value for a browser login.
+ * @param id undefined deletes the cookie.
+ */
 export function loginCookie(request: IncomingMessage, id: string | undefined, isTls: boolean): string {
   const isSecure = isTls || request.headers.origin?.startsWith("https:");
   // Without a Path, a browser uses the directory of the login's URL: /v1, below any prefix of a proxy.

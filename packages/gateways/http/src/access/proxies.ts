@@ -8,7 +8,7 @@ import { HttpError } from "../problem.ts";
 export interface RequestSource {
   /** The client's IP address. */
   readonly ip: string;
-  /** A trusted proxy has named the client. Its connection also carries the requests of others. */
+  /** Whether a trusted proxy has named the client. The connection then also carries the requests of other clients. */
   readonly isForwarded: boolean;
   /** The host and port that the client asked for, in lower case. */
   readonly host: string;
@@ -21,7 +21,10 @@ export interface RequestSource {
 export class TrustedProxies {
   readonly #ranges: BlockList | undefined;
 
-  /** @param proxies valid IP addresses and CIDR ranges. */
+  /**
+   * Creates the list of proxies whose forwarding headers are trusted.
+   * @param proxies valid IP addresses and CIDR ranges.
+   */
   constructor(proxies: readonly string[]) {
     for (const proxy of proxies) {
       const [address = "", bits = isIP(address) === 4 ? 32 : 128] = proxy.split("/");
@@ -30,7 +33,10 @@ export class TrustedProxies {
     }
   }
 
-  /** @throws {HttpError} 400 if a trusted proxy's headers are malformed. */
+  /**
+   * Determines a request's client address and host, from a trusted proxy's headers if there is one.
+   * @throws {HttpError} 400 if those headers are malformed.
+   */
   sourceOf(request: IncomingMessage, { isTls }: ConnectionSecurity): RequestSource {
     const { headers, socket } = request;
     const direct = {
@@ -71,7 +77,7 @@ function valuesOf({ headers }: IncomingMessage, name: string): string[] {
     .filter(Boolean);
 }
 
-/** Some proxies add the port. */
+/** Extracts the IP address from one hop of a forwarding header, to which some proxies add the port. */
 function ipOf(hop: string): string {
   const ip = isIP(hop) !== 0 ? hop : hop.replace(/:\d{1,5}$/, "").replace(/^\[(.*)\]$/, "$1");
   if (isIP(ip) === 0) throw malformed("X-Forwarded-For", hop, "an IP address");

@@ -7,7 +7,10 @@ import { HttpError } from "../problem.ts";
 import type { RequestSource } from "./proxies.ts";
 
 export class SiteCheck {
-  /** Undefined if every caller must log in: a site that rebinds its name gets no cookie or certificate. */
+  /**
+   * The host names that a request may ask for, as a guard against DNS rebinding. Undefined if every caller must
+   * log in, since a rebinding site gets no cookie or certificate.
+   */
   readonly #hosts: ReadonlySet<string> | undefined;
   readonly #origins: ReadonlySet<string>;
 
@@ -20,7 +23,7 @@ export class SiteCheck {
   }
 
   /**
-   * Adds the CORS headers for an allowed origin.
+   * Rejects a request from a foreign site, and adds the CORS headers for an allowed origin.
    * @returns whether the request is a CORS preflight, which needs no further handling.
    * @throws {HttpError} 403
    */
@@ -65,7 +68,10 @@ export class SiteCheck {
     return true;
   }
 
-  /** With DNS rebinding, another site's name points here, and its pages count as this origin. */
+  /**
+   * Rejects an unknown host name. With DNS rebinding, another site's name points here, and its pages count as this
+   * origin.
+   */
   #checkHost(host: string): void {
     if (this.#hosts === undefined) return;
     const name = host.replace(/:\d*$/, "").replace(/^\[(.*)\]$/, "$1");

@@ -9,12 +9,12 @@ import { HttpError } from "../problem.ts";
 import type { Caller, CallerLogin } from "./caller.ts";
 
 export interface Ticket {
-  /** A session token, which never leaves this process. */
+  /** The session token of the ticket's user, which never leaves this process. */
   readonly token: string;
   /** The browser login that asked for the ticket. Its end also ends the ticket's streams. */
   readonly login: CallerLogin | undefined;
   readonly isPasswordCurrent: () => boolean;
-  /** Monotonic. */
+  /** The monotonic time at which the ticket expires. */
   readonly untilMs: number;
   readonly share: Disposable;
 }
@@ -22,7 +22,7 @@ export interface Ticket {
 export class StreamTickets {
   readonly #clock: Clock;
   readonly #entropy: Entropy;
-  /** By secret, oldest first. */
+  /** The issued tickets by their secret, oldest first. */
   readonly #tickets = new Map<string, Ticket>();
   readonly #pool = new FairPool("stream tickets", streamTicketsMax);
 
@@ -31,7 +31,10 @@ export class StreamTickets {
     this.#entropy = entropy;
   }
 
-  /** @throws {PoolError} */
+  /**
+   * Issues a short-lived ticket, which logs a stream in through its URL.
+   * @throws {PoolError}
+   */
   issue(caller: Pick<Caller, "holder" | "login" | "expiresMs" | "token" | "isPasswordCurrent">): {
     readonly ticket: string;
     readonly expiresMs: number;
@@ -50,7 +53,10 @@ export class StreamTickets {
     return { ticket, expiresMs: Math.min(expiresMs, Math.floor(this.#clock.wallMs()) + streamTicketMs) };
   }
 
-  /** @throws {HttpError} 401 */
+  /**
+   * Looks up a ticket by its secret.
+   * @throws {HttpError} 401 if it is unknown or has expired.
+   */
   find(secret: string): Ticket {
     this.#expire();
     const ticket = this.#tickets.get(secret);

@@ -8,15 +8,15 @@ import type { FastifyReply } from "fastify";
 import type { MemoryBudget } from "../memory-budget.ts";
 import { onRequestEnd } from "../request-end.ts";
 
-/** Has at least one other field. */
+/** A job in an HTTP response. Besides its record, it must have at least one other field. */
 interface Job {
   readonly record: ConsumerRecord;
 }
 
 /**
- * Sends as many of the first jobs as the caller's share of the memory allows.
+ * Responds with as many of the first jobs as the caller's share of the memory allows.
  * @param countMin fails instead of sending fewer.
- * @param members precede `jobs` in the response.
+ * @param members JSON members that precede `jobs` in the response.
  * @returns how many it sent.
  * @throws {ClusterError} if it sent none.
  */

@@ -8,17 +8,23 @@ import { measureEach } from "./listing.ts";
 
 interface Known<Figures> {
   readonly figures: Figures;
-  /** Monotonic. */
+  /** The monotonic time at which the figures were measured. */
   readonly atMs: number;
 }
 
 export class KnownFigures<Figures extends object> {
   readonly #measure: (admin: Admin, groupId: string, signal: AbortSignal) => Promise<Figures>;
   readonly #isWhole: (figures: Figures) => boolean;
-  /** A client acts for one principal, so no caller sees what another was allowed to measure. */
+  /**
+   * The last measured figures, kept per SDK client. A client acts for one principal, so no caller sees what
+   * another was allowed to measure.
+   */
   readonly #byClient = new WeakMap<Varve, Map<string, Known<Figures>>>();
 
-  /** @param isWhole false for figures with gaps, which do not replace known ones. */
+  /**
+   * Creates a cache of the last measured lag or depth of groups.
+   * @param isWhole returns false for figures with gaps, which do not replace known ones.
+   */
   constructor(
     measure: (admin: Admin, groupId: string, signal: AbortSignal) => Promise<Figures>,
     isWhole = (_figures: Figures) => true,
@@ -27,7 +33,10 @@ export class KnownFigures<Figures extends object> {
     this.#measure = measure;
   }
 
-  /** By id. Leaves out those without figures. @param lastKnown whether old figures will do. */
+  /**
+   * Measures groups, and returns their figures by id. Leaves out those without figures.
+   * @param lastKnown whether earlier figures may stand in for a failed measurement.
+   */
   async of(
     caller: Caller,
     groupIds: readonly string[],

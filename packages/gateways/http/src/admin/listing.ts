@@ -23,8 +23,8 @@ export function pageOf<Row>(
 }
 
 /**
- * A page of groups or queues with their figures. Those change between requests, so any order but that of
- * ascending ids continues at a row's number.
+ * Builds a page of groups or queues with their figures. Figures change between requests, so in any order but that
+ * of ascending ids the next page continues at a row number.
  * @param rank undefined for the order of ids. Rows that it gives no figure come last.
  * @throws {ClusterError} INVALID_REQUEST
  */
@@ -53,7 +53,10 @@ export async function measuredPageOf<Listed extends { readonly groupId: string }
   return { rows: sorted.slice(start, end), ...page };
 }
 
-/** Leaves out the rows that fail or are late, so that one unavailable partition does not hide the list. */
+/**
+ * Measures each row of a list. Leaves out the rows that fail or are late, so that one unavailable partition does
+ * not hide the list.
+ */
 export async function measureEach<Row, Result>(
   rows: readonly Row[],
   signal: AbortSignal,

@@ -18,7 +18,10 @@ export class LongRequests {
     this.#running = new FairPool(`${noun}s`, longRequestsMax);
   }
 
-  /** @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED if too many run; REQUEST_TIMED_OUT after `longRequestMs`. */
+  /**
+   * Runs a slow request, such as a diff, under limits on concurrency and time.
+   * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED if too many run; REQUEST_TIMED_OUT after `longRequestMs`.
+   */
   async run<Result>(
     { holder, signal }: Pick<Caller, "holder" | "signal">,
     work: (signal: AbortSignal) => Promise<Result>,

@@ -4,7 +4,10 @@
 import { type AclOperation, type AclResource, ClusterError } from "@varve/model";
 import type { Caller } from "../access/caller.ts";
 
-/** @throws {ClusterError} the resource type's authorization failure, which is audited. */
+/**
+ * Requires an ACL operation on a resource.
+ * @throws {ClusterError} the resource type's authorization failure, which is audited.
+ */
 export function requirePermission({ permissions }: Caller, operation: AclOperation, resource: AclResource): void {
   const denial = permissions.check(operation, resource);
   if (denial !== undefined) throw new ClusterError(denial.code, denial.message);

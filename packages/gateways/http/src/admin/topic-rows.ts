@@ -60,7 +60,7 @@ const sortKeys: Readonly<Record<TopicOrder, (topic: TopicRow) => string | number
     cleanupPolicy === "compact" ? Number.POSITIVE_INFINITY : retentionMs === -1 ? Number.MAX_VALUE : retentionMs,
 };
 
-/** Ties keep their order, and unknown figures come last. */
+/** Sorts a list of topics. Ties keep their order, and topics with unknown figures come last. */
 export function sortTopics(topics: readonly TopicRow[], order: TopicOrder, isDescending: boolean): readonly TopicRow[] {
   return topics.toSorted((left, right) => {
     const [a, b] = [sortKeys[order](left), sortKeys[order](right)];

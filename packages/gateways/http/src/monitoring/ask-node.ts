@@ -5,7 +5,10 @@ import { anySignal } from "@varve/runtime";
 import { withinDeadline } from "../deadline.ts";
 import { nodeResponseMs } from "./limits.ts";
 
-/** Resolves with undefined if the node is down or slow, or the cluster is not fully upgraded. */
+/**
+ * Asks a node for monitoring data. Resolves with undefined if the node is down or slow, or the cluster is not
+ * fully upgraded.
+ */
 export function askNode<Result>(
   signal: AbortSignal,
   call: (signal: AbortSignal) => Promise<Result>,

@@ -5,19 +5,22 @@ import type { NodeId } from "@varve/model";
 
 /** What the metadata says about a node. */
 export interface NodeLayout {
-  /** `protocol` is "grpc", "kafka" or "cluster". */
+  /** The node's listeners. `protocol` is "grpc", "kafka" or "cluster". */
   readonly listeners: readonly { readonly protocol: string; readonly address: string }[];
-  /** Counts of partitions. */
+  /** The number of partitions that the node leads. */
   readonly leaders: number;
   readonly preferredLeaders: number;
   readonly replicas: number;
 }
 
-/** Acts with the node's own authority, so a route must check its caller's permissions. Calls need a deadline. */
+/**
+ * The source of the monitoring routes' data. It acts with the node's own authority, so a route must check its
+ * caller's permissions. Calls need a deadline.
+ */
 export interface Monitoring {
-  /** Those that are not fenced. */
+  /** The brokers that are not fenced. */
   liveBrokers(): readonly NodeId[];
-  /** One per id, in order. */
+  /** Describes the given nodes from the metadata, in the order of their ids in the argument. */
   layouts(nodeIds: readonly NodeId[]): Promise<readonly NodeLayout[]>;
   quorum(signal: AbortSignal): Promise<QuorumDescription>;
   details(nodeId: NodeId, signal: AbortSignal): Promise<NodeDetails>;

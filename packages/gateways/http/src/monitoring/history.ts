@@ -6,18 +6,21 @@ import type { NodeId } from "@varve/model";
 import { type Rates, rateNames } from "@varve/rest-api";
 import { historyBacklogsMax, historySamplesMax } from "./limits.ts";
 
-/** Has every live broker. One that did not respond is undefined. */
+/** One sample from every live broker. The sample of a broker that did not respond is undefined. */
 export type Reading = ReadonlyMap<NodeId, BrokerSample | undefined>;
 export type BacklogKind = "groupLags" | "queueDepths";
 type DeliveryRate = "acceptedRate" | "failedRate";
 
 interface Series extends Pick<Backlog, "groupId" | "topicName"> {
   readonly kind: BacklogKind;
-  /** A ring, by the sample's number. NaN where unknown. */
+  /** The backlog's sizes, as a ring buffer indexed by sample number. NaN where unknown. */
   readonly sizes: Float64Array;
-  /** For a queue, rings of its deliveries per second. */
+  /** For a queue, ring buffers of its deliveries per second. */
   readonly rates: Readonly<Record<DeliveryRate, Float32Array>> | undefined;
-  /** The numbers of the first and last samples that had it, and of the last in which a figure was not 0. */
+  /**
+   * The number of the first sample that had this backlog. `last` is that of the last, and `lastNonZero` of the
+   * last with a figure other than 0.
+   */
   readonly first: number;
   last: number;
   lastNonZero: number;
@@ -27,14 +30,17 @@ interface Series extends Pick<Backlog, "groupId" | "topicName"> {
 const missingSamplesMax = 30;
 
 export class History {
-  /** Oldest first. */
+  /** The cluster's traffic rates at each sample, oldest first. */
   readonly #samples: { readonly atMs: number; readonly rates: Rates }[] = [];
   readonly #series = new Map<string, Series>();
-  /** Samples since the start, which is the number of the next. */
+  /** The number of samples taken since the start, which is also the number of the next. */
   #count = 0;
   #previous: Reading = new Map();
 
-  /** @param atMs by the monotonic clock, as are the times that the other methods return. */
+  /**
+   * Adds a sample from all brokers to the history.
+   * @param atMs a monotonic time, as are the times that the other methods return.
+   */
   add(atMs: number, reading: Reading): void {
     if (this.#samples.push({ atMs, rates: ratesOf(this.#previous, reading) }) > historySamplesMax)
       this.#samples.shift();
@@ -46,7 +52,7 @@ export class History {
     return this.#samples;
   }
 
-  /** The sum over the topics that `isVisible` accepts. */
+  /** A group's or queue's backlog for each sample, summed over the topics that `isVisible` accepts. */
   backlog(
     kind: BacklogKind,
     groupId: string,
@@ -86,7 +92,7 @@ export class History {
   #addBacklogs(reading: Reading, number: number): void {
     const slot = number % historySamplesMax;
     const expired = number - historySamplesMax;
-    /** These give way to a series that has something to show. */
+    /** The keys of the series that hold only zeros. They are evicted for a series that has something to show. */
     const flat: string[] = [];
     for (const [key, series] of this.#series) {
       for (const ring of [series.sizes, ...Object.values(series.rates ?? {})]) ring[slot] = Number.NaN;
@@ -134,7 +140,10 @@ function rateRing(): Float32Array {
   return new Float32Array(historySamplesMax).fill(Number.NaN);
 }
 
-/** Known only if the same processes responded both times, so that no counter was reset and none is missing. */
+/**
+ * Computes the traffic rates between two readings. They are known only if the same processes responded both times,
+ * so that no counter was reset and none is missing.
+ */
 function ratesOf(before: Reading, after: Reading): Rates {
   const pairs = [...after].flatMap(([nodeId, to]) => {
     const from = before.get(nodeId);

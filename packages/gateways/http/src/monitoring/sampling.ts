@@ -7,10 +7,13 @@ import type { Monitoring } from "./contract.ts";
 import type { History } from "./history.ts";
 import { historyIntervalMs } from "./limits.ts";
 
-/** The interval doubles from this, so that a node that has just started soon has rates. */
+/** The first sampling interval. Intervals double from it, so that a node that has just started soon has rates. */
 const firstIntervalMs = 500;
 
-/** Resolves when `signal` aborts. Its reason must be a `ClusterError`. */
+/**
+ * Samples all brokers for the monitoring history, and resolves when `signal` aborts. Its reason must be a
+ * `ClusterError`.
+ */
 export async function keepSampling(
   history: History,
   monitoring: Pick<Monitoring, "liveBrokers" | "sample">,

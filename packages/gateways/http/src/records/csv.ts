@@ -4,10 +4,13 @@ import { Buffer, isUtf8 } from "node:buffer";
 import type { DecodedField } from "@varve/client";
 import { fieldJson, type ReadRecord } from "@varve/gateway";
 
-/** The byte order mark makes Excel read UTF-8. */
+/** The first line of a CSV export. Its byte order mark makes Excel read UTF-8. */
 export const csvHeader = "\ufeffpartition,offset,timestamp,key,value,headers\r\n";
 
-/** A spreadsheet that splits at semicolons or tabs ignores the quotes, so a cell can also start inside a field. */
+/**
+ * Matches the start of a formula inside a CSV field. A spreadsheet that splits at semicolons or tabs ignores the
+ * quotes, so a cell can start there too.
+ */
 const innerFormula = /[;\t\r\n](?=[ "]*(?:[=+@＝＋－＠]|-(?![\d.,]+(?:[;\t\r\n]|$))))/g;
 
 export function csvRow({ partition, offset, timestamp, key, value, headers, decoded }: ReadRecord): string {
@@ -24,7 +27,10 @@ function fieldCell(bytes: Uint8Array | null, decoded: DecodedField | undefined):
   return cell(isUtf8(bytes) ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString() : fieldJson(bytes));
 }
 
-/** An apostrophe keeps a cell from being taken for a formula. A plain number cannot be one. */
+/**
+ * Formats a CSV cell, with an apostrophe where a spreadsheet could take it for a formula. A plain number cannot be
+ * one.
+ */
 function cell(text: string): string {
   const isFormula = /^(?:[\t\r\n]|[\s\p{Cc}]*[=+\-@＝＋－＠])/u.test(text) && !/^-\d+(?:\.\d+)?$/.test(text);
   return `"${isFormula ? "'" : ""}${text.replace(innerFormula, "$&'").replaceAll('"', '""')}"`;

@@ -5,7 +5,7 @@ import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { tcpSocketOf } from "@varve/runtime/node";
 
-/** A fatal internal_error alert (RFC 8446, 6). It is not encrypted, so a client that cannot read it fails too. */
+/** A fatal TLS internal_error alert (RFC 8446, 6). It is not encrypted, so a client that cannot read it fails too. */
 const tlsAlert = Uint8Array.of(21, 3, 3, 0, 2, 2, 80);
 /** How long the alert waits for the TLS records before it. */
 const flushMsMax = 2_000;
@@ -37,7 +37,10 @@ export function failIfCutShort(response: ServerResponse): void {
   };
 }
 
-/** Node has no API that sends an alert, so it bypasses TLS. @returns whether the kernel took it at once. */
+/**
+ * Writes a TLS alert straight to the TCP socket, since Node has no API for that.
+ * @returns whether the kernel took it at once.
+ */
 function sendAlert(tcp: Socket): boolean {
   tcp.write(tlsAlert);
   return tcp.writableLength === 0;

@@ -3,7 +3,10 @@
 import { decodeCursor, type Start } from "@varve/gateway";
 import { ClusterError, type LogPlace, parseLogPlace } from "@varve/model";
 
-/** Takes the command line's positions, and an offset without `@`. @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Parses a log position in the command line's syntax, or an offset without `@`.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function parsePlace(name: string, given: string, nowMs: number): LogPlace {
   // An unescaped + in a URL arrives as a space.
   const text = /^\d{1,9}$/.test(given)
@@ -20,7 +23,10 @@ interface StartQuery {
   readonly partition?: readonly number[] | undefined;
 }
 
-/** `from` may also list partitions with their offsets, as in `0:17,2:40`. A cursor overrides it. */
+/**
+ * Parses where a read starts. `from` may also list partitions with their offsets, as in `0:17,2:40`. A cursor
+ * overrides it.
+ */
 export function parseStart({ from, cursor, partition }: StartQuery, nowMs: number): Start {
   if (cursor !== undefined) return { cursor: decodeCursor(cursor) };
   const pairs = from.split(",").map((pair) => /^(\d{1,9}):(\d{1,15})$/.exec(pair));

@@ -9,11 +9,14 @@ import { HttpError } from "../problem.ts";
 
 type Reader = Pick<Caller, "holder" | "signal" | "fetchQuota">;
 
-/** A read that waits for its user's quota keeps its slot, so a holder with no read in progress may take a spare one. */
+/**
+ * Limits how many pages of records are read at a time. A read that waits for its user's quota keeps its slot, so a
+ * user with no read in progress may take a spare one.
+ */
 export class ReadSlots {
   #running = 0;
   readonly #runningByHolder = new Map<string, number>();
-  /** Each with its holder, oldest first. */
+  /** The reads that wait for a slot, oldest first, each with the user or address that it belongs to. */
   readonly #waiting = new Map<() => void, string>();
   readonly #waitingPool = new FairPool("waiting reads", waitingReadsMax);
 
@@ -68,7 +71,10 @@ export class ReadSlots {
   }
 }
 
-/** Each broker keeps its own account of a quota, and this node sees only its own. */
+/**
+ * Builds the error for a read that has timed out, with its likely causes. A quota may be one even if it looks
+ * unused here, since each broker keeps its own account.
+ */
 function explainTimeout(
   { code, message }: ClusterError,
   { holder, fetchQuota }: Reader,

@@ -17,12 +17,12 @@ export interface Run {
   readonly id: string;
   readonly owner: Principal;
   readonly holder: string;
-  /** As the caller sent it. */
+  /** The replay request, as the caller sent it. */
   readonly request: ReplayRequest;
   readonly startedMs: number;
   readonly stop: AbortController;
   state: "running" | "finished" | "failed" | "cancelled";
-  /** Undefined while the range is being resolved. */
+  /** The replay's plan. Undefined while its range is being resolved. */
   plan?: ReplayPlan;
   progress?: ReplayProgress;
   endedMs?: number;
@@ -36,9 +36,9 @@ const cancellation = new ClusterError("INVALID_REQUEST", "the replay was cancell
 
 export class ReplayRuns {
   readonly #context: AppContext;
-  /** Oldest first. */
+  /** The running and remembered replays, oldest first. */
   readonly #runs = new Set<Run>();
-  /** Of the running ones. These promises never reject. */
+  /** For each running replay, a promise of its end, which never rejects. */
   readonly #endings = new Map<Run, Promise<void>>();
 
   constructor(context: AppContext) {
@@ -60,7 +60,10 @@ export class ReplayRuns {
       .reverse();
   }
 
-  /** Resolves once the range is known, before the first write. @throws what keeps the replay from starting. */
+  /**
+   * Starts a replay. Resolves once its range is known, before the first write.
+   * @throws what keeps it from starting.
+   */
   async start(caller: Caller, spec: ReplaySpec, request: ReplayRequest): Promise<Run> {
     const { clock, entropy } = this.#context.gateway.ports;
     const { principal: owner, holder, expiresMs = Number.POSITIVE_INFINITY } = caller;
@@ -90,7 +93,7 @@ export class ReplayRuns {
     return planned.promise;
   }
 
-  /** Resolves when the run has ended. */
+  /** Cancels a replay, and resolves when it has ended. */
   async cancel(run: Run): Promise<void> {
     run.stop.abort(cancellation);
     await this.#endings.get(run);

@@ -9,7 +9,8 @@ import { HttpError } from "../problem.ts";
 import { parsePlace } from "../records/positions.ts";
 
 /**
- * The filter is unchecked: give replay `compileBoundedFilter` with it.
+ * Converts a request's range to a replay's selection. Its filter is unchecked, so give the replay
+ * `compileBoundedFilter` too.
  * @throws {ClusterError} for a bad position, or a topic that the caller may not read.
  */
 export function toSelection(caller: Caller, body: ReplayRange, nowMs: number): Selection {

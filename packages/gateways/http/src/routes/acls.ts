@@ -19,7 +19,7 @@ import type { App } from "../context.ts";
 const tags = ["security"];
 const path = "/v1/acls";
 
-/** Unique, and holds every field for a search. */
+/** Returns a unique id for an ACL. It contains every field, so that a search can match any. */
 function idOf(acl: Acl): string {
   const { principal, resourceType, resourceName, patternType, operation, permission, host, keyPrefix = "" } = acl;
   return JSON.stringify([principal, resourceType, resourceName, patternType, operation, permission, host, keyPrefix]);

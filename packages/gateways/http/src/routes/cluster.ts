@@ -26,7 +26,7 @@ import { withinDeadline } from "../deadline.ts";
 
 const tags = ["cluster"];
 
-/** A stalled broker must not hold up a chart. */
+/** How long a traffic request waits for the brokers, so that a stalled one does not hold up a chart. */
 const trafficMs = 1_000;
 
 export function clusterRoutes(app: App): void {
@@ -120,7 +120,10 @@ export function clusterRoutes(app: App): void {
   );
 }
 
-/** Health waits for a broker with a current view, and matters most on a node that is cut off. */
+/**
+ * Fetches the cluster's health. The call is not aborted on a node that is cut off, where health matters most; it
+ * waits for a broker with a current view.
+ */
 export async function healthFor(caller: Caller): Promise<ClusterHealth> {
   caller.outlastsOutage = true;
   return (await caller.client()).admin.describeHealth({ signal: caller.signal });

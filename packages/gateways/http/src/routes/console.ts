@@ -20,7 +20,10 @@ const contentTypes: Readonly<Record<keyof ConsoleFiles, string>> = {
   "icon.svg": "image/svg+xml",
 };
 
-/** Allows only this node's own files and API. Trusted Types make the browser reject `innerHTML`. */
+/**
+ * The console's content security policy, which allows only this node's own files and API. Trusted Types make the
+ * browser reject `innerHTML`.
+ */
 const policy = [
   "default-src 'none'",
   ...["script", "style", "img", "connect"].map((kind) => `${kind}-src 'self'`),

@@ -7,7 +7,10 @@ import { LongRequests } from "../admin/long-requests.ts";
 import type { App, AppContext } from "../context.ts";
 import { rethrowAsProblem, toSelection } from "../replays/selection.ts";
 
-/** Lower than the command's lookahead, since each window is classified in one step of the broker's event loop. */
+/**
+ * The records that a diff compares per window. It is lower than the CLI's lookahead, since each window is
+ * classified in one step of the broker's event loop.
+ */
 const windowRecords = 5_000;
 
 const schema = {

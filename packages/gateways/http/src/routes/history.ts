@@ -20,7 +20,10 @@ export function historyRoutes(app: App, context: AppContext): void {
   const history = new History();
   void keepSampling(history, context.options.monitoring, clock, context.draining);
 
-  /** Times count back from now, so they stay in order when the wall clock is set. */
+  /**
+   * Gives monotonic samples wall-clock times. They count back from now, so they stay in order when the wall clock
+   * is set.
+   */
   function dated<Sample extends { readonly atMs: number }, Row>(samples: readonly Sample[], row: (of: Sample) => Row) {
     const [nowMs, monotonicMs] = [Math.floor(clock.wallMs()), clock.monotonicMs()];
     return {

@@ -124,7 +124,10 @@ export function oneJobRoutes(app: App, { memory }: AppContext): void {
   }
 }
 
-/** @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Reads which job a request names, by id or by position.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 function refOf({ id, topic, partition, offset }: Static<typeof job>): JobRef {
   if (id !== undefined && (topic ?? partition ?? offset) === undefined) return id;
   if (id === undefined && topic !== undefined && partition !== undefined && offset !== undefined)

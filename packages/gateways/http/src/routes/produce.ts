@@ -18,7 +18,7 @@ import { HttpError, statusOf } from "../problem.ts";
 import { remedyOf } from "../remedy.ts";
 import { documentationOnly } from "../validation.ts";
 
-/** The objects that hold a record until its response is written. */
+/** The estimated heap of the objects that hold a record until its response is written. */
 export const recordOverheadBytes = 512;
 
 const endOf1970Ms = Date.UTC(1971, 0);
@@ -139,7 +139,10 @@ export function produceRoute(app: App, { gateway, memory }: AppContext): void {
   );
 }
 
-/** @throws {HttpError} with each record's outcome, if one has failed. */
+/**
+ * Returns the JSON of the produced records' positions.
+ * @throws {HttpError} with each record's outcome, if one has failed.
+ */
 export function receiptsJson(deliveries: readonly Delivery[]): string {
   let receipts = "";
   for (const delivery of deliveries) {
@@ -150,7 +153,7 @@ export function receiptsJson(deliveries: readonly Delivery[]): string {
   return `[${receipts}]`;
 }
 
-/** `,"warning":"…"`, or nothing. */
+/** Returns the JSON member `,"warning":"…"` to append to a response, or an empty string if there is no warning. */
 export function warningMember(warnings: ReadonlySet<string>): string {
   return warnings.size === 0 ? "" : `,"warning":${JSON.stringify([...warnings].join(". "))}`;
 }

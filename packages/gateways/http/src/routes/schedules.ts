@@ -144,7 +144,7 @@ export function scheduleRoutes(app: App): void {
   );
 }
 
-/** The body was parsed, which rounds a long integer. */
+/** Serializes a schedule's record back to JSON. Rejects an integer beyond 2^53, which parsing the body has rounded. */
 function sourceOf(json: unknown): string {
   return JSON.stringify(json, (_, value) => {
     if (typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return value;

@@ -17,7 +17,7 @@ export function topicConsumersRoute(app: App): void {
     const { admin } = await caller.client();
     const options = { signal: caller.signal };
     await admin.describeTopic(topic, options);
-    /** Those with members are measured first. */
+    /** The groups that the caller may describe, ordered so that those with the most members are measured first. */
     const candidates = <Row extends { groupId: string; memberCount: number }>(rows: readonly Row[]) =>
       rows
         .filter(({ groupId }) => caller.permissions.allows("describe", { type: "group", name: groupId }))

@@ -28,7 +28,7 @@ import { topicListRoute } from "./topic-list.ts";
 const tags = ["topics"];
 const count = { minimum: 1, maximum: int32Max };
 
-/** A description does not wait longer for offsets, so that it stays quick during an outage. */
+/** How long a topic's description waits for offsets, so that it stays quick during an outage. */
 const offsetsMs = 2_000;
 
 export function topicRoutes(app: App, context: AppContext): void {
@@ -202,7 +202,7 @@ async function describeTopic(varve: Varve, name: string, signal: AbortSignal) {
   };
 }
 
-/** Empty if the leader does not respond. */
+/** Looks up the offsets of a topic's partitions. The result is empty if the leader does not respond. */
 async function listOffsets(
   varve: Varve,
   topic: string,

@@ -18,14 +18,20 @@ const password = text("Up to 1,024 bytes. Only keys derived from it are stored."
 });
 
 export function userRoutes(app: App, { options: { accessControl, superUsers } }: AppContext): void {
-  /** Deriving a password's keys is slow, and happens before a broker checks the caller. */
+  /**
+   * Returns the admin API for setting passwords, after checking the caller's permission. Deriving a password's
+   * keys is slow, and would otherwise happen before a broker checks the caller.
+   */
   async function passwordAdmin(caller: Caller) {
     if (accessControl === "off") throw new ClusterError("SECURITY_DISABLED", "this node runs with access.control=off");
     requirePermission(caller, "alter", clusterResource);
     return (await caller.client()).admin.security;
   }
 
-  /** A change to the caller's own user ends its login, which must not abort the change's response. */
+  /**
+   * The options for changing a user. A change to the caller's own user gets no signal, since it ends the login and
+   * would abort its own response.
+   */
   const optionsFor = (caller: Caller, user: string) =>
     user === caller.principal.user ? {} : { signal: caller.signal };
 

@@ -8,6 +8,6 @@ export interface StreamsContext extends AppContext {
   readonly outlets: Outlets;
   /** The streams to end when `draining` aborts. */
   readonly open: Set<{ shutDown(reason: unknown): void }>;
-  /** As `problemOf`, and logs an unexpected error. */
+  /** Converts an error to a problem for the client, and logs it if it is unexpected. */
   report(error: unknown): Problem;
 }

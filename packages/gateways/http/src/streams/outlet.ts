@@ -4,19 +4,22 @@ import type { Allowance } from "@varve/runtime";
 import { streamUnsentBytesMax } from "./limits.ts";
 
 export interface OutletTransport {
-  /** @param done is called when the text has left the process, or cannot. */
+  /**
+   * Writes text to the client's connection.
+   * @param done is called when the text has left the process, or cannot.
+   */
   write(text: string, done: () => void): void;
-  /** The outlet is writable again. */
+  /** Called when the connection can take more data again. */
   drained(): void;
   /** Closes the connection at once. */
   destroy(): void;
 }
 
-/** The outlets of one listener. */
+/** Limits the unsent data of all streaming connections (outlets) of one listener. */
 export class Outlets {
-  /** In bytes. */
+  /** The unsent bytes of all streaming connections, and their limit. */
   readonly unsent: Allowance;
-  /** Those with unsent data, in the order of their last progress. */
+  /** The connections with unsent data, in the order of their last progress. */
   readonly backlogged: Set<Outlet> = new Set();
   readonly #onEvicted: () => void;
 
@@ -25,7 +28,10 @@ export class Outlets {
     this.#onEvicted = onEvicted;
   }
 
-  /** An evicted client misses nothing, since it resumes from its cursor. */
+  /**
+   * Closes the longest-stalled connections while too much is unsent. An evicted client misses nothing, since it
+   * resumes from its cursor.
+   */
   enforce(): void {
     while (this.unsent.held > this.unsent.max) {
       this.backlogged.values().next().value!.destroy();
@@ -35,7 +41,7 @@ export class Outlets {
 }
 
 export class Outlet {
-  /** In characters, which is how a string takes memory. */
+  /** The size of this connection's unsent text. It counts characters, which is how a string takes memory. */
   unsentBytes = 0;
   readonly #outlets: Outlets;
   readonly #transport: OutletTransport;
@@ -60,7 +66,7 @@ export class Outlet {
     this.#outlets.enforce();
   }
 
-  /** Also call it when the connection has closed. Idempotent. */
+  /** Closes the connection and frees its unsent data. Also call it when the connection has closed. Idempotent. */
   destroy(): void {
     if (this.#isDestroyed) return;
     this.#isDestroyed = true;

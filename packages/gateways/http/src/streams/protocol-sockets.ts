@@ -14,10 +14,13 @@ import type { HttpGatewayOptions } from "../options.ts";
 import { HttpError, writeProblem } from "../problem.ts";
 import { protocolAt } from "./upgrade.ts";
 
-/** Source: RFC 6455, 1.3. */
+/** The GUID from which the `Sec-WebSocket-Accept` header is computed (RFC 6455, 1.3). */
 const acceptSuffix = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 
-/** Takes these upgrades ahead of the routes, so that an open socket keeps no request in memory. */
+/**
+ * Hands WebSocket upgrades for protocols such as MQTT to their gateways. They bypass the routes, so that an open
+ * socket keeps no request in memory.
+ */
 export function serveProtocolSockets(server: Server, options: HttpGatewayOptions, connections: Connections): void {
   const sites = new SiteCheck(options);
   const proxies = new TrustedProxies(options.trustedProxies);
@@ -97,7 +100,10 @@ export function notEnabled({ name, title }: ProtocolDescriptor): HttpError {
   });
 }
 
-/** @throws {HttpError} 400 */
+/**
+ * Builds the HTTP response that accepts a WebSocket upgrade.
+ * @throws {HttpError} 400
+ */
 function handshakeResponse({ title, webSocket }: ProtocolDescriptor, { headers }: IncomingMessage): string {
   const key = headers["sec-websocket-key"] ?? "";
   if (headers["sec-websocket-version"] !== "13" || !/^[A-Za-z0-9+/]{22}==$/.test(key))

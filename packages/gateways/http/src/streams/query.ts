@@ -20,7 +20,10 @@ export const ticketSchema: Schema<string> = text(
   "From POST /v1/session/tickets, for a client that cannot send a header or the cookie.",
 );
 
-/** @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Converts a stream request's parameters to a subscription query.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function queryOf(
   topics: readonly string[],
   partitions: readonly number[] | undefined,
@@ -32,13 +35,16 @@ export function queryOf(
   return { topics, partitions, start, cursor, filter, decode, sample };
 }
 
-/** Subscribers share a record's encoding if they use the same function. */
+/** The record encoder for each value format. Subscribers share a record's encoding if they use the same function. */
 export const encoders: Readonly<Record<ValueFormat, RecordEncoder<string>>> = {
   text: (record, decoded) => oneLine(recordJson(record, { decoded })),
   json: (record, decoded) => oneLine(recordJson(record, { embedsJson: true, decoded })),
 };
 
-/** JSON strings may hold these characters, but Node's readline and Python's splitlines break lines at them. */
+/**
+ * Escapes the characters that JSON strings may hold, but at which Node's readline and Python's splitlines break
+ * lines.
+ */
 export function oneLine(json: string): string {
   return json.replace(
     /[\u0085\u2028\u2029]/g,
@@ -46,7 +52,7 @@ export function oneLine(json: string): string {
   );
 }
 
-/** A JSON array on one line. */
+/** Encodes an event's records as a JSON array on one line. */
 export function recordsJson({ records }: RecordsEvent, encoder: RecordEncoder<string>): string {
   return `[${records.map((record) => record.encoded(encoder)).join(",")}]`;
 }

@@ -7,7 +7,7 @@ import { type ClientMessage, clientMessageSchemas, type MessageId } from "@varve
 import { schemaError, schemaValidator } from "../validation.ts";
 import { topicsSchema } from "./query.ts";
 
-/** A message whose other fields are not validated yet. */
+/** A WebSocket client's message with a valid id, whose other fields are not validated yet. */
 export type Envelope = Readonly<Record<string, unknown>> & { readonly id: MessageId };
 
 const idLengthMax = 100;
@@ -20,7 +20,10 @@ const validators = new Map(
   ]),
 );
 
-/** @throws {ClusterError} if there is no id to which an error could refer. */
+/**
+ * Parses a WebSocket message as far as its id.
+ * @throws {ClusterError} if there is no id to which an error could refer.
+ */
 export function parseEnvelope(bytes: Buffer): Envelope {
   checkJson(bytes);
   const members = membersOf(bytes.toString().trim());
@@ -35,7 +38,10 @@ export function parseEnvelope(bytes: Buffer): Envelope {
   );
 }
 
-/** Fills in defaults. @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Validates a WebSocket client's message, and fills in defaults.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function validateMessage(envelope: Envelope): ClientMessage {
   const validate = validators.get(envelope.type as string);
   if (validate === undefined) {

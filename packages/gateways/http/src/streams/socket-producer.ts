@@ -7,9 +7,12 @@ import type { Caller } from "../access/caller.ts";
 import type { AppContext } from "../context.ts";
 import { receiptsJson, recordOverheadBytes, warningMember } from "../routes/produce.ts";
 
-/** A topic's latest message. Neither promise rejects. */
+/**
+ * The progress of a WebSocket's latest produce message for one topic, which the next must follow. Neither promise
+ * rejects.
+ */
 interface Turn {
-  /** With the last write that was submitted so far. */
+  /** Resolves once the message was submitted or rejected, with the topic's last submitted write. */
   readonly submitted: Promise<Submission | undefined>;
   readonly finished: Promise<void>;
 }
@@ -17,7 +20,7 @@ interface Turn {
 export class SocketProducer {
   readonly #context: AppContext;
   readonly #caller: Caller;
-  /** By topic, for those with a write in progress. */
+  /** The latest produce message of each topic that has a write in progress. */
   readonly #turns = new Map<string, Turn>();
 
   constructor(context: AppContext, caller: Caller) {
@@ -26,6 +29,7 @@ export class SocketProducer {
   }
 
   /**
+   * Writes the records of a produce message.
    * @returns the JSON of the receipts, followed by any `warning` member of the ack, once all records are durable.
    * @throws {ClusterError} as the REST route does.
    */

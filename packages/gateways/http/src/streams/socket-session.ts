@@ -20,7 +20,7 @@ import { type Envelope, parseEnvelope, validateMessage } from "./socket-messages
 import { SocketProducer } from "./socket-producer.ts";
 import { SocketSubscriptions } from "./socket-subscriptions.ts";
 
-/** RFC 6455 and the IANA registry. 4401 is our own, after the HTTP status. */
+/** WebSocket close codes, from RFC 6455 and the IANA registry. 4401 is Varve's own, after the HTTP status. */
 const closeCodes = {
   goingAway: 1001,
   unsupportedData: 1003,
@@ -30,7 +30,7 @@ const closeCodes = {
 } as const;
 /** An incomplete message counts against the memory budget from this size on. */
 const largeMessageBytes = 65_536;
-/** The header and mask of a client's ping or pong. */
+/** The size of the header and mask of a client's ping or pong. */
 const controlFrameBytes = 6;
 
 export class SocketSession implements OutletTransport {
@@ -43,12 +43,15 @@ export class SocketSession implements OutletTransport {
   #producer: SocketProducer | undefined;
   #produces = 0;
   #produceBytes = 0;
-  /** Received since the last complete message. */
+  /** The bytes received since the last complete message. */
   #partialBytes = 0;
   #partial: Reservation | undefined;
   #silentPings = 0;
   #timer: NodeJS.Timeout | undefined;
-  /** Set when no more messages are taken. The close frame follows the last ack. */
+  /**
+   * Why the socket is closing. Once this is set, no more messages are accepted, and the close frame follows the
+   * last ack.
+   */
   #closing: { readonly code: number; readonly error: unknown } | undefined;
 
   constructor(context: StreamsContext, socket: WebSocket, connection: Socket, caller: Caller) {
@@ -118,7 +121,7 @@ export class SocketSession implements OutletTransport {
     this.#partialBytes = Math.max(0, this.#partialBytes - length - controlFrameBytes);
   }
 
-  /** RFC 6455 allows skipping pongs, which a client that does not read would pile up. */
+  /** Responds to a ping, unless the client is not reading and pongs would pile up. RFC 6455 allows skipping them. */
   #onPing(bytes: Buffer): void {
     this.#onControlFrame(bytes);
     if (this.#socket.bufferedAmount - this.#outlet.unsentBytes < largeMessageBytes) this.#socket.pong(bytes);

@@ -11,9 +11,9 @@ import { encoders, queryOf, recordsJson } from "./query.ts";
 
 interface Entry {
   readonly ending: AbortController;
-  /** Records that the client has asked for and not received. */
+  /** The number of records that the client has asked for and not received. */
   credit: number;
-  /** Undefined until its start is known. */
+  /** The running subscription. Undefined until its start offsets are known. */
   subscription: Subscription | undefined;
 }
 
@@ -23,9 +23,9 @@ export class SocketSubscriptions {
   readonly #context: StreamsContext;
   readonly #caller: Caller;
   readonly #outlet: Outlet;
-  /** Least recently served first, so that a busy subscription cannot take all of the socket's capacity. */
+  /** The socket's subscriptions, least recently served first, so that a busy one cannot take all of its capacity. */
   readonly #entries = new Map<MessageId, Entry>();
-  /** Includes those that were unsubscribed before their start was known. */
+  /** The number of subscriptions that are still looking up their start, including those unsubscribed meanwhile. */
   #opening = 0;
 
   constructor(context: StreamsContext, caller: Caller, outlet: Outlet) {
@@ -34,7 +34,10 @@ export class SocketSubscriptions {
     this.#outlet = outlet;
   }
 
-  /** @throws {ClusterError} */
+  /**
+   * Starts a subscription for a client's subscribe message.
+   * @throws {ClusterError}
+   */
   async subscribe(message: SubscribeMessage): Promise<void> {
     const { id, topics, partitions, credit } = message;
     const { subscriptions, ports } = this.#context.gateway;
@@ -62,7 +65,7 @@ export class SocketSubscriptions {
     entry.subscription.start(this.#sinkOf(entry, message));
   }
 
-  /** An unknown id is ignored, because the subscription may have just ended. */
+  /** Adds credit to a subscription. An unknown id is ignored, because the subscription may have just ended. */
   grant(id: MessageId, credit: number): void {
     const entry = this.#entries.get(id);
     if (entry === undefined) return;

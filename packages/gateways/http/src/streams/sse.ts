@@ -18,7 +18,7 @@ import { Outlet, type OutletTransport } from "./outlet.ts";
 import { encoders, queryOf, recordsJson, ticketSchema, topicsSchema } from "./query.ts";
 
 export const eventStream = "text/event-stream";
-/** Sets how soon an EventSource reconnects. */
+/** The server-sent events field that sets how soon an EventSource reconnects. */
 export const retryField = "retry: 1000\n";
 
 const schema = {
@@ -58,7 +58,10 @@ export function sseRoute(app: App, context: StreamsContext): void {
   });
 }
 
-/** An EventSource gives up for good after any status but 200, so it gets a passing error as an event. @throws any other. */
+/**
+ * Sends a retriable error as an event, since an EventSource gives up for good after any status but 200.
+ * @throws any other error.
+ */
 export function reportIfRetriable(context: StreamsContext, reply: FastifyReply, error: unknown): void {
   if (!problemOf(error).retriable || !reply.request.headers.accept?.includes(eventStream)) throw error;
   beginEvents(reply).end(retryField + problemEvent(context, error));
@@ -74,7 +77,10 @@ export function beginEvents(reply: FastifyReply): ServerResponse {
   return reply.raw.writeHead(200, reply.getHeaders() as OutgoingHttpHeaders);
 }
 
-/** Every `data` is one line of JSON, in which a record's line breaks are escaped. */
+/**
+ * Sends a subscription as server-sent events. Every `data` is one line of JSON, in which a record's line breaks
+ * are escaped.
+ */
 class EventStream implements StreamSink, OutletTransport {
   readonly #context: StreamsContext;
   readonly #response: ServerResponse;
@@ -104,7 +110,10 @@ class EventStream implements StreamSink, OutletTransport {
     return this.#outlet.isWritable;
   }
 
-  /** Without batches each record repeats the cursor, which may be long. */
+  /**
+   * The most records in the next event. It is limited without batches, where each record repeats the cursor, which
+   * may be long.
+   */
   get credit(): number {
     return this.#isBatched ? Number.POSITIVE_INFINITY : Math.ceil(streamEventBytesMax / this.#cursorLength);
   }

@@ -38,11 +38,11 @@ const schema = {
   }),
 };
 
-/** `sample` applies to each of these periods, and skipped messages are reported after it. */
+/** The period to which a tail's `sample` limit applies, and after which skipped messages are reported. */
 const periodMs = 1_000;
-/** An idle stream gets a comment after this many, so that proxies keep it open. */
+/** The number of idle periods after which a stream gets a comment, so that proxies keep it open. */
 const idlePeriodsMax = 15;
-/** Of a tail, apart from its filter. */
+/** The estimated memory of a subject tail, apart from its filter. */
 const tailBytes = 4_096;
 
 export function subjectTailRoute(app: App, context: StreamsContext): void {
@@ -100,10 +100,10 @@ class SubjectTail implements BusSubscriber<undefined>, OutletTransport {
   readonly #bytesMax: number;
   #open: { readonly response: ServerResponse; readonly unsubscribe: () => void } | undefined;
   #timer: Timer | undefined;
-  /** In this period. */
+  /** The number of messages sent in the current sampling period. */
   #sentMessages = 0;
   #sentBytes = 0;
-  /** Since the last report. */
+  /** The number of messages skipped since that was last reported to the client. */
   #skipped = 0;
   #idlePeriods = 0;
 
@@ -156,7 +156,10 @@ class SubjectTail implements BusSubscriber<undefined>, OutletTransport {
     return this.#outlet.unsentBytes >= tailUnsentBytesMax;
   }
 
-  /** @returns false if it had stopped before. */
+  /**
+   * Stops the tail.
+   * @returns false if it had stopped before.
+   */
   #stop(): boolean {
     if (!this.#context.open.delete(this)) return false;
     this.#timer?.cancel();

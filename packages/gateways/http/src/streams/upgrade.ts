@@ -12,12 +12,12 @@ export function protocolAt(url: string | undefined): ProtocolDescriptor | undefi
 }
 
 /**
- * Once a server takes upgrades, Node stops parsing HTTP after any request that offers one. That
- * would lose the body of a POST from Java's client, which offers h2c. Node 20 has no
- * `shouldUpgradeCallback`, so the request itself declines.
+ * A request that declines upgrades which the gateway does not serve. Once a server takes upgrades, Node stops
+ * parsing HTTP after any request that offers one. That would lose the body of a POST from Java's client, which
+ * offers h2c. Node 20 has no `shouldUpgradeCallback` to decide this.
  */
 export class SelectiveUpgradeRequest extends IncomingMessage {
-  /** Set by the base class, before a field could be initialized. */
+  /** Whether the request offers an upgrade. The base class sets this before a field could be initialized. */
   declare private offersUpgrade: boolean;
 
   get upgrade(): boolean {

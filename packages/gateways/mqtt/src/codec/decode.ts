@@ -24,7 +24,7 @@ import { noProperties, type PropertyPlace, readProperties } from "./properties.t
 import { PacketReader } from "./reader.ts";
 import { filterLevelsMax, parseTopicFilter } from "./topics.ts";
 
-/** In one SUBSCRIBE or UNSUBSCRIBE. */
+/** The most topic filters in one SUBSCRIBE or UNSUBSCRIBE. */
 export const packetFiltersMax = 10_000;
 
 const typeNames = ["type 0", ...Object.keys(packetTypes).map((name) => name.toUpperCase())];
@@ -64,7 +64,11 @@ export function peekVersion(bytes: Uint8Array, at: number): ProtocolVersion {
   return bytes[end + 2] === 4 && (bytes[end + 7]! & 0x7f) === 5 ? 5 : 4;
 }
 
-/** Decodes a connection's first packet. @param end is `at` plus its `packetLength`. @throws {PacketError} */
+/**
+ * Decodes a connection's first packet, the CONNECT.
+ * @param end is `at` plus its `packetLength`.
+ * @throws {PacketError}
+ */
 export function decodeConnect(bytes: Uint8Array, at: number, end: number): ConnectPacket {
   checkFirstByte(bytes[at]!);
   const reader = bodyOf(bytes, at, end);
@@ -89,7 +93,11 @@ export function decodeConnect(bytes: Uint8Array, at: number, end: number): Conne
   return { type: "connect", version, isBridge, cleanStart, keepAlive, clientId, will, username, password, properties };
 }
 
-/** Decodes a later packet. @param end is `at` plus its `packetLength`. @throws {PacketError} */
+/**
+ * Decodes a packet that follows the CONNECT.
+ * @param end is `at` plus its `packetLength`.
+ * @throws {PacketError}
+ */
 export function decodePacket(bytes: Uint8Array, at: number, end: number, from: Recipient): ClientPacket {
   const { version } = from;
   const type = bytes[at]! >> 4;

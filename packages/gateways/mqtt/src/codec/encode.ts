@@ -9,11 +9,14 @@ import { disallowedCharacters } from "./strings.ts";
 /** What a client's CONNECT says about the packets that it takes. */
 export interface Recipient {
   readonly version: ProtocolVersion;
-  /** Its subscriptions have No Local and Retain As Published, so that messages do not loop. */
+  /**
+   * Whether the client is a bridge. Its subscriptions have No Local and Retain As Published, so that messages do
+   * not loop.
+   */
   readonly isBridge?: boolean | undefined;
-  /** A reason string is omitted if the packet would be larger. */
+  /** The client's Maximum Packet Size. A reason string is omitted if the packet would be larger. */
   readonly maximumPacketSize?: number | undefined;
-  /** False omits reason strings, except in CONNACK and DISCONNECT. */
+  /** The client's Request Problem Information. False omits reason strings, except in CONNACK and DISCONNECT. */
   readonly wantsProblemInformation?: boolean | undefined;
 }
 
@@ -33,7 +36,7 @@ export function encodeConnack(
   return encodeWithProperties(to, first, [flags, reasonCode], properties, []);
 }
 
-/** Before MQTT 5 an ack has no reason code, so it cannot report a failure. */
+/** Encodes an ack, such as PUBACK. Before MQTT 5 an ack has no reason code, so it cannot report a failure. */
 export function encodeAck(to: Recipient, type: AckType, packetId: number, reasonCode = 0, reason?: string): Uint8Array {
   const first = (packetTypes[type] << 4) | (type === "pubrel" ? 2 : 0);
   if (to.version === 5 && reasonCode !== 0)
@@ -46,7 +49,10 @@ export function encodeAck(to: Recipient, type: AckType, packetId: number, reason
   return bytes;
 }
 
-/** @param codes for each filter, the granted QoS or a failure. */
+/**
+ * Encodes a SUBACK.
+ * @param codes for each filter, the granted QoS or a failure.
+ */
 export function encodeSuback(to: Recipient, packetId: number, codes: readonly number[], reason?: string): Uint8Array {
   const known = to.version === 5 ? codes : codes.map((code) => Math.min(code, 0x80));
   return encodeWithProperties(to, packetTypes.suback << 4, [packetId >> 8, packetId], problemOf(to, reason), known);
@@ -57,7 +63,7 @@ export function encodeUnsuback(to: Recipient, packetId: number, codes: readonly 
   return encodeWithProperties(to, packetTypes.unsuback << 4, [packetId >> 8, packetId], noProperties, known);
 }
 
-/** Only MQTT 5 lets a server send it, and only after a successful CONNACK. */
+/** Encodes a DISCONNECT. Only MQTT 5 lets a server send one, and only after a successful CONNACK. */
 export function encodeDisconnect(to: Recipient, reasonCode: number, reasonString?: string): Uint8Array {
   return encodeWithProperties(to, packetTypes.disconnect << 4, [reasonCode], { reasonString }, []);
 }
@@ -91,7 +97,7 @@ function encodeWithProperties(
 }
 
 /**
- * A PUBLISH whose packet identifier, if it has one, is still 0.
+ * Encodes a PUBLISH whose packet identifier, if it has one, is still 0.
  * @param propertyLists are joined. Undefined before MQTT 5.
  */
 export function encodePublish(
@@ -123,7 +129,7 @@ export function encodePublish(
   return bytes;
 }
 
-/** Completes, in place, a PUBLISH with QoS 1 or 2. */
+/** Writes the packet identifier and DUP flag into an encoded PUBLISH with QoS 1 or 2. */
 export function setPacketId(publish: Uint8Array, packetId: number, dup: boolean): void {
   if (dup) publish[0]! |= 0x08;
   let at = 2;
@@ -137,7 +143,10 @@ function varintLength(value: number): number {
   return value < 0x80 ? 1 : value < 0x4000 ? 2 : value < 0x20_0000 ? 3 : 4;
 }
 
-/** @returns the position after it. */
+/**
+ * Writes a variable byte integer.
+ * @returns the position after it.
+ */
 function writeVarint(bytes: Uint8Array, start: number, value: number): number {
   let at = start;
   let rest = value;

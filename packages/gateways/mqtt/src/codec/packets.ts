@@ -3,7 +3,7 @@
 import type { SubjectFilter } from "@varve/gateway";
 import type { Subject } from "@varve/model";
 
-/** 3 is MQTT 3.1, and 4 is 3.1.1. */
+/** The protocol level of a CONNECT: 3 is MQTT 3.1, 4 is 3.1.1, and 5 is MQTT 5. */
 export type ProtocolVersion = 3 | 4 | 5;
 export type Qos = 0 | 1 | 2;
 export type UserProperty = readonly [name: string, value: string];
@@ -20,11 +20,11 @@ export interface MessageProperties {
   readonly contentType?: string | undefined;
   readonly responseTopic?: Subject | undefined;
   readonly correlationData?: Uint8Array | undefined;
-  /** In order, with repeats. */
+  /** The message's user properties, in order and with any repeated names. */
   readonly userProperties?: readonly UserProperty[] | undefined;
 }
 
-/** Intervals are in seconds. Flags are 0 or 1. */
+/** The properties of an MQTT 5 packet. Intervals are in seconds, and flags are 0 or 1. */
 export interface Properties extends MessageProperties {
   readonly messageExpiryInterval?: number | undefined;
   readonly subscriptionIdentifier?: number | undefined;
@@ -44,7 +44,7 @@ export interface Properties extends MessageProperties {
   readonly maximumPacketSize?: number | undefined;
 }
 
-/** What a PUBLISH and a will share. Bytes are views of the input: copy what you keep. */
+/** The fields that a PUBLISH and a will share. Bytes are views of the input, so copy what you keep. */
 export interface Publication {
   /** A valid topic name. In a PUBLISH with a `topicAlias`, it may be empty. */
   readonly topic: Subject;
@@ -57,12 +57,12 @@ export interface Publication {
 export interface ConnectPacket {
   readonly type: "connect";
   readonly version: ProtocolVersion;
-  /** Another broker, which sets the high bit of the protocol level as Mosquitto does. */
+  /** Whether the client is another broker, which sets the high bit of the protocol level as Mosquitto does. */
   readonly isBridge: boolean;
   readonly cleanStart: boolean;
-  /** Seconds; 0 turns it off. */
+  /** The keep-alive interval in seconds; 0 turns it off. */
   readonly keepAlive: number;
-  /** May be empty. Before MQTT 5, that needs `cleanStart`. */
+  /** The client identifier. It may be empty, but before MQTT 5 only with `cleanStart`. */
   readonly clientId: string;
   readonly will: Publication | undefined;
   readonly username: string | undefined;
@@ -73,7 +73,7 @@ export interface ConnectPacket {
 export interface PublishPacket extends Publication {
   readonly type: "publish";
   readonly dup: boolean;
-  /** 0 at QoS 0. */
+  /** The packet identifier, which is 0 at QoS 0. */
   readonly packetId: number;
 }
 
@@ -86,11 +86,11 @@ export interface AckPacket {
 }
 
 export interface TopicFilter {
-  /** As the client wrote it, with any `$share/NAME/`. It identifies the subscription in its session. */
+  /** The filter as the client wrote it, with any `$share/NAME/`. It identifies the subscription in its session. */
   readonly text: Subject;
-  /** With a leading wildcard, it skips topics that start with `$`. */
+  /** The parsed filter. With a leading wildcard, it skips topics that start with `$`. */
   readonly filter: SubjectFilter;
-  /** The NAME of a shared subscription. */
+  /** The NAME in a shared subscription's `$share/NAME/`. Undefined for an ordinary subscription. */
   readonly shareName: Subject | undefined;
 }
 
@@ -106,14 +106,14 @@ export interface SubscribePacket {
   readonly type: "subscribe";
   readonly packetId: number;
   readonly subscriptionIdentifier: number | undefined;
-  /** Not empty. */
+  /** The requested subscriptions; at least one. */
   readonly subscriptions: readonly SubscriptionRequest[];
 }
 
 export interface UnsubscribePacket {
   readonly type: "unsubscribe";
   readonly packetId: number;
-  /** The `text` of valid filters. Not empty. */
+  /** The valid filters to unsubscribe from, as the client wrote them; at least one. */
   readonly filters: readonly Subject[];
 }
 

@@ -41,12 +41,12 @@ const userPropertyId = 0x26;
 const names = Object.keys(rows) as SingleName[];
 const nameOfId: ReadonlyMap<number, SingleName> = new Map(names.map((name) => [rows[name][0], name]));
 
-/** Each takes five bytes of a packet, but far more memory. */
+/** The most user properties in one packet. Each can take as little as five bytes there, but far more memory. */
 export const userPropertiesMax = 1_000;
 
 export const noProperties: Properties = {};
 
-/** Reads the length and then the properties. */
+/** Reads an MQTT 5 property list: its length, and then the properties. */
 export function readProperties(packet: PacketReader, place: PropertyPlace): Properties {
   const length = packet.varint();
   return length === 0 ? noProperties : readPropertyList(packet.section(length), place);
@@ -88,7 +88,7 @@ function readValue(reader: PacketReader, type: ValueType, name: string): number 
   return type === "text" ? reader.text(name) : reader[type]();
 }
 
-/** The properties without their length, so that lists can be joined. Each value must fit its type. */
+/** Encodes MQTT 5 properties without their length, so that lists can be joined. Each value must fit its type. */
 export function encodePropertyList(properties: Properties): Uint8Array {
   const writer = new ByteWriter();
   for (const name of names) {

@@ -4,7 +4,7 @@ import { ByteReader, type Subject, subjectAt } from "@varve/model";
 import { malformed, type PacketError } from "../errors.ts";
 import { isMqttString, textOfBytes } from "./strings.ts";
 
-/** Every method throws a `PacketError` on malformed input. */
+/** Reads the fields of an MQTT packet. Every method throws a `PacketError` on malformed input. */
 export class PacketReader extends ByteReader {
   error(problem: string): PacketError {
     return malformed(problem);
@@ -21,7 +21,7 @@ export class PacketReader extends ByteReader {
     throw malformed("a variable byte integer is longer than 4 bytes");
   }
 
-  /** A reader of the next bytes, which this one skips. */
+  /** Returns a reader for the next `length` bytes, and moves this reader past them. */
   section(length: number): PacketReader {
     return new PacketReader(this.source, this.advance(length), this.position);
   }

@@ -8,10 +8,13 @@ export const fieldBytesMax = 65_535;
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const encoder = new TextEncoder();
 const printableAscii = /^[ -~]*$/;
-/** A receiver may close the connection on these, so one message could disconnect every subscriber (section 5.4.9). */
+/**
+ * The characters for which an MQTT receiver may close the connection, so that one message could disconnect every
+ * subscriber (section 5.4.9).
+ */
 export const disallowedCharacters: RegExp = /[\p{Cc}\p{NChar}]/gu;
 
-/** Undefined if MQTT cannot carry the bytes as a string. */
+/** Decodes bytes as text, or returns undefined if MQTT cannot carry them as a string. */
 export function textOfBytes(bytes: Uint8Array): string | undefined {
   if (bytes.length > fieldBytesMax) return undefined;
   try {

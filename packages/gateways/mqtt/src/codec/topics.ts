@@ -5,7 +5,7 @@ import type { Subject } from "@varve/model";
 import type { TopicFilter } from "./packets.ts";
 import { isMqttString } from "./strings.ts";
 
-/** As in Mosquitto. Each level of a filter costs a node of the bus's trie. */
+/** The most levels in a topic filter, as in Mosquitto. Each level costs a node of the subject bus's trie. */
 export const filterLevelsMax = 200;
 
 const sharePrefix = "$share/";
@@ -19,7 +19,10 @@ function isOrdinaryTopic(subject: Subject): boolean {
   return !subject.startsWith("$");
 }
 
-/** Undefined if a wildcard is misplaced, a share lacks its name or filter, or there are too many levels. */
+/**
+ * Parses a topic filter. Undefined if a wildcard is misplaced, a share lacks its name or filter, or there are too
+ * many levels.
+ */
 export function parseTopicFilter(text: Subject): TopicFilter | undefined {
   let shareName: Subject | undefined;
   let rest = text;

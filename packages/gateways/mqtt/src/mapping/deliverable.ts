@@ -11,22 +11,22 @@ import { messageOfRecord } from "./records.ts";
 export interface PublishOptions {
   readonly qos: Qos;
   readonly retain: boolean;
-  /** Ignored at QoS 0, as is `dup`. */
+  /** The packet identifier. It is ignored at QoS 0, as is `dup`. */
   readonly packetId: number;
   readonly dup?: boolean | undefined;
   readonly subscriptionIdentifiers?: readonly number[] | undefined;
-  /** With `isKnown`, the topic name is omitted. */
+  /** The topic alias to send. If the client knows it already (`isKnown`), the topic name is omitted. */
   readonly topicAlias?: { readonly alias: number; readonly isKnown: boolean } | undefined;
 }
 
 const expirySecondsMax = 0xffff_ffff;
 
 export class Deliverable {
-  /** Its bytes may be views of a cached batch. */
+  /** The message to deliver. Its bytes may be views of a cached batch. */
   readonly message: Message;
-  /** By version, QoS and retain flag. */
+  /** The cached PUBLISH packets, by protocol version, QoS and retain flag. */
   #packets: (Uint8Array | undefined)[] = [];
-  /** The expiry interval in `#packets`. */
+  /** The message expiry interval with which the cached packets were encoded. */
   #seconds: number | undefined;
   #propertyList: Uint8Array | undefined;
 
@@ -35,7 +35,8 @@ export class Deliverable {
   }
 
   /**
-   * A PUBLISH, which must not be modified. Check its length against the client's Maximum Packet Size.
+   * Returns the message as a PUBLISH, which must not be modified. Check its length against the client's Maximum
+   * Packet Size.
    * @param nowMs Unix time, for the remaining expiry interval.
    */
   packet(version: ProtocolVersion, options: PublishOptions, nowMs: number): Uint8Array {
@@ -78,7 +79,8 @@ export class Deliverable {
 }
 
 /**
- * Pass it to `BusMessage.encoded`, so that it runs once per record.
+ * Prepares a record for MQTT subscribers. Pass this function to `BusMessage.encoded`, so that it runs once per
+ * record.
  * @returns null if MQTT cannot express the subject. Skip and count such a record.
  */
 export function deliverableOf(source: Pick<BusMessage, "subject" | "replyTo" | "record">): Deliverable | null {

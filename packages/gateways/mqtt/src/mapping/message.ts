@@ -11,9 +11,9 @@ export interface Message {
   readonly qos: Qos;
   readonly retain: boolean;
   readonly properties: MessageProperties;
-  /** Unix time. */
+  /** When the message expires, in Unix milliseconds. */
   readonly expiresAtMs: number | undefined;
-  /** The client id, for No Local. Undefined if another protocol wrote the message. */
+  /** The publisher's client id, for No Local. Undefined if another protocol wrote the message. */
   readonly publisher: string | undefined;
 }
 
@@ -40,7 +40,7 @@ function forwardedProperties(properties: MessageProperties): MessageProperties {
   return { payloadFormat, contentType, responseTopic, correlationData, userProperties };
 }
 
-/** A copy of a will or another publication, with all its properties. This is a stored format. */
+/** Serializes a will or another publication, with all its properties. This is a stored format. */
 export function encodePublication({ topic, payload, qos, retain, properties }: Publication): Uint8Array {
   const writer = new ByteWriter();
   const list = encodePropertyList(properties);
@@ -52,7 +52,7 @@ export function encodePublication({ topic, payload, qos, retain, properties }: P
   return writer.toBytes();
 }
 
-/** The result has views of `bytes`. */
+/** Decodes what `encodePublication` has written. The result has views of `bytes`. */
 export function decodePublication(bytes: Uint8Array): Publication {
   const reader = new PacketReader(bytes);
   const flags = reader.uint8();

@@ -10,7 +10,7 @@ import type { Message } from "./message.ts";
 
 type Header = readonly [name: string, value: RecordField];
 
-/** Of all headers that only this gateway writes and reads. */
+/** The prefix of all record headers that only the MQTT gateway writes and reads. */
 const mqttHeaderPrefix = `${protocolHeaderPrefix}mqtt.`;
 
 const clientHeader = `${mqttHeaderPrefix}client`;
@@ -45,8 +45,8 @@ function isReserved(name: string): boolean {
 }
 
 /**
- * The record may come from any producer. Headers that MQTT cannot express are omitted.
- * @returns undefined if the subject is not a topic name.
+ * Converts a record from any producer to an MQTT message, without the headers that MQTT cannot express.
+ * @returns undefined if the subject is not a valid topic name.
  */
 export function messageOfRecord(source: Pick<BusMessage, "subject" | "replyTo" | "record">): Message | undefined {
   const { subject, replyTo, record } = source;

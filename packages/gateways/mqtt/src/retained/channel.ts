@@ -16,7 +16,7 @@ import type { MessageChannel } from "./contract.ts";
 import { memoryOf, Throttle, type ThrottleHost } from "./throttle.ts";
 import type { RetainedWriter, StoredCopy } from "./writer.ts";
 
-/** A connection is paused while it has this much waiting. */
+/** A connection is paused while this many bytes of its messages wait for retained copies to be stored. */
 const channelBytesMax = 1_048_576;
 
 const topicReplaced = new ClusterError("UNKNOWN_TOPIC_ID", "the topic was deleted together with the retained copy");
@@ -25,14 +25,17 @@ const topicReplaced = new ClusterError("UNKNOWN_TOPIC_ID", "the topic was delete
 export interface ChannelHost extends ThrottleHost {
   readonly writer: RetainedWriter;
   readonly starting: StartingSubscriptions;
-  /** While all connections together fill this, each is paused after one message. */
+  /**
+   * The bytes of waiting messages of all connections. While it is at its limit, each connection is paused after
+   * one message.
+   */
   readonly waitingBytes: Allowance;
 }
 
 interface Waiting {
   readonly outgoing: OutgoingMessage;
   readonly published: Published;
-  /** 0 while the throttle counts it. */
+  /** The memory that the waiting message is charged, or 0 while the quota throttle counts it instead. */
   bytes: number;
   copy: StoredCopy | undefined;
   state: "preparing" | "ready" | ClusterError;
@@ -45,15 +48,18 @@ export class RetainingChannel implements MessageChannel {
   readonly #user: string;
   readonly #hold: () => () => void;
   readonly #throttle: Throttle;
-  /** Undefined while empty. */
+  /** The messages that wait for their own or an earlier retained copy to be stored. Undefined while there are none. */
   #waiting: Waiting[] | undefined;
   #waitingBytes = 0;
   #writing = 0;
-  /** Fails the waiting messages, until there are none. */
+  /** The error with which waiting messages fail after an outage, until none is left. */
   #blocker: ClusterError | undefined;
   #release: (() => void) | undefined;
 
-  /** @param records must apply no quota. */
+  /**
+   * Creates a connection's channel for retained and ordinary messages.
+   * @param records writes their records, and must apply no quota.
+   */
   constructor(host: ChannelHost, records: PublishChannel, caller: BusCaller, hold: () => () => void) {
     this.#host = host;
     this.#records = records;
@@ -155,7 +161,10 @@ export class RetainingChannel implements MessageChannel {
     }
   }
 
-  /** The client may send a message again after an outage, so the waiting ones must not overtake it. */
+  /**
+   * Fails the waiting messages after an outage. The client may send the failed one again, and they must not
+   * overtake it.
+   */
   #block({ code, message, retriable }: ClusterError): void {
     if (!retriable || this.#waiting === undefined) return;
     this.#blocker ??= new ClusterError(code, `not stored, because an earlier message failed: ${message}`);
@@ -176,7 +185,11 @@ export class RetainingChannel implements MessageChannel {
   }
 }
 
-/** @param isUnknown if subscribers may get the retained copy. The client must then send the message again. */
+/**
+ * Converts an error to a publish failure.
+ * @param isUnknown whether subscribers may get the retained copy anyway. The client must then send the message
+ * again.
+ */
 function failureOf({ code, message, details }: ClusterError, isUnknown: boolean): PublishFailure {
   return Object.assign(new ClusterError(code, message, { details }), { isUnknown });
 }

@@ -11,34 +11,38 @@ import type { Deliverable, Message } from "../mapping/index.ts";
 
 /** One connection's writes, retained or not. It replaces the core's `PublishChannel`, with the same rules. */
 export interface MessageChannel {
-  /** Messages that have not settled. */
+  /** The number of published messages that have no result yet. */
   readonly pending: number;
   /**
-   * Records keep the order of the calls, as do the calls of `published`. If the retained copy cannot
-   * be stored, no record is written. A failure that may leave the copy without its record is `isUnknown`.
+   * Publishes a message, after storing its retained copy if it has the flag. Records and `published` callbacks
+   * keep the order of the calls. If the retained copy cannot be stored, no record is written. A failure that may
+   * leave the copy without its record is `isUnknown`.
    */
   publish(message: Message, published: Published): void;
   check(topic: Subject, responseTopic?: Subject): ClusterError | undefined;
 }
 
 export interface RetainedQuery extends Pick<TopicFilter, "filter"> {
-  /** Topics come in ascending order. This continues an earlier read after its last one. */
+  /** The last topic of an earlier read, after which this one continues. Topics come in ascending order. */
   readonly retainedAfter?: Subject | undefined;
 }
 
 export interface RetainedMatch<Filter> {
   readonly filter: Filter;
   readonly deliverable: Deliverable;
-  /** Of the write that stored it. */
+  /** The catalog version of the write that stored this retained message. */
   readonly version: number;
 }
 
 export interface Retained {
-  /** @param hold as `Connection.hold`. */
+  /**
+   * Opens a connection's channel for publishing.
+   * @param hold pauses the connection, as `Connection.hold` does.
+   */
   openChannel(caller: BusCaller, hold: () => () => void): MessageChannel;
   /**
-   * Delays the channels' later messages that match, until the returned function is called or a second
-   * has passed. It delays none while such waits have taken too much of the node's time.
+   * Delays later publishes that match the filters of a starting subscription, until the returned function is
+   * called or a second has passed. It delays none while such waits have taken too much of the node's time.
    */
   subscribing(filters: readonly SubjectFilter[]): () => void;
   /**
@@ -54,15 +58,15 @@ export interface Retained {
     writeRecord: (caller: BusCaller) => Promise<Failure | undefined>,
   ): Promise<Failure | undefined>;
   /**
-   * Call it before SUBACK. Reads the first pages for a `matching` with the same query objects, so that a
-   * prompt PUBLISH does not replace their messages first.
+   * Reads the first pages of retained messages ahead of a `matching` with the same query objects, so that a prompt
+   * PUBLISH does not replace them first. Call it before SUBACK.
    * @returns the version of the latest write, or 0. A copy with a higher one gets its record after this call.
    * @throws as `matching`
    */
   prepare(caller: BusCaller, queries: readonly RetainedQuery[], signal: AbortSignal): Promise<number>;
   /**
-   * The unexpired messages that the caller may read, filter by filter. It reads only as fast as the
-   * loop runs. Start it after `bus.locate`, and keep the bus reader paused until it ends.
+   * Yields the unexpired retained messages that the caller may read, filter by filter. It reads only as fast as
+   * the loop runs. Start it after `bus.locate`, and keep the bus reader paused until it ends.
    * @throws {ClusterError} if the catalog is unavailable; the signal's reason.
    */
   matching<Filter extends RetainedQuery>(
@@ -70,6 +74,6 @@ export interface Retained {
     filters: readonly Filter[],
     signal: AbortSignal,
   ): AsyncIterable<RetainedMatch<Filter>>;
-  /** Call it once the channels' messages have settled. */
+  /** Shuts the store of retained messages down. Call it once every published message has its result. */
   close(): void;
 }

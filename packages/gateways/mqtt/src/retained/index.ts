@@ -18,9 +18,12 @@ import { type RetainedContext, RetainedWriter, type StoredCopy } from "./writer.
 export type * from "./contract.ts";
 export { withoutQuotas } from "./throttle.ts";
 
-/** Of one SUBSCRIBE, the filters whose first page is read at the same time. */
+/** How many filters of one SUBSCRIBE have their first page of retained messages read at the same time. */
 const concurrentFilters = 16;
-/** MQTT promises no order before SUBACK, so publishers wait little for a subscription to start. */
+/**
+ * The limits on how long publishers wait for a subscription to start. They are short, since MQTT promises no order
+ * before SUBACK.
+ */
 const subscribeWaits = { waitMsMax: 1_000, waitShare: 0.1, burstMs: 500 };
 const pageBytesMax = 33_554_432;
 const waitingBytesMax = 33_554_432;
@@ -31,7 +34,10 @@ export class RetainedStore implements Retained {
   readonly #channelHost: ChannelHost;
   readonly #reads: ReadLimiter;
   readonly #budget: PageBudget;
-  /** The page of one that is never taken stays within the budget, until it is dropped for another. */
+  /**
+   * The scans that `prepare` has started, by query. The page of one that is never used counts against the budget
+   * until it is dropped for another.
+   */
   readonly #prepared = new WeakMap<RetainedQuery, RetainedScan>();
   readonly #closed = new AbortController();
 
@@ -148,7 +154,10 @@ export class RetainedStore implements Retained {
     return scan;
   }
 
-  /** As for its record: the topic must still exist, and be the routed one or `mqtt`, which subscribers always read. */
+  /**
+   * Whether the caller may read a retained message. As for its record, the topic must still exist, and be the
+   * routed one or `mqtt`, which subscribers always read.
+   */
   #mayRead({ session, clientId }: BusCaller, subject: Subject, { name, topicId }: HomeTopic): boolean {
     const { gateway } = this.#context;
     const { topic, key } = name === "mqtt" ? { topic: name, key: subject } : gateway.routes.route("mqtt", subject);

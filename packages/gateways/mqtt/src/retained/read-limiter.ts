@@ -5,7 +5,10 @@ import { FairQueue } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
 import { anySignal, untilAborted } from "@varve/runtime";
 
-/** Fewer than the catalog's calls for one table, so that a write never queues behind reads. */
+/**
+ * The most concurrent reads of retained messages. It is below the catalog's limit on calls per table, so that a
+ * write never queues behind reads.
+ */
 export const readsMax = 48;
 
 export type CatalogReads = Pick<CatalogApi, "get" | "list">;
@@ -18,7 +21,10 @@ interface Waiter extends PromiseWithResolvers<void> {
 export class ReadLimiter {
   readonly #catalog: CatalogReads;
   readonly #waiting = new FairQueue<Waiter>();
-  /** Advanced only while something waits, so it never ends. */
+  /**
+   * The iterator that yields the waiting reads in fair order. It is advanced only while one waits, so it never
+   * ends.
+   */
   readonly #order = this.#waiting.drain();
   #running = 0;
 

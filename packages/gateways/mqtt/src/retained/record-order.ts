@@ -7,46 +7,58 @@ import type { Gateway } from "@varve/gateway";
 import { ClusterError, failureOf, type Subject } from "@varve/model";
 import { anySignal } from "@varve/runtime";
 
-/** Format: docs/formats/mqtt-messages.md. */
+/** The node-to-node service that orders the records of retained messages. Format: docs/formats/mqtt-messages.md. */
 const orderService = "mqtt.retained-order";
-/** A node that hangs must not stop the retained messages of the others. */
+/** How long a retained message's record waits for other nodes, so that one that hangs does not stop the rest. */
 const otherNodesMsMax = 2_000;
 const versionBytes = 8;
 const noBytes = new Uint8Array(0);
 const timedOut = new ClusterError("REQUEST_TIMED_OUT", "another node has not written its retained messages");
 
-/** A stored copy's place in the order. */
+/**
+ * A retained message's place in line for writing its record. Records follow the order in which their retained
+ * copies were stored.
+ */
 export interface RecordTurn {
-  /** Resolves when its record may be written. */
+  /** Resolves when the message's record may be written. */
   readonly ready: Promise<unknown>;
-  /** The node's publisher has the record, and keeps its order from here. */
+  /** Reports that the node's publisher has the record, and keeps its order from here. */
   queued(): void;
-  /** The record is stored, has failed or will not be written. */
+  /** Reports that the record is stored, has failed or will not be written. */
   end(): void;
 }
 
-/** One write of copies. Take its turns in the order of its messages, in the same tick as `end`. */
+/** One catalog write of retained copies. Call `turnOf` for its messages in order, in the same tick as `end`. */
 export interface OrderedWrite {
-  /** @param version undefined if it has failed. */
+  /**
+   * Reports the end of the catalog write.
+   * @param version undefined if it has failed.
+   */
   end(version: number | undefined): void;
-  /** @param usesPublisher false for a record that has a producer of its own. */
+  /**
+   * Returns a message's place in line for writing its record.
+   * @param usesPublisher false for a record that has a producer of its own.
+   */
   turnOf(topic: Subject, usesPublisher: boolean): RecordTurn;
 }
 
 interface Pending {
   readonly version: number;
-  /** Undefined unless it uses the publisher. */
+  /** Resolves once the node's publisher has the record. Undefined if the record has a producer of its own. */
   readonly queued: Promise<void> | undefined;
-  /** Includes all before it. */
+  /** Resolves once this record and all earlier ones of its topic name are stored or have failed. */
   readonly ended: Promise<unknown>;
   previous: Pending | undefined;
 }
 
 export class RecordOrder {
   readonly #gateway: Pick<Gateway, "ports" | "links" | "nodeId">;
-  /** By the hash of the topic name. A collision only adds a wait. */
+  /** The latest pending record for each topic name, by the name's hash. A collision only adds a wait. */
   readonly #latest = new Map<number, Pending>();
-  /** It may have committed before another node's, without this node knowing yet. */
+  /**
+   * This node's catalog write in flight. It may have committed before another node's, without this node knowing
+   * yet.
+   */
   #writing: { readonly hashes: ReadonlySet<number>; readonly ended: Promise<void> } | undefined;
 
   constructor(gateway: Pick<Gateway, "ports" | "links" | "nodeId">, closed: AbortSignal) {
@@ -55,7 +67,7 @@ export class RecordOrder {
     closed.addEventListener("abort", () => service[Symbol.dispose]());
   }
 
-  /** Call it before the copies are sent to the catalog. One write at a time. */
+  /** Registers a write of retained copies, before they are sent to the catalog. Only one may be in flight. */
   begin(topics: Iterable<Subject>): OrderedWrite {
     const hashes = new Set(Array.from(topics, hashOf));
     const { promise: ended, resolve } = Promise.withResolvers<void>();

@@ -7,11 +7,14 @@ import type { CatalogReads } from "./read-limiter.ts";
 import { prefixOf, skipAfter } from "./seek.ts";
 import { keysStart, retainedTable, retainedTopicBytesMax } from "./table.ts";
 
-/** Most filters match few topics, so pages start small and grow. */
+/** The size of the first page of retained messages. Most filters match few topics, so pages start small and grow. */
 const firstPageEntries = 128;
 const entryOverheadBytes = 200;
 
-/** Bounds the pages that wait for slow subscribers. The oldest are dropped, and read again later. */
+/**
+ * Bounds the pages of retained messages that wait for slow subscribers. The oldest are dropped, and read again
+ * later.
+ */
 export class PageBudget {
   readonly #bytes: Allowance;
   readonly #held = new Map<RetainedScan, number>();
@@ -41,7 +44,7 @@ export class RetainedScan {
   readonly #filter: SubjectFilter;
   /** The matches of the current page, the next one last. */
   #entries: CatalogEntry[] = [];
-  /** Up to which all matches have been taken. */
+  /** The catalog key up to which all matching retained messages have been taken. */
   #takenUpTo = keysStart;
   /** Where the page after the current one starts; undefined if there is none. */
   #nextAfter: string | undefined = keysStart;

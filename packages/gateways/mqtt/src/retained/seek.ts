@@ -3,7 +3,7 @@
 import { literalPrefix, type SubjectFilter } from "@varve/gateway";
 import type { Subject } from "@varve/model";
 
-/** Sorts after every character of a subject. */
+/** A character that sorts after every character of a subject. */
 const highest = "\u0100";
 
 /** The longest start that all matching topics share. */
@@ -11,7 +11,7 @@ export function prefixOf(filter: SubjectFilter): Subject {
   return literalPrefix(filter, "/");
 }
 
-/** A key from `topic` on, such that no later topic up to that key matches the filter. */
+/** Returns the key to which a scan can skip from `topic`: no later topic up to that key matches the filter. */
 export function skipAfter({ levels, rest }: SubjectFilter, topic: Subject): string {
   const found = topic.split("/", levels.length + 1);
   // The levels that have matched, each with its separator.

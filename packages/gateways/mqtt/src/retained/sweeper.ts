@@ -7,7 +7,10 @@ import { sleep } from "@varve/runtime";
 import { fenceOf, homeOf, keysStart } from "./table.ts";
 
 const intervalMs = 30_000;
-/** A node's metadata may lack a new topic for a while, so a topic must be missing in this many passes in a row. */
+/**
+ * In how many passes in a row a topic must be missing before its retained messages are deleted. A node's metadata
+ * may lack a new topic for a while.
+ */
 const missesMin = 10;
 const pageEntries = 500;
 
@@ -19,7 +22,10 @@ export class RetainedSweeper {
   readonly #homes = new Map<TopicId, { readonly name: string; misses: number }>();
   #isRunning = false;
 
-  /** @param table with the limits that the writer declares, since the catalog stores those of the last write. */
+  /**
+   * Creates the cleanup of deleted topics' retained messages.
+   * @param table must have the limits that the writer declares, since the catalog stores those of the last write.
+   */
   constructor(gateway: Pick<Gateway, "ports" | "topicOf">, catalog: Catalog, table: CatalogTable, signal: AbortSignal) {
     this.#gateway = gateway;
     this.#catalog = catalog;
@@ -27,7 +33,7 @@ export class RetainedSweeper {
     this.#signal = signal;
   }
 
-  /** Takes each value that the table has or gets. */
+  /** Notes a row of the table of retained messages. Call it for each existing row and each change. */
   observe(key: string, value: Uint8Array | undefined): void {
     const home = key > keysStart && value !== undefined ? homeOf(value) : undefined;
     if (home === undefined || this.#homes.has(home.topicId)) return;
@@ -50,7 +56,10 @@ export class RetainedSweeper {
     this.#isRunning = false;
   }
 
-  /** @returns false if it must be repeated, as when another node is sweeping too. */
+  /**
+   * Deletes a deleted topic's retained messages.
+   * @returns false if it must be repeated, as when another node is sweeping too.
+   */
   async #sweep(topicId: TopicId): Promise<boolean> {
     const catalog = this.#catalog;
     for (let after = keysStart; ; ) {

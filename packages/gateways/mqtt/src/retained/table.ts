@@ -8,7 +8,10 @@ import { PacketReader } from "../codec/reader.ts";
 import { bytesOfText } from "../codec/strings.ts";
 import type { Message } from "../mapping/index.ts";
 
-/** One shard, so that a write can batch any topics and a filter reads one sorted range. */
+/**
+ * The catalog table of retained messages. It has one shard, so that a write can batch any topics and a filter
+ * reads one sorted range.
+ */
 export const retainedTable: CatalogTable = {
   name: "mqtt-retained-messages",
   shardBy: "table",
@@ -16,9 +19,12 @@ export const retainedTable: CatalogTable = {
   bytesMax: 268_435_456,
 };
 
-/** A key has one code point for each byte of the topic, so up to twice its size. */
+/** The longest topic name of a retained message. Its key has one code point per byte, so up to twice this size. */
 export const retainedTopicBytesMax = 2_048;
-/** Of payload and properties. With the rest of its entry, it must fit in one write to the catalog. */
+/**
+ * The most bytes of a retained message's payload and properties. With the rest of its entry, it must fit in one
+ * catalog write.
+ */
 export const retainedMessageBytesMax = 2_000_000;
 
 /** The topic that has a retained message's record. Its ACLs apply, and the message ends with it. */
@@ -35,15 +41,21 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 /** The keys of messages sort after this, since no topic has a NUL. The table's other keys sort before it. */
 export const keysStart = "\0~";
 
-/** Part of every write of messages, so that its entry has the version of the latest one. */
+/** A change that is part of every write of retained messages, so that its entry has the version of the latest write. */
 export const versionMarker: CatalogChange = { kind: "put", key: "\0", value: new Uint8Array(0) };
 
-/** Makes a write fail once its node is fenced, so that a delayed one cannot replace a newer message. */
+/**
+ * Returns a change that makes a write fail once its node is fenced, so that a delayed write cannot replace a newer
+ * message.
+ */
 export function fenceOf(owner: CatalogOwner): CatalogChange {
   return { kind: "put", key: `\0${owner.nodeId}`, value: new Uint8Array(0), owner: { ...owner, onFenced: "delete" } };
 }
 
-/** About the size of its entry. @returns an error if the message is too large. */
+/**
+ * Estimates the size of a retained message's entry.
+ * @returns an error if the message is too large.
+ */
 export function measure({ topic, payload, properties, publisher = "" }: Message): number | ClusterError {
   if (topic.length > retainedTopicBytesMax) return tooLarge("topic", topic.length, retainedTopicBytesMax);
   const bytes = payload.length === 0 ? 0 : payload.length + encodePropertyList(properties).length;
@@ -51,7 +63,7 @@ export function measure({ topic, payload, properties, publisher = "" }: Message)
   return bytes + 2 * topic.length + 3 * publisher.length;
 }
 
-/** An empty payload deletes the topic's message (MQTT-3.3.1-6). */
+/** Builds the catalog change that stores a retained message. An empty payload deletes it instead (MQTT-3.3.1-6). */
 export function changeOf(message: Message, user: string, home: HomeTopic): RetainedChange {
   const { topic, payload, qos, properties, expiresAtMs, publisher = "" } = message;
   if (payload.length === 0) return { kind: "delete", key: topic };
@@ -77,7 +89,7 @@ export function userOf(value: Uint8Array): string {
   return decoder.decode(new PacketReader(value, 1).binary());
 }
 
-/** Undefined if another release wrote the entry. */
+/** Reads which Varve topic has a retained message's record. Undefined if another release's format is in the entry. */
 export function homeOf(value: Uint8Array): HomeTopic | undefined {
   const reader = new PacketReader(value);
   return reader.uint8() === formatVersion ? readHome(reader) : undefined;
@@ -88,7 +100,7 @@ function readHome(reader: PacketReader): HomeTopic {
   return { name: reader.subject("the topic"), topicId: reader.subject("the topic id") as TopicId };
 }
 
-/** Only for an entry that has a `homeOf`. */
+/** Decodes a stored retained message. Call it only if `homeOf` can read the entry. */
 export function messageOfEntry({ key, value, expiresAtMs }: CatalogEntry): Message {
   const reader = new PacketReader(value, 1);
   readHome(reader);

@@ -4,9 +4,9 @@ import { type BusCaller, type FairPool, holderOf, type OutgoingMessage, PoolErro
 import type { Clock } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
 
-/** A long wait is checked this often, so that a raised quota takes effect. */
+/** How often a throttled client's quota is checked again, so that a raised quota takes effect. */
 export const quotaRecheckMs = 1_000;
-/** Counted for each message in memory, so that tiny ones are bounded too. */
+/** The bytes that are added for each message in memory, so that the number of tiny ones is bounded too. */
 const messageOverheadBytes = 1_024;
 
 const unlimited: RateQuota = { bytesPerSecond: Number.POSITIVE_INFINITY, charge() {}, delayMs: () => 0 };
@@ -14,7 +14,10 @@ const noQuotas = { produceQuota: unlimited, fetchQuota: unlimited };
 
 export interface ThrottleHost {
   readonly clock: Clock;
-  /** A client can leave a message behind with each connection, so pausing it is no bound. */
+  /**
+   * The node's memory for messages that wait for a quota. Pausing is no bound, since a client can leave a message
+   * behind with each connection.
+   */
   readonly throttledMemory: FairPool;
   readonly closed: AbortSignal;
 }
@@ -24,7 +27,7 @@ export class Throttle {
   readonly #caller: BusCaller;
   readonly #quota: RateQuota;
   readonly #hold: () => () => void;
-  /** Undefined while empty. */
+  /** The messages that wait for the produce quota. Undefined while there are none. */
   #waiting: (readonly [OutgoingMessage, admitted: () => void])[] | undefined;
 
   constructor(host: ThrottleHost, caller: BusCaller, hold: () => () => void) {
@@ -34,7 +37,10 @@ export class Throttle {
     this.#hold = hold;
   }
 
-  /** Charges the message if it need not wait. */
+  /**
+   * Charges a message to the produce quota, unless it has to wait.
+   * @returns whether it was charged.
+   */
   admit(message: OutgoingMessage): boolean {
     return this.#waiting === undefined && tryCharge(this.#quota, message);
   }
@@ -70,7 +76,10 @@ export class Throttle {
   }
 }
 
-/** Counts what the publisher would: the record with its framing. @returns false while the quota is used up. */
+/**
+ * Charges a message's record, with its framing, to the quota.
+ * @returns false while the quota is used up.
+ */
 export function tryCharge(quota: RateQuota, message: OutgoingMessage): boolean {
   if (quota.bytesPerSecond === Number.POSITIVE_INFINITY) return true;
   if (quota.delayMs() > 0) return false;
@@ -87,7 +96,7 @@ export function memoryOf({ subject = "", payload, replyTo = "", headers = [] }: 
   return bytes;
 }
 
-/** For messages that have been charged, or that no quota applies to. */
+/** Returns a caller without quotas, for messages that have been charged already or that no quota applies to. */
 export function withoutQuotas(clientId: string, session: Omit<BusCaller["session"], "quotasOf">): BusCaller {
   return { protocol: "mqtt", clientId, session: new UnlimitedSession(session) };
 }

@@ -6,13 +6,19 @@ import { ClusterError, type Subject } from "@varve/model";
 import type { LimitUse } from "@varve/runtime";
 import { keysStart, retainedTable, userOf } from "./table.ts";
 
-/** Half as much again is a reserve for users who hold little. The table has capacity for both. */
+/**
+ * The limits on retained messages. Half as much again is a reserve for users who hold little; the table has
+ * capacity for both.
+ */
 export interface RetainedLimits {
   readonly messagesMax: number;
   readonly bytesMax: number;
 }
 
-/** The table as a write declares it. The margin is for writes that other nodes have not yet counted. */
+/**
+ * The definition of the retained messages' table for these limits, with a margin for writes that other nodes have
+ * not yet counted.
+ */
 export function tableFor({ messagesMax, bytesMax }: RetainedLimits): CatalogTable {
   return {
     ...retainedTable,

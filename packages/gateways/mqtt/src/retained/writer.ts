@@ -37,16 +37,16 @@ export interface RetainedContext {
 export interface CopyRequest {
   readonly message: Message;
   readonly user: string;
-  /** The writer's when the message arrived. */
+  /** The node's epoch (`RetainedWriter.epoch`) when the message arrived. */
   readonly epoch: number | undefined;
-  /** As in `OrderedWrite.turnOf`. */
+  /** Whether the message's record goes through the node's publisher, and not a producer of its own. */
   readonly usesPublisher: boolean;
 }
 
 export interface StoredCopy {
-  /** The copy is valid only in this topic. */
+  /** The topic in which the message's record must be written. The retained copy is valid only with that topic. */
   readonly topicId: TopicId;
-  /** The caller must end it. */
+  /** The message's place in line for writing its record. The caller must end it. */
   readonly turn: RecordTurn;
 }
 
@@ -60,9 +60,12 @@ interface PreparedWrite extends Write {
   readonly change: RetainedChange;
 }
 
-/** Leaves the catalog's capacity for uncommitted writes to the other nodes too. One message may exceed it. */
+/**
+ * The target size of one write of retained messages, which leaves catalog capacity to other nodes. One message may
+ * exceed it.
+ */
 const batchBytesTarget = 524_288;
-/** Each write also has its fence and the version marker. */
+/** The most retained messages in one catalog write, which also has a fence and the version marker. */
 const batchMessagesMax = catalogLimits.changesPerWriteMax - 2;
 const resumeMs = 5_000;
 
@@ -74,7 +77,7 @@ export class RetainedWriter {
   readonly #order: RecordOrder;
   readonly #sweeper: RetainedSweeper;
   readonly #batches: BatchWriter<Write, ClusterError>;
-  /** Follows the table once any node has written to it. */
+  /** Each user's use of the retained messages' table. It is tracked once any node has written to the table. */
   #usage: Promise<RetainedUsage> | undefined;
   /** What `#usage` has resolved to. */
   #syncedUsage: RetainedUsage | undefined;
@@ -102,12 +105,15 @@ export class RetainedWriter {
     void this.#resumeFollowing();
   }
 
-  /** Undefined while this node is starting or fenced. */
+  /** This node's current epoch. Undefined while it is starting or fenced. */
   get epoch(): number | undefined {
     return this.#catalog.owner?.epoch;
   }
 
-  /** Messages take effect in the order of the calls. @param stored is never called before this returns. */
+  /**
+   * Stores a retained message. Messages take effect in the order of the calls.
+   * @param stored is never called before this returns.
+   */
   write(request: CopyRequest, stored: Write["stored"]): void {
     const bytes = measure(request.message);
     if (bytes instanceof ClusterError) return this.#gateway.ports.clock.defer(() => stored(bytes));
@@ -124,7 +130,10 @@ export class RetainedWriter {
     return { outage };
   }
 
-  /** A message that its topic would reject must not be retained either. @returns the other writes. */
+  /**
+   * Fails the messages that their topics would reject, since those must not be retained either.
+   * @returns the other writes.
+   */
   async #prepare(writes: readonly Write[]): Promise<PreparedWrite[]> {
     const { routes, busTopics, ports } = this.#gateway;
     const topics = new Map<string, KnownTopic | ClusterError>();
@@ -237,7 +246,7 @@ export class RetainedWriter {
   }
 }
 
-/** As large as the record that the publisher writes. */
+/** Builds a record that is as large as the one the publisher writes, to check it against the topic's limits. */
 function recordOf(message: Message): Parameters<RecordRules["check"]>[0] {
   const { payload, replyTo, headers = [] } = toOutgoing(message);
   const reply = replyTo === undefined ? [] : [[messageHeaders.replyTo, bytesOfSubject(replyTo)] as const];

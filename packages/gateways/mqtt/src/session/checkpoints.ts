@@ -11,19 +11,28 @@ import { aheadOf } from "./matching.ts";
 export interface Checkpointed {
   /** Starts to store the session. @returns about how many bytes that takes. */
   checkpoint(): number;
-  /** Whether its stored cursor is so far behind that a successor would scan for long, or find the records deleted. */
+  /**
+   * Whether the session's stored cursor is so far behind that its next connection would scan for long, or find the
+   * records deleted.
+   */
   isStale(nowMs: number, logStarts: BusCursor): boolean;
   evict(cause: "lost"): void;
 }
 
 const tickMs = 1_000;
-/** Beyond this, changed sessions wait for a later tick, and a failure of the node repeats more QoS 1 messages. */
+/**
+ * The most bytes of sessions that are stored per tick. Further changed sessions wait, so a failure of the node
+ * repeats more QoS 1 messages.
+ */
 const bytesPerTickMax = 1_048_576;
 const sessionOverheadBytes = 512;
 const ticksPerProbe = 5;
 const ticksPerAdoption = 2;
 const ticksPerLookup = 2;
-/** A pass comes earlier while sessions await their turn, and whenever retention may be near the stored cursors. */
+/**
+ * The ticks between two passes over the offline sessions. A pass comes earlier while sessions await their turn,
+ * and whenever retention may be near the stored cursors.
+ */
 const ticksPerPass = 30;
 
 type Task = "probe" | "adopt" | "pass";
@@ -35,7 +44,7 @@ export class Checkpoints {
   readonly #offline: OfflineQueues;
   readonly #signal: AbortSignal;
   readonly #sessions = new Set<Checkpointed>();
-  /** Oldest first. */
+  /** The sessions that have changed since they were stored, oldest first. */
   readonly #changed = new Set<Checkpointed>();
   /** The tasks that have not finished since an earlier tick. */
   readonly #running = new Set<Task>();
@@ -68,7 +77,7 @@ export class Checkpoints {
     this.#changed.add(session);
   }
 
-  /** The session is being stored for another reason. */
+  /** Notes that a session is being stored for another reason, and so needs no checkpoint. */
   saved(session: Checkpointed): void {
     this.#changed.delete(session);
   }

@@ -31,9 +31,12 @@ export class DeliveryOrder implements BusSubscriber<Subscription> {
   readonly #host: SessionHost;
   readonly #outbound: Outbound;
   readonly #owner: OrderOwner;
-  /** Before CONNACK or SUBACK. */
+  /** Whether deliveries wait for a CONNACK or SUBACK to be sent. */
   #isWaiting = true;
-  /** "sending" lasts while messages go ahead of the log, and "catching-up" while the log goes ahead of retained ones. */
+  /**
+   * What the client gets now: redeliveries and retained messages ("sending"), the log's backlog that precedes
+   * retained messages ("catching-up"), or the log ("live").
+   */
   #phase: "sending" | "catching-up" | "live" = "live";
   #onCapacity: (() => void) | undefined;
 
@@ -57,14 +60,14 @@ export class DeliveryOrder implements BusSubscriber<Subscription> {
     return !this.#isWaiting && this.#phase !== "sending";
   }
 
-  /** Nothing more is delivered before `begin`. */
+  /** Stops deliveries until `begin`. */
   pause(): void {
     this.#isWaiting = true;
     this.reader.pause();
     this.bypass.close();
   }
 
-  /** Call it after CONNACK and after each SUBACK. */
+  /** Starts or resumes deliveries. Call it after CONNACK and after each SUBACK. */
   begin(): void {
     this.#isWaiting = false;
     if (this.#phase === "live" && (this.#outbound.unsent().length > 0 || this.#dueRetained().length > 0)) {
@@ -76,7 +79,7 @@ export class DeliveryOrder implements BusSubscriber<Subscription> {
     this.resume();
   }
 
-  /** The client may have capacity again. */
+  /** Continues deliveries, since the client may have capacity again. */
   resume(): void {
     if (this.#isWaiting) return;
     this.#outbound.sendWaiting();
@@ -89,7 +92,7 @@ export class DeliveryOrder implements BusSubscriber<Subscription> {
     this.bypass.update();
   }
 
-  /** A message has been sent. */
+  /** Notes that a message was sent, and pauses the reader if the client has no more credit. */
   sent(): void {
     if (this.#outbound.credit === 0) this.reader.pause();
     this.bypass.update();
@@ -167,7 +170,10 @@ export class DeliveryOrder implements BusSubscriber<Subscription> {
     if (this.#dueRetained().length > 0 && !this.#maySend(1, signal)) await this.#capacity();
   }
 
-  /** A backlog may take long, and QoS 0 messages cannot pass it while retained ones are due. */
+  /**
+   * Ends the wait for retained messages if none matches. A backlog may take long, and QoS 0 messages cannot pass
+   * it while retained ones are due.
+   */
   async #settleIfNoneRetained(signal: AbortSignal): Promise<boolean> {
     const { node, caller } = this.#host;
     const due = this.#dueRetained();
@@ -229,7 +235,7 @@ export class DeliveryOrder implements BusSubscriber<Subscription> {
   }
 }
 
-/** It is owed no more retained messages. */
+/** Marks a subscription as having had all its retained messages. */
 export function settle(subscription: Subscription): void {
   subscription.retained = "sent";
   subscription.retainedAfter = subscription.retainedBehind = undefined;

@@ -16,22 +16,31 @@ export interface SessionHost {
   readonly caller: MqttCaller;
   /** How long the session outlives its connection. With 0, its state is not stored. */
   readonly expiryMs: number;
-  /** Its user had more than its share of the session table at the last write, so its state should not grow. */
+  /**
+   * Whether the user had more than its share of the session table at the last write, so that the session's state
+   * should not grow.
+   */
   readonly isOverShare: boolean;
   /** Resolves once the state at the time of the call is stored. If it rejects, the connection has closed. */
   save(): Promise<void>;
-  /** The state should be stored soon. */
+  /** Reports that the session's state has changed, and should be stored soon. */
   changed(): void;
-  /** The client may be able to take messages again. */
+  /** Reports that the client may be able to receive messages again. */
   capacityFreed(): void;
   /**
    * Runs a task that the session's last write waits for. If it throws, the connection closes.
    * @param task its signal aborts when the connection closes.
    */
   run(task: (signal: AbortSignal) => Promise<void>): void;
-  /** As `run`, once the earlier messages are stored, and before any later packet. */
+  /**
+   * Runs a task once the client's earlier messages are stored, and before any later packet. If it throws, the
+   * connection closes.
+   */
   whileHeld(task: (signal: AbortSignal) => Promise<void>): void;
-  /** Messages that it awaits are gone. A persistent session ends, so that its client finds Session Present 0. */
+  /**
+   * Reports that messages which the session awaits are gone. A persistent session ends, so that its client finds
+   * Session Present 0.
+   */
   lose(cause: string): void;
   /** Closes the connection. MQTT 5 reports the code and the reason. @param label by default follows from the code. */
   disconnect(reasonCode: number, reason: string, label?: CloseLabel): void;

@@ -11,7 +11,7 @@ import type { MessageChannel } from "../retained/index.ts";
 import type { SessionState } from "../store/stored-session.ts";
 import type { SessionHost } from "./host.ts";
 
-/** A QoS 2 message until its PUBREL. "writing" is only for a session that is not stored. */
+/** The state of a client's QoS 2 message until its PUBREL. "writing" is only for a session that is not stored. */
 type Receipt = "writing" | "written" | WriteTicket;
 
 const loggedTopicLengthMax = 200;
@@ -33,7 +33,10 @@ export class Inbound {
     }
   }
 
-  /** @throws {PacketError} */
+  /**
+   * Handles a PUBLISH from the client.
+   * @throws {PacketError}
+   */
   publish(packet: PublishPacket): void {
     const { caller, node } = this.#host;
     const { qos, packetId } = packet;
@@ -100,7 +103,7 @@ export class Inbound {
     this.#idle = undefined;
   }
 
-  /** Where no ack can report the failure, the connection closes. */
+  /** Sends the ack for a published message. If no ack can report its failure, the connection closes. */
   #respond(topic: Subject, qos: number, packetId: number, error: ClusterError | undefined): void {
     const { connection, recipient } = this.#host;
     const failure = error !== undefined && this.#drop(topic, error) ? undefined : error;
@@ -114,8 +117,9 @@ export class Inbound {
   }
 
   /**
-   * Before MQTT 5 a close makes the client send a denied message again, ahead of its others. So it is acknowledged,
-   * as MQTT-3.3.5-2 allows. A message that the client may publish is never acknowledged without being stored.
+   * Drops and acknowledges a denied message of a client before MQTT 5, as MQTT-3.3.5-2 allows. A close would make
+   * the client send it again, ahead of its others. A message that the client may publish is never acknowledged
+   * without being stored.
    * @returns whether the message is dropped.
    */
   #drop(topic: Subject, { code, message: cause }: ClusterError): boolean {
@@ -157,7 +161,10 @@ export class Inbound {
     });
   }
 
-  /** It goes on after the connection has closed, so that the last write has its outcome. */
+  /**
+   * Writes a QoS 2 message exactly once. This continues after the connection has closed, so that the session's
+   * last write has the outcome.
+   */
   #writeOnce(message: Message, packetId: number, ticket: WriteTicket | undefined): Promise<Failure | undefined> {
     const { node, caller } = this.#host;
     const store = (issued: WriteTicket) => {

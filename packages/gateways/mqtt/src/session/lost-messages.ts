@@ -7,7 +7,8 @@ import { queueingSubscriptions, type SessionState } from "../store/stored-sessio
 import { isBefore, offsetIn } from "./matching.ts";
 
 /**
- * Deleted records that the session had not read count as lost, since they may have matched.
+ * Checks whether retention has deleted records that a stored session had not read. They count as lost, since they
+ * may have matched.
  * @returns the cause, if the session may have lost a message.
  * @throws as `SubjectBus.logStarts`
  */

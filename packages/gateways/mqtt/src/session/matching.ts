@@ -12,7 +12,7 @@ export interface DeliveryOptions {
   readonly identifiers: readonly number[] | undefined;
 }
 
-/** A cursor that has only passed other sessions' records is stored after this many, or after this long. */
+/** A cursor that has only passed other sessions' records is stored after this many offsets, or after `staleMs`. */
 const staleOffsets = 100_000;
 const staleMs = 3_600_000;
 
@@ -63,7 +63,10 @@ function inForce(message: Message, position: RecordPosition, matches: readonly M
   return [...byText.values()];
 }
 
-/** One delivery for all the subscriptions. Undefined if No Local leaves none. @param clientId undefined ignores No Local. */
+/**
+ * Combines the matching subscriptions into the options of one delivery. Undefined if No Local leaves none.
+ * @param clientId undefined ignores No Local.
+ */
 export function combine(
   message: Message,
   matches: readonly SubscriptionOptions[],
@@ -97,7 +100,7 @@ export function aheadOf(start: BusCursor, cursor: BusCursor): BusCursor {
   return start.filter(({ topicId, offsets }) => offsets.some((offset, at) => offset > offsetIn(cursor, topicId, at)));
 }
 
-/** The higher offset in each partition. */
+/** Merges two cursors, taking the higher offset in each partition. */
 export function latestOf(one: BusCursor, other: BusCursor): BusCursor {
   const byTopic = new Map(one.map(({ topicId, offsets }) => [topicId, offsets]));
   for (const { topicId, offsets } of other) {
@@ -127,7 +130,8 @@ export function hasReached(cursor: BusCursor, end: BusCursor): boolean {
 }
 
 /**
- * A stored cursor that falls behind a log's start ends its session, so one in the older half of a log is stored too.
+ * Whether a session's cursor has moved enough to be stored. That includes a stored cursor in the older half of a
+ * log, since one that falls behind the log's start ends its session.
  * @param ageMs since `stored` was stored.
  */
 export function isWorthStoring(stored: BusCursor, cursor: BusCursor, ageMs: number, logStarts: BusCursor): boolean {

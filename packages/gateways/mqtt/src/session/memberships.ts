@@ -12,9 +12,9 @@ import type { Outbound } from "./outbound.ts";
 import type { Subscription } from "./subscription.ts";
 
 export interface MembershipOwner {
-  /** False while other messages go first. */
+  /** Whether shared subscriptions may deliver. False while other messages go first. */
   isLive(): boolean;
-  /** A message has been sent. */
+  /** Reports that a shared subscription's message has been sent. */
   sent(): void;
 }
 
@@ -28,7 +28,7 @@ export class Memberships {
   readonly #outbound: Outbound;
   readonly #owner: MembershipOwner;
   readonly #current = new Map<Subscription, SharedMember>();
-  /** Includes those that have left with unacknowledged messages. */
+  /** The session's memberships in shared subscriptions, including those that have left with unacknowledged messages. */
   readonly #members = new Set<SharedMember>();
   /** Restored subscriptions that wait for their permission to return. MQTT cannot report that. */
   readonly #denied = new Set<Subscription>();
@@ -36,7 +36,7 @@ export class Memberships {
   #timer: Timer | undefined;
   #isRejoining = false;
   #isStopped = false;
-  /** Set once a queue is found to have lost messages since the session joined it. */
+  /** Why a shared subscription's queue has lost messages since the session joined it, if one has. */
   loss: string | undefined;
 
   constructor(host: SessionHost, outbound: Outbound, owner: MembershipOwner, lossMarks: SessionState["lossMarks"]) {
@@ -54,7 +54,10 @@ export class Memberships {
     return this.#lossMarks.size === 0 ? undefined : [...this.#lossMarks];
   }
 
-  /** @throws {ClusterError} if the cluster cannot serve one of them now. */
+  /**
+   * Rejoins a stored session's shared subscriptions.
+   * @throws {ClusterError} if the cluster cannot serve one of them now.
+   */
   async restore(subscriptions: readonly Subscription[], signal: AbortSignal): Promise<void> {
     const errors = await Promise.all(subscriptions.map((subscription) => this.join(subscription, signal)));
     for (const [at, error] of errors.entries()) {
@@ -63,7 +66,7 @@ export class Memberships {
     }
   }
 
-  /** After an error, call `leave` or `close`. */
+  /** Joins a shared subscription. After an error, call `leave` or `close`. */
   async join(subscription: Subscription, signal: AbortSignal): Promise<ClusterError | undefined> {
     const { node, caller, expiryMs } = this.#host;
     const { text } = subscription;
@@ -102,7 +105,10 @@ export class Memberships {
     this.#timer?.cancel();
   }
 
-  /** @param keepMs how long the session lasts from now. */
+  /**
+   * Detaches from all shared subscriptions.
+   * @param keepMs how long the session lasts from now.
+   */
   close(keepMs: number): void {
     for (const member of this.#members) member.detach(keepMs);
     if (keepMs === 0) for (const subscription of this.#denied) this.leave(subscription);
@@ -135,7 +141,10 @@ export class Memberships {
     });
   }
 
-  /** A failure closes the connection, and the next one tries again. */
+  /**
+   * Joins a shared subscription whose permission has returned. A failure closes the connection, and the next one
+   * tries again.
+   */
   async #rejoin(subscription: Subscription, signal: AbortSignal): Promise<void> {
     const { clock } = this.#host.node.gateway.ports;
     this.#isRejoining = true;

@@ -17,7 +17,7 @@ interface Delivery extends DeliveryOptions {
   readonly shared: SharedDelivery | undefined;
   readonly isQueued: boolean | undefined;
   readonly storedBytes: number;
-  /** On this connection. */
+  /** Whether the message has been sent on this connection. */
   isSent: boolean;
 }
 
@@ -26,24 +26,30 @@ interface GatedPacket {
   readonly after: Promise<void> | undefined;
 }
 
-/** Packets that wait for a write, beyond which the client gets no further messages. */
+/**
+ * The bytes of packets that may wait for the session to be stored. Beyond that, the client gets no further
+ * messages.
+ */
 const gatedBytesMax = 262_144;
 const gatedOverheadBytes = 64;
-/** The last connection may have used identifiers after the stored one, and their acks may still arrive. */
+/**
+ * How many packet identifiers a resumed session skips. The last connection may have used some after the stored
+ * one, and their acks may still arrive.
+ */
 const packetIdGap = 0x4000;
 
 export class Outbound {
   readonly #host: SessionHost;
   readonly #window: number;
   readonly #aliasesMax: number;
-  /** Oldest first. */
+  /** The unacknowledged messages to the client by packet identifier, oldest first. */
   #deliveries: Map<number, Delivery> | undefined;
   #sentCount = 0;
   #sentStoredBytes = 0;
   #lastPacketId: number;
   #aliases: Map<Subject, number> | undefined;
   #aliasBytes = 0;
-  /** Packets in order. The first waits for a write. */
+  /** The packets that are held back, in order, because the first waits for the session to be stored. */
   #gated: GatedPacket[] | undefined;
   #gatedBytes = 0;
   #isBehind = false;
@@ -78,7 +84,7 @@ export class Outbound {
     return this.isWritable && this.#waiting === undefined ? this.#windowLeft : 0;
   }
 
-  /** Whether it can take messages at QoS 0, which the Receive Maximum does not limit. */
+  /** Whether the client can take messages at QoS 0, which the Receive Maximum does not limit. */
   get isWritable(): boolean {
     return !this.#isBehind && this.#gatedBytes < gatedBytesMax;
   }
@@ -92,7 +98,10 @@ export class Outbound {
     return [...(this.#deliveries?.values() ?? [])].some(({ shared }) => shared !== undefined);
   }
 
-  /** @param source where to find the message again. Undefined for that of a shared subscription. */
+  /**
+   * Sends a message to the client.
+   * @param source where to find the message again. Undefined for that of a shared subscription.
+   */
   send(
     deliverable: Deliverable,
     options: DeliveryOptions,
@@ -127,7 +136,10 @@ export class Outbound {
     this.#emit(packet, qos === 2);
   }
 
-  /** As `send`, for a further copy of a record. It waits for capacity, and is stored meanwhile. */
+  /**
+   * Sends one of a record's copies to the client. If the client has no capacity, the copy waits, and is stored
+   * with the session meanwhile.
+   */
   sendCopy(deliverable: Deliverable, options: DeliveryOptions, source: RecordPosition): void {
     if (this.credit > 0) return this.send(deliverable, options, source);
     this.#deliveries ??= new Map();
@@ -150,12 +162,15 @@ export class Outbound {
     }
   }
 
-  /** What the last connection left, oldest first. Pass each to `resend`. */
+  /** The unacknowledged messages that the last connection left, oldest first. Pass each to `resend`. */
   unsent(): readonly StoredDelivery[] {
     return [...(this.#deliveries?.values() ?? [])].filter(({ isSent }) => !isSent);
   }
 
-  /** @param deliverable undefined if only PUBREL is left, or the message is gone. */
+  /**
+   * Sends an unacknowledged message of the last connection again.
+   * @param deliverable undefined if only PUBREL is left, or the message is gone.
+   */
   resend(packetId: number, deliverable: Deliverable | undefined): void {
     const delivery = this.#deliveries?.get(packetId);
     if (delivery === undefined || delivery.isSent) return;
@@ -221,7 +236,7 @@ export class Outbound {
     if (wasFull && this.isWritable) this.#host.capacityFreed();
   }
 
-  /** Undefined if it exceeds the client's Maximum Packet Size. */
+  /** Encodes a PUBLISH for this client. Undefined if it exceeds the client's Maximum Packet Size. */
   #encode(deliverable: Deliverable, options: DeliveryOptions, packetId: number, dup: boolean): Uint8Array | undefined {
     const { recipient, node } = this.#host;
     const { qos, retain, identifiers: subscriptionIdentifiers } = options;
@@ -244,7 +259,7 @@ export class Outbound {
     return undefined;
   }
 
-  /** The first topics get the aliases, and keep them. */
+  /** Returns a topic's alias for this client, if it gets one. The first topics get the aliases, and keep them. */
   #aliasOf(topic: Subject): { readonly alias: number; readonly isKnown: boolean } | undefined {
     this.#aliases ??= new Map();
     const alias = this.#aliases.get(topic);
@@ -253,7 +268,11 @@ export class Outbound {
     return { alias: this.#aliases.size + 1, isKnown: false };
   }
 
-  /** @param needsStoring for a step of QoS 2, which a successor must know of before the client does. */
+  /**
+   * Sends a packet in order.
+   * @param needsStoring whether the session must be stored first, as for a step of QoS 2, which the next
+   * connection must know of.
+   */
   #emit(packet: Uint8Array, needsStoring: boolean): void {
     const after = needsStoring && this.#host.expiryMs > 0 ? this.#host.save() : undefined;
     if (after === undefined && this.#gated === undefined) {
@@ -287,7 +306,10 @@ export class Outbound {
   }
 }
 
-/** Of the parts whose size the client decides. A byte of a topic takes up to six in JSON. */
+/**
+ * The stored size of those parts of a delivery whose size the client decides. A byte of a topic takes up to six in
+ * JSON.
+ */
 function storedBytesOf(source: StoredDelivery["source"], identifiers: readonly number[] | undefined): number {
   const topic = source !== undefined && "retained" in source ? source.retained : "";
   return 6 * topic.length + 10 * (identifiers?.length ?? 0);

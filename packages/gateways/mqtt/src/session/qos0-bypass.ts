@@ -11,11 +11,17 @@ import { noCursor, type Subscription } from "./subscription.ts";
 
 export interface BypassOwner {
   readonly reader: BusReader<Subscription>;
-  /** Those that the reader follows. Empty while retained messages must go first. */
+  /**
+   * The subscriptions whose QoS 0 messages may pass a stalled QoS 1 or 2 backlog. Empty while retained messages
+   * must go first.
+   */
   bypassable(): readonly Subscription[];
 }
 
-/** A client that takes fewer messages than this in that time is stalled. A faster one needs no second reader. */
+/**
+ * A client that takes fewer than `stallMessages` in this time is stalled, and gets a second reader for its QoS 0
+ * messages.
+ */
 const stallMs = 100;
 const stallMessages = 32;
 
@@ -24,7 +30,7 @@ export class Qos0Bypass {
   readonly #outbound: Outbound;
   readonly #owner: BypassOwner;
   #ahead: BusReader<Subscription> | undefined;
-  /** No earlier record is left to send at QoS 0. */
+  /** The position before which no record is left to send at QoS 0. */
   #floor = noCursor;
   #timer: Timer | undefined;
   #progress = 0;
@@ -35,7 +41,7 @@ export class Qos0Bypass {
     this.#owner = owner;
   }
 
-  /** Earlier messages are not sent at QoS 0. */
+  /** Sets the position before which no message is sent at QoS 0. */
   startAt(cursor: BusCursor): void {
     this.#floor = cursor;
   }
@@ -45,7 +51,10 @@ export class Qos0Bypass {
     return isBefore(position, this.#floor) || (this.#ahead !== undefined && isBefore(position, this.#ahead.cursor()));
   }
 
-  /** Call it after a message was sent, and when the client's capacity or subscriptions have changed. */
+  /**
+   * Starts or stops the second reader for QoS 0 messages. Call it after a message was sent, and when the client's
+   * capacity or subscriptions have changed.
+   */
   update(): void {
     this.#progress += 1;
     const hasCredit = this.#outbound.credit > 0;
@@ -58,7 +67,10 @@ export class Qos0Bypass {
     }
   }
 
-  /** Call it before the subscriptions change. A later `update` may start it again. */
+  /**
+   * Stops the second reader for QoS 0 messages. Call it before the subscriptions change. A later `update` may
+   * start it again.
+   */
   close(): void {
     this.#timer?.cancel();
     this.#timer = undefined;

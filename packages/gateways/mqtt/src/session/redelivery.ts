@@ -16,7 +16,10 @@ export function arrivesLive(version: number, qos: Qos, subscribedVersion: number
   return version > subscribedVersion && (qos > 0 || version > resumedVersion);
 }
 
-/** Undefined if the message is gone, or the client may no longer get it. */
+/**
+ * Reads an unacknowledged message again, to redeliver it. Undefined if it is gone, or the client may no longer get
+ * it.
+ */
 export async function findAgain(
   host: SessionHost,
   { source, isQueued }: StoredDelivery,

@@ -33,13 +33,13 @@ export interface SessionOptions {
   readonly connection: Connection;
   readonly recipient: Recipient;
   readonly caller: MqttCaller;
-  /** Of CONNECT. */
+  /** The properties of the client's CONNECT. */
   readonly properties: Properties;
-  /** It has taken the session. */
+  /** This connection's exclusive claim on the session, which it has already taken. */
   readonly claim: SessionClaim;
-  /** As the claim has stored it. */
+  /** The session as it was stored when the claim took it. */
   readonly stored: StoredSession;
-  /** The client's last session has just ended, because it had lost messages. */
+  /** Whether the client's last session has just ended, because it had lost messages. */
   readonly replacesLost: boolean;
 }
 
@@ -58,9 +58,12 @@ export class Session implements SessionHost, Checkpointed {
   expiryMs: number;
   isOverShare = false;
   #isEnding = false;
-  /** No packet shows yet that CONNACK has told the client of the loss, so the next CONNACK would have to. */
+  /**
+   * Whether the client may not know that its last session was lost. Until a packet shows that it got this CONNACK,
+   * the next CONNACK would have to tell it.
+   */
   #mayBeUntold: boolean;
-  /** The expiry before `lose`. Its shared subscriptions keep their other messages for that long. */
+  /** The session's expiry interval before `lose`. Its shared subscriptions keep their other messages for that long. */
   #lostExpiryMs: number | undefined;
   readonly #claim: SessionClaim;
   readonly #inbound: Inbound;
@@ -75,7 +78,7 @@ export class Session implements SessionHost, Checkpointed {
   #isLastWriteDue = false;
   /** The last task that held the connection. */
   #request: Promise<void> | undefined;
-  /** Undefined while no task runs. */
+  /** The session's running tasks, and the controller that aborts them. Undefined while none runs. */
   #tasks: { readonly closed: AbortController; readonly running: Set<Promise<void>> } | undefined;
 
   constructor(
@@ -99,7 +102,8 @@ export class Session implements SessionHost, Checkpointed {
   }
 
   /**
-   * If it throws or returns a cause, the caller still has the claim, and the session is unusable.
+   * Continues a stored session. If this throws or returns a cause, the caller still has the claim, and the session
+   * is unusable.
    * @returns why the stored session must end, if it has lost messages.
    */
   async restore(stored: StoredSession, signal: AbortSignal): Promise<string | undefined> {
@@ -117,13 +121,16 @@ export class Session implements SessionHost, Checkpointed {
     }
   }
 
-  /** Call it after CONNACK. The session then has the claim, and `end` must follow. */
+  /** Starts the session after CONNACK. It then owns the claim, and `end` must follow. */
   begin(): void {
     this.node.checkpoints.add(this);
     this.#subscriptions.begin();
   }
 
-  /** @throws {PacketError} */
+  /**
+   * Handles a client's packet other than SUBSCRIBE and UNSUBSCRIBE.
+   * @throws {PacketError}
+   */
   handle(packet: Exclude<ClientPacket, ChangePacket>): void {
     this.#mayBeUntold = false;
     switch (packet.type) {
@@ -144,7 +151,11 @@ export class Session implements SessionHost, Checkpointed {
     }
   }
 
-  /** @param packets from `subscribeRun`. @throws {PacketError} */
+  /**
+   * Handles a batch of SUBSCRIBE or UNSUBSCRIBE packets.
+   * @param packets from `subscribeRun`.
+   * @throws {PacketError}
+   */
   changeSubscriptions(packets: readonly ChangePacket[]): void {
     this.#mayBeUntold = false;
     const subscribes = packets.filter((packet) => packet.type === "subscribe");
@@ -264,7 +275,7 @@ export class Session implements SessionHost, Checkpointed {
     });
   }
 
-  /** Both have one reason code for each filter. */
+  /** Checks that a SUBACK or UNSUBACK, with one reason code per filter, fits the client's Maximum Packet Size. */
   #checkResponse(name: "SUBACK" | "UNSUBACK", filterCount: number): void {
     const { recipient } = this;
     if (recipient.maximumPacketSize === undefined) return;

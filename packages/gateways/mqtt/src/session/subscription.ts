@@ -8,13 +8,13 @@ import type { SubscriptionOptions } from "../store/stored-session.ts";
 
 type Writable<Type> = { -readonly [Key in keyof Type]: Type[Key] };
 
-/** `StoredSubscription` and `FormerSubscription` describe the fields. */
+/** A subscription of a connected session. `StoredSubscription` and `FormerSubscription` describe its fields. */
 export interface Subscription extends TopicFilter, Writable<SubscriptionOptions> {
   start: BusCursor;
   end: BusCursor | undefined;
   retained: "due" | "sending" | "sent";
   retainedAfter: Subject | undefined;
-  /** Undefined until it is known. */
+  /** The version of the retained messages at SUBACK. Undefined until it is known. */
   retainedVersion: number | undefined;
   retainedBehind: BusCursor | undefined;
   entries: BusSubscription | undefined;
@@ -32,7 +32,7 @@ export function subscriptionOf({ text, filter, shareName }: TopicFilter, options
   };
 }
 
-/** As stored, where a byte that is not printable ASCII takes up to six. */
+/** The stored size of a subscription, where a byte that is not printable ASCII takes up to six. */
 export function bytesOf({ text }: TopicFilter): number {
   return subscriptionOverheadBytes + JSON.stringify(text).length + (text.match(/[\x80-\xff]/g)?.length ?? 0);
 }

@@ -24,7 +24,7 @@ export class Subscriptions implements OrderOwner {
   /** Removed or weakened subscriptions, which apply to the backlog up to their `end`. Oldest first. */
   #formers: readonly Subscription[] = [];
   readonly #order: DeliveryOrder;
-  /** Undefined until it has a shared subscription. */
+  /** The session's shared subscriptions. Undefined until it has one. */
   #memberships: Memberships | undefined;
   #sharedCount = 0;
   #bytes = 0;
@@ -79,7 +79,7 @@ export class Subscriptions implements OrderOwner {
   }
 
   /**
-   * Nothing more is delivered before `begin`.
+   * Applies a SUBSCRIBE. Nothing more is delivered before `begin`.
    * @returns for each filter, its QoS or its error.
    */
   async subscribe(packet: SubscribePacket, signal: AbortSignal): Promise<readonly (Qos | ClusterError)[]> {
@@ -145,7 +145,10 @@ export class Subscriptions implements OrderOwner {
     return outcomes;
   }
 
-  /** QoS 1 and 2 messages from before the call are still delivered. @returns for each filter, whether it was subscribed. */
+  /**
+   * Applies an UNSUBSCRIBE. QoS 1 and 2 messages from before the call are still delivered.
+   * @returns for each filter, whether it was subscribed.
+   */
   async unsubscribe(filters: readonly Subject[], signal: AbortSignal): Promise<boolean[]> {
     const known = filters.flatMap((text) => this.#byText.get(text) ?? []);
     const queueing = new Set(known.filter((subscription) => this.#mayHaveBacklog(subscription)));
@@ -167,13 +170,13 @@ export class Subscriptions implements OrderOwner {
     return existed;
   }
 
-  /** Call it after CONNACK and after each SUBACK. */
+  /** Starts or resumes deliveries. Call it after CONNACK and after each SUBACK. */
   begin(): void {
     this.#host.connection.labels.subscriptions = this.#byText.size;
     this.#order.begin();
   }
 
-  /** The client may have capacity again. */
+  /** Continues deliveries, since the client may have capacity again. */
   resume(): void {
     this.#order.resume();
   }
@@ -194,7 +197,7 @@ export class Subscriptions implements OrderOwner {
     this.#memberships?.resume();
   }
 
-  /** Undefined if no subscription queues messages. */
+  /** The position from which the session's messages wait in the log. Undefined if no subscription queues messages. */
   queueCursor(): BusCursor | undefined {
     return this.followed().some(({ qos }) => qos > 0) ? this.#order.reader.cursor() : undefined;
   }
@@ -225,7 +228,10 @@ export class Subscriptions implements OrderOwner {
     this.#memberships?.stop();
   }
 
-  /** Call it once, when no task is running. @param keepMs how long the session lasts from now. */
+  /**
+   * Releases the session's subscriptions. Call it once, when no task is running.
+   * @param keepMs how long the session lasts from now.
+   */
   close(keepMs: number): void {
     this.#memberships?.close(keepMs);
     this.#account.close();
@@ -237,7 +243,10 @@ export class Subscriptions implements OrderOwner {
     return this.#memberships;
   }
 
-  /** A session that is not stored and keeps up saves the lookup. It can miss only messages that are in flight. */
+  /**
+   * Whether a subscription may have undelivered QoS 1 or 2 messages. A session that is not stored and keeps up is
+   * assumed to have none, which saves a lookup; it can miss only messages in flight.
+   */
   #mayHaveBacklog({ qos, entries }: Subscription): boolean {
     return qos > 0 && entries !== undefined && (this.#host.expiryMs > 0 || this.#order.reader.lag() > 0);
   }
@@ -268,7 +277,10 @@ export class Subscriptions implements OrderOwner {
     return undefined;
   }
 
-  /** @throws as `#count` */
+  /**
+   * Checks a new subscription against the session's limits, and counts it.
+   * @throws as `#count`
+   */
   #admit(subscription: Subscription): void {
     this.#count(subscription, 1);
     this.#byText.set(subscription.text, subscription);
@@ -280,7 +292,10 @@ export class Subscriptions implements OrderOwner {
     if (!isDirect(subscription)) this.#memberships?.leave(subscription);
   }
 
-  /** @throws {ClusterError} if the node has too many filters. */
+  /**
+   * Adds or subtracts a subscription's memory.
+   * @throws {ClusterError} if the node has too many filters.
+   */
   #count(subscription: Subscription, sign: 1 | -1): void {
     const memory = subscriptionBytes(subscription.filter, subscription.text.length);
     if (sign > 0) this.#account.take(memory);

@@ -5,9 +5,12 @@ import type { ClusterError } from "@varve/model";
 import type { TopicFilter } from "../codec/index.ts";
 import type { Deliverable } from "../mapping/index.ts";
 
-/** A message that one member holds. Only the first call counts. */
+/** A message that one member of a shared subscription holds. Only the first call of a method counts. */
 export interface SharedDelivery {
-  /** On PUBACK or PUBREC with any reason code, after a send at QoS 0, or to discard the message. */
+  /**
+   * Finishes the message. Call it on PUBACK or PUBREC with any reason code, after a send at QoS 0, or to discard
+   * the message.
+   */
   accept(): void;
   /** Returns the message to the group. */
   release(): void;
@@ -16,19 +19,19 @@ export interface SharedDelivery {
 export interface SharedSubscriber {
   /** How many messages the client can take now: what is left of its Receive Maximum, or 0 if it is behind. */
   credit(): number;
-  /** Follows a positive `credit`, and is never called from inside a call to the member. */
+  /** Receives a message. Called only after a positive `credit`, and never from inside a call to the member. */
   deliver(deliverable: Deliverable, delivery: SharedDelivery): void;
-  /** The group had a record whose key is not a topic name. */
+  /** Reports that the group has skipped a record whose key is not a valid topic name. */
   skipped(): void;
   /** The member gets no more messages, as after a lost permission. Close the connection. */
   failed(error: ClusterError): void;
 }
 
-/** A connection's place in a group. */
+/** A connection's membership in a shared subscription. */
 export interface SharedMember {
-  /** The ids of its queues. */
+  /** The ids of the share groups behind the shared subscription. */
   readonly groupIds: readonly string[];
-  /** Call it when `credit` may have risen. It is cheap. */
+  /** Asks for more messages. Call it when `credit` may have risen; it is cheap. */
   resume(): void;
   /**
    * The connection has closed. Releases the deliveries that it holds, also after `leave`.
@@ -41,9 +44,11 @@ export interface SharedMember {
 
 export interface SharedSubscriptions {
   /**
-   * Resolves once the group gets all later messages. Nothing is delivered before the first `resume`.
+   * Joins a shared subscription, and resolves once its group gets all later messages. Nothing is delivered before
+   * the first `resume`.
    * @param keepMs the session's expiry interval, which may be 0 or Infinity.
-   * @throws {ClusterError} if the caller may not read the filter, or the cluster is unavailable; the signal's reason.
+   * @throws {ClusterError} if the caller may not read the filter, or the cluster is unavailable; the signal's
+   * reason.
    */
   join(
     caller: BusCaller,
@@ -55,12 +60,12 @@ export interface SharedSubscriptions {
   /** Whether the caller has the permission that `join` needs. A denial is not audited. */
   mayJoin(caller: BusCaller, filter: TopicFilter): boolean;
   /**
-   * A number that rises whenever one of its queues loses an unfinished message, other than to compaction.
+   * A number that rises whenever one of the member's queues loses an unfinished message, other than to compaction.
    * @throws {ClusterError}; the signal's reason.
    */
   lossMark(member: SharedMember, signal: AbortSignal): Promise<number>;
   /** Ends a stored session's membership, as after Clean Start or a failed SUBSCRIBE. A failure is logged. */
   forget(caller: BusCaller, filter: TopicFilter): Promise<void>;
-  /** Call it once all members have detached. */
+  /** Shuts shared subscriptions down on this node. Call it once all members have detached. */
   close(signal: AbortSignal): Promise<void>;
 }

@@ -10,7 +10,10 @@ import { Member, type MemberHost } from "./member.ts";
 
 export type * from "./contract.ts";
 
-/** The messages of a failed node wait this long for another member. */
+/**
+ * The share group settings of a shared subscription. The lock duration is how long a failed node's messages wait
+ * for another member.
+ */
 const settings = { "share.record.lock.duration.ms": "10000" };
 
 export class SharedGroups implements SharedSubscriptions {
@@ -104,7 +107,10 @@ export class SharedGroups implements SharedSubscriptions {
   }
 }
 
-/** Each user has its own client ids. */
+/**
+ * The id under which a session keeps a shared subscription's queue. It includes the user, since each has its own
+ * client ids.
+ */
 function keeperOf({ session, clientId }: BusCaller): string {
   return JSON.stringify([session.principal.user, clientId]);
 }

@@ -5,9 +5,12 @@ import type { Subject } from "@varve/model";
 import { deliverableOf } from "../mapping/index.ts";
 import type { SharedMember, SharedSubscriber } from "./contract.ts";
 
-/** What the members of a node share. */
+/** What all members of shared subscriptions on a node have in common. */
 export interface MemberHost {
-  /** @param stored resolves once a member's departure is stored. */
+  /**
+   * Reports that a member is leaving.
+   * @param stored resolves once its departure is stored.
+   */
   closing(filterText: Subject, stored: Promise<unknown>): void;
 }
 
@@ -69,7 +72,10 @@ export class Member implements SharedMember {
     this.#subscriber.deliver(deliverable, { accept: () => settle("accept"), release: () => settle("release") });
   }
 
-  /** Closing earlier would send messages that the client is about to acknowledge to another member too. */
+  /**
+   * Closes a departed member once it has no unacknowledged message. Closing earlier would send messages that the
+   * client is about to acknowledge to another member too.
+   */
   #closeIfSettled(): void {
     if (this.#state === "leaving" && this.#consumers.every(({ unsettled }) => unsettled === 0)) this.detach(0);
   }

@@ -33,11 +33,11 @@ export function offlineChange(key: string, session: StoredSession | undefined, i
 export class SessionClaim {
   readonly key: string;
   readonly holder: ClaimHolder;
-  /** Undefined until a write has taken the session. */
+  /** This node as the owner of the session's catalog entry. Undefined until a write has taken the session. */
   owner: CatalogOwner | undefined;
-  /** Set while it waits for another node. Called for each change of the entry. */
+  /** Called for each change of the session's entry. Set only while the claim waits for another node. */
   wake: (() => void) | undefined;
-  /** Of the last write. */
+  /** The size of the session at its last write. */
   storedBytes = 0;
   readonly #host: ClaimHost;
   #version = 0;
@@ -59,17 +59,24 @@ export class SessionClaim {
     return result;
   }
 
-  /** One call at a time. @throws {ClusterError} STALE_BROKER_EPOCH if the claim has ended; as `CatalogApi.write` */
+  /**
+   * Stores the connected session. Only one call may run at a time.
+   * @throws {ClusterError} STALE_BROKER_EPOCH if the claim has ended; as `CatalogApi.write`
+   */
   save(session: StoredSession): Promise<void> {
     return this.#write((version) => this.#ownedChange(this.owner!, session, version));
   }
 
-  /** The last write. @param session undefined deletes it. @throws as `save` */
+  /**
+   * Stores the session as disconnected, in the claim's last write.
+   * @param session undefined deletes it.
+   * @throws as `save`
+   */
   saveOffline(session: StoredSession | undefined): Promise<void> {
     return this.#write((version) => offlineChange(this.key, session, version));
   }
 
-  /** Call it once, when no write is in flight. */
+  /** Gives up the claim on the session. Call it once, when no write is in flight. */
   release(): void {
     this.#host.released(this);
     this.#released?.resolve();
@@ -80,7 +87,7 @@ export class SessionClaim {
     return this.#released.promise;
   }
 
-  /** Resolves once the holder has released it. */
+  /** Asks the claim's holder to give the session up, and resolves once it has. */
   evict(): Promise<void> {
     const released = this.whenReleased();
     this.holder.evict("takeover");

@@ -27,10 +27,13 @@ import {
 import { unreadOffsets } from "./unread-offsets.ts";
 import { offlineCaller } from "./wills.ts";
 
-/** With this many stored, the cursor stays, and the log holds the rest of the queue. */
+/**
+ * The most messages that are noted in an offline session's entry. At this limit the cursor stays, and the log
+ * holds the rest of its queue.
+ */
 export const queuedMax = 256;
 
-/** The heap of a queue with its reader, of a noted message, and of a subscription that is kept but not followed. */
+/** The estimated heap of an offline session's queue with its reader. */
 const queueBytes = 2_500;
 const deliveryBytes = 300;
 const storedSubscriptionBytes = 150;
@@ -42,7 +45,7 @@ export interface QueueHost {
   grow(bytes: number): boolean;
 }
 
-/** A decoded session, and what it would take to follow it. */
+/** A decoded offline session, and the resources that reading the log on its behalf would take. */
 export interface Followable {
   readonly entry: CatalogEntry;
   readonly session: StoredSession;
@@ -52,7 +55,7 @@ export interface Followable {
   ])[];
   /** The number of levels in the session's filters, plus one for each filter. */
   readonly levels: number;
-  /** An estimate of its queue's heap. */
+  /** The estimated heap of the session's offline queue. */
   readonly bytes: number;
 }
 
@@ -81,18 +84,18 @@ export function topicsOf({ routes }: Gateway, { subscriptions }: Followable): st
 export class OfflineQueue implements BusSubscriber<Match> {
   readonly isStandIn = true;
   readonly levels: number;
-  /** An estimate of its heap. */
+  /** The estimated heap of this offline queue. */
   bytes: number;
   /** Whether this queue has stopped reading for lack of memory. */
   isStarved = false;
-  /** False if its last write failed. */
+  /** Whether the queue's progress is stored. False if its last write failed. */
   isSaved = true;
   /** The version of the session's catalog entry that this queue continues. */
   version: number;
   readonly key: string;
-  /** Monotonic. */
+  /** The monotonic time at which this queue started to read. */
   readonly startedAtMs: number;
-  /** Monotonic. When it last stored its progress, or else started. */
+  /** The monotonic time at which this queue last stored its progress, or else started. */
   storedAtMs: number;
   readonly #session: StoredSession;
   readonly #topics: readonly string[];
@@ -102,7 +105,7 @@ export class OfflineQueue implements BusSubscriber<Match> {
   #lastPacketId: number;
   #storedCursor: BusCursor;
   #storedCount: number;
-  /** Whether it has found `queuedMax` messages and stored its last progress. */
+  /** Whether the queue has found `queuedMax` messages and stored its last progress. */
   #isComplete = false;
   #isClosed = false;
 
@@ -144,7 +147,7 @@ export class OfflineQueue implements BusSubscriber<Match> {
     return !this.isStarved && this.#deliveries.size < queuedMax;
   }
 
-  /** Whether it has read up to these offsets, or has stopped for good. */
+  /** Whether the queue has read up to these offsets, or has stopped for good. */
   hasFinished(ends: BusCursor): boolean {
     return this.#isClosed || this.#deliveries.size >= queuedMax || hasReached(this.#reader.cursor(), ends);
   }
@@ -156,12 +159,15 @@ export class OfflineQueue implements BusSubscriber<Match> {
     return unreadOffsets(this.#host.gateway, this.#topics, { cursor: this.#storedCursor, deliveries });
   }
 
-  /** The stored cursor stays before the gap, so the session ends when its client returns. */
+  /**
+   * Handles records that were deleted unread. The stored cursor stays before the gap, so the session ends when its
+   * client returns.
+   */
   skipped(): void {
     this.close();
   }
 
-  /** Stores its progress if that saves enough work, or any at all if `isUrgent`. One call at a time. */
+  /** Stores the queue's progress if that saves enough work, or any at all if `isUrgent`. One call at a time. */
   async save(store: SessionStore, nowMs: number, logStarts: BusCursor, isUrgent: boolean): Promise<void> {
     const deliveries = [...this.#deliveries.values()];
     // The log has the messages, so positions only save time. Without them, the cursor stops at the first one.

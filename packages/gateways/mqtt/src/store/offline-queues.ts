@@ -17,31 +17,40 @@ import type { SessionStore } from "./session-store.ts";
 import { decodeSession, hashOf } from "./stored-session.ts";
 import { lowerTo, tighterOf, type UnreadFloor, unreadOffsets } from "./unread-offsets.ts";
 
-/** A turn ends once its reader has caught up, or else after this long. */
+/**
+ * The longest turn in which the log is read for one offline session. A turn ends earlier once its reader has
+ * caught up.
+ */
 const turnMsMax = 60_000;
 const writesMax = 100;
-/** A client that returns before its turn has to scan the log itself. Its hold stays for this long. */
+/**
+ * How long retention is still held for a client that has returned before its session's turn, and so scans the log
+ * itself.
+ */
 const returnedHoldMs = 60_000;
 
-/** The bounds of the logs at a monotonic time. */
+/** The start and end offsets of the logs at a monotonic time. */
 interface LogBounds {
   readonly starts: BusCursor;
   readonly ends: BusCursor;
   readonly atMs: number;
   /** False if the lookup of a topic failed, so that it is left out. */
   readonly isComplete: boolean;
-  /** Progress must be stored after this long, or the hold would delay retention by age. */
+  /** How soon a session's progress must be stored, or its hold would delay retention by age. */
   readonly staleMs: number;
-  /** Of the sessions whose turns ended at these ends. */
+  /** A lower bound of the unread offsets of the sessions whose turns ended at these log ends. */
   readonly unread: UnreadFloor;
 }
 
-/** What one of this node's sessions needs for a reader, as of a version of its entry. */
+/** The resources that a reader for one offline session needs, as of a version of the session's entry. */
 interface Need extends Size {
   readonly version: number;
-  /** The ends that its last turn reached and stored, if it did. */
+  /** The log ends that the session's last turn reached and stored, if it did. */
   readonly reached?: LogBounds | undefined;
-  /** Shared with sessions that are due for a turn no later than this one. */
+  /**
+   * A lower bound of the session's unread offsets, shared with sessions that are due for a turn no later than this
+   * one.
+   */
   readonly unread: HeldOffsets;
 }
 
@@ -49,25 +58,34 @@ export class OfflineQueues {
   readonly #gateway: Gateway;
   readonly #store: SessionStore;
   readonly #hold: RetentionHold;
-  /** Entries without an owner that are not known to need nothing, in the order of their turns. */
+  /** The disconnected sessions that may need a reader, in the order of their turns. */
   readonly #offline = new Map<string, Need | undefined>();
-  /** The sum of the needs. */
+  /** The resources that readers for all of this node's offline sessions would need together. */
   readonly #needed = { bytes: 0, levels: 0 };
-  /** Those that have just become offline, and whether the last `adopt` saw them so. Many return at once. */
+  /** The sessions that have just gone offline, and whether the last `adopt` saw them so. Many return at once. */
   readonly #recent = new Map<string, boolean>();
   readonly #queues = new Map<string, OfflineQueue>();
   readonly #host: QueueHost;
   readonly #space: ReaderSpace;
   #isCrowded = false;
-  /** From the last two passes, if they looked them up; newest first. A reader of a busy log may never reach the newest. */
+  /**
+   * The log bounds from the last two passes, if they looked them up; newest first. A reader of a busy log may
+   * never reach the newest.
+   */
   #recentBounds: readonly LogBounds[] = [];
-  /** Of the sessions that have been adopted, or have lost an unfinished turn, since the last pass began. */
+  /**
+   * A lower bound of the unread offsets of the sessions that have been adopted, or have lost an unfinished turn,
+   * since the last pass began.
+   */
   #newlyDue: UnreadFloor = new Map();
-  /** Of the held sessions whose clients have returned, by the monotonic second at which their hold ends. */
+  /**
+   * The unread offsets that are held for sessions whose clients have returned, by the monotonic second at which
+   * their hold ends.
+   */
   readonly #returned = new Map<number, UnreadFloor>();
   /** Whether the last pass held retention back. */
   #isHolding = false;
-  /** Whether the catalog may have a hold, which a later pass must remove. */
+  /** Whether the catalog may have a hold on retention, which a later pass must remove. */
   #mayFindHolds = true;
 
   constructor(gateway: Gateway, store: SessionStore, hold: RetentionHold, copiesPerIdentifier: boolean) {
@@ -96,7 +114,7 @@ export class OfflineQueues {
     return this.#isCrowded && this.#offline.size > 0;
   }
 
-  /** Call it when a key's entry has changed. */
+  /** Updates which sessions count as offline. Call it when a session's entry has changed. */
   review(key: string): void {
     const entry = this.#store.mirror.get(key);
     if (entry?.owner !== undefined) this.#holdForReturn(key);
@@ -140,7 +158,10 @@ export class OfflineQueues {
     for (const key of this.#queues.keys()) this.#stop(key);
   }
 
-  /** @param isHeld whether a stored hold may cover sessions of this node. */
+  /**
+   * Starts readers for the offline sessions that are due.
+   * @param isHeld whether a stored hold on retention may cover sessions of this node.
+   */
   async #giveTurns(
     nodes: readonly NodeId[],
     logStarts: BusCursor,
@@ -206,7 +227,10 @@ export class OfflineQueues {
     return unread;
   }
 
-  /** A reader that has only just started may not have entered its topics yet. */
+  /**
+   * Whether an offline session's reader has reached recent log ends. One that has only just started may not have
+   * entered its topics yet.
+   */
   #hasCaughtUp(queue: OfflineQueue): boolean {
     const isPlaced = queue.startedAtMs < (this.#recentBounds[0]?.atMs ?? 0);
     const hasReached = ({ isComplete, ends }: LogBounds) => isComplete && queue.hasFinished(ends);
@@ -214,8 +238,9 @@ export class OfflineQueues {
   }
 
   /**
-   * For one of this node's sessions. A new reader starts at the stored cursor, which stays behind if the session
-   * has lost messages or has found one. What its last turn has shown then still applies.
+   * The offsets that retention must keep for one of this node's sessions. A new reader starts at the stored
+   * cursor, which stays behind if the session has lost messages or has found one. What its last turn has shown
+   * then still applies.
    */
   #unreadOf(key: string): HeldOffsets {
     const { unread } = this.#offline.get(key)!;
@@ -230,7 +255,7 @@ export class OfflineQueues {
     lowerTo(this.#returned.get(second)!, this.#unreadOf(key));
   }
 
-  /** Reads the clock after each session, since one can have thousands of filters. */
+  /** Visits sessions in time slices. It reads the clock after each, since one can have thousands of filters. */
   async #visitSessions<Item>(items: Iterable<Item>, visit: (item: Item) => void, signal: AbortSignal): Promise<void> {
     const slicer = new TimeSlicer(this.#gateway.ports.clock);
     for (const item of items) {
@@ -257,7 +282,10 @@ export class OfflineQueues {
     void forEachInSlices(this.#gateway.ports.clock, this.#queues.keys(), end, fits);
   }
 
-  /** Also ends as many finished turns as it takes to start what is `wanted`. */
+  /**
+   * Stores the progress of the running readers, and ends as many finished turns as it takes to start what is
+   * `wanted`.
+   */
   async #saveAll(
     logStarts: BusCursor,
     bounds: LogBounds | undefined,
@@ -384,7 +412,10 @@ function isDue({ reached }: Need, { starts, ends, atMs, staleMs }: LogBounds): b
   return isWorthStoring(reached.ends, ends, ageMs >= staleMs ? Number.POSITIVE_INFINITY : ageMs, starts);
 }
 
-/** Undefined if there is nothing to follow, or if a newer release has stored the session. */
+/**
+ * Decodes an offline session for its reader. Undefined if there is nothing to read for it, or a newer release has
+ * stored it.
+ */
 function readFollowable(entry: CatalogEntry): Followable | undefined {
   try {
     const session = decodeSession(entry);

@@ -2,20 +2,26 @@
 
 import type { Clock, StateMemory } from "@varve/runtime";
 
-/** The most filter levels that one node follows at a time. The last session to start may exceed it. */
+/**
+ * The most filter levels of all offline sessions that one node reads for at a time. The last session to start may
+ * exceed it.
+ */
 export const followedLevelsMax = 250_000;
-/** The heap of the readers on a large node, and what they may take even if the budget is full. */
+/** The most heap that the readers of offline sessions take on a large node. */
 const followedBytesMax = 335_544_320;
 const followedBytesMin = 1_048_576;
-/** Readers start in this share of their memory, and the rest is for the messages that they find. */
+/**
+ * The fraction of the offline readers' memory within which new readers start. The rest is for the messages that
+ * they find.
+ */
 const startingShare = 0.75;
-/** Under memory pressure, the readers keep this share of their memory each second. */
+/** The fraction of their memory that offline readers keep each second under memory pressure. */
 const keptShare = 0.75;
-/** They then regain their whole limit in this time. */
+/** How long offline readers take to regain their whole memory limit after memory pressure. */
 const regainMs = 600_000;
 
 export interface Size {
-  /** An estimate of the heap. */
+  /** The estimated heap of an offline session's reader. */
   readonly bytes: number;
   readonly levels: number;
 }
@@ -44,12 +50,12 @@ export class ReaderSpace {
     return Math.max(followedBytesMin, Math.min(startingShare * this.#bytesMax, budgetBytes));
   }
 
-  /** Whether some turns should end once they have caught up. */
+  /** Whether offline readers take so much memory that some should stop once they have caught up. */
   get isExceeded(): boolean {
     return this.bytes > this.startingBytesMax;
   }
 
-  /** Whether some turns must end at once. */
+  /** Whether offline readers take so much memory that some must stop at once. */
   get isFull(): boolean {
     return this.bytes > this.#bytesMax;
   }

@@ -28,22 +28,29 @@ export interface FoundHolds {
 }
 
 /**
- * Sessions move between nodes whenever one starts or stops. So a hold names the set of nodes that it was
- * made for, and stays until every node of a newer set has stored a hold for its new share, if only an empty one.
+ * Stores the offsets that retention must keep for this node's offline sessions (a hold). Sessions move between
+ * nodes whenever one starts or stops. So a hold names the set of nodes that it was made for, and stays until every
+ * node of a newer set has stored a hold for its new share, if only an empty one.
  */
 export class RetentionHold {
   readonly #gateway: Gateway;
   readonly #catalog: Catalog;
   readonly #expiryMsMax: number;
 
-  /** @param expiryMsMax the longest that a session lasts without a connection. No hold needs to last longer. */
+  /**
+   * Creates the manager of this node's hold on retention.
+   * @param expiryMsMax the longest that a session lasts without a connection. No hold needs to last longer.
+   */
   constructor(gateway: Gateway, catalog: Catalog, expiryMsMax: number) {
     this.#gateway = gateway;
     this.#catalog = catalog;
     this.#expiryMsMax = expiryMsMax;
   }
 
-  /** @throws {ClusterError} if the catalog is unavailable. */
+  /**
+   * Reads the stored holds on retention.
+   * @throws {ClusterError} if the catalog is unavailable.
+   */
   async find(nodes: readonly NodeId[], signal: AbortSignal): Promise<FoundHolds> {
     const { nodeId, ports } = this.#gateway;
     const list = (within: AbortSignal) => listSessionHolds(this.#catalog, within);
@@ -55,7 +62,7 @@ export class RetentionHold {
   }
 
   /**
-   * Changes nothing if an affected hold has changed since `find`.
+   * Stores this node's hold on retention. Changes nothing if an affected hold has changed since `find`.
    * @param offsets must cover this node's whole share of the sessions.
    * @throws {ClusterError} if the catalog is unavailable; the signal's reason.
    */

@@ -18,12 +18,18 @@ export class SessionMirror {
   #bytes = 0;
   #follower: TableFollower | undefined;
 
-  /** @param bytesMax the setting `mqtt.sessions.bytes`. */
+  /**
+   * Creates this node's copy of the stored sessions.
+   * @param bytesMax the setting `mqtt.sessions.bytes`.
+   */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
 
-  /** With capacity for all sessions in one shard. Writes must declare it. */
+  /**
+   * The definition of the sessions' catalog table, which writes must declare. It has capacity for all sessions in
+   * one shard.
+   */
   get table(): CatalogTable {
     const bytes = Math.ceil(this.#bytesMax * (1 + sessionReserveShare));
     const entriesMax = Math.max(sessionTable.entriesMax, Math.ceil(bytes / sessionOverheadBytes));
@@ -34,7 +40,10 @@ export class SessionMirror {
     return this.#entries.size;
   }
 
-  /** False while the copy may lack sessions that have long been stored, as after a start. */
+  /**
+   * Whether this node's copy of the sessions is up to date. After a start it may lack sessions that have long been
+   * stored.
+   */
   get isCurrent(): boolean {
     return this.#follower?.isCurrent ?? false;
   }
@@ -48,12 +57,18 @@ export class SessionMirror {
     return { place: "the cluster", used: this.#bytes, max: this.#bytesMax, holders };
   }
 
-  /** Whether optional state may be stored. The other half is left for sessions and their messages in flight. */
+  /**
+   * Whether the session table is at most half full, so that optional state may be stored. The rest is left for
+   * sessions and their messages in flight.
+   */
   get isHalfEmpty(): boolean {
     return this.#bytes < this.#bytesMax / 2;
   }
 
-  /** Any user may fill the table. From the reserve, a user gets more only while it has less than is free. */
+  /**
+   * Whether a user may store this many more bytes of sessions. Any user may fill the table. From the reserve, a
+   * user gets more only while it has less than is free.
+   */
   hasCapacity(user: string, bytes: number): boolean {
     if (bytes <= 0 || this.#bytes + bytes <= this.#bytesMax) return true;
     return (this.#bytesByUser.get(user) ?? 0) + bytes <= this.#bytesMax * (1 + sessionReserveShare) - this.#bytes;
@@ -94,7 +109,7 @@ export class SessionMirror {
   }
 
   /**
-   * Runs until `signal` aborts.
+   * Keeps this node's copy of the sessions current until `signal` aborts.
    * @param changed gets version 0 for a deletion whose version was missed.
    */
   follow(

@@ -10,7 +10,10 @@ import { SessionMirror } from "./session-mirror.ts";
 import { SessionWriter } from "./session-writer.ts";
 import { decodeSession, type StoredSession, sessionTable } from "./stored-session.ts";
 
-/** The request is a session's key, and the response follows its release. An empty request does nothing. */
+/**
+ * The node-to-node service that makes a node give a session up. The request is the session's key, and the response
+ * follows its release. An empty request does nothing.
+ */
 const handOverService = "mqtt.hand-over";
 const retryMs = 250;
 const noBytes = new Uint8Array(0);
@@ -21,7 +24,10 @@ type Replace = (previous: StoredSession | undefined) => StoredSession;
 
 export class SessionStore implements ClaimHost {
   readonly mirror: SessionMirror;
-  /** For persistent sessions. Every node keeps a copy of them all, so its own budget stands for the others. */
+  /**
+   * The memory check for persistent sessions. Every node keeps a copy of them all, so its own budget stands for
+   * the others.
+   */
   readonly memory: MemoryGate;
   readonly #gateway: Gateway;
   readonly #catalog: Catalog;
@@ -31,7 +37,10 @@ export class SessionStore implements ClaimHost {
   readonly #expiryMsMax: number;
   #takingCount = 0;
 
-  /** @param changed called when a key's entry in the mirror changes, or its claim here ends. */
+  /**
+   * Opens the store of MQTT sessions.
+   * @param changed called when a session's entry in this node's copy changes, or its claim here ends.
+   */
   constructor({ gateway, catalog, config }: ProtocolContext, changed: (key: string) => void, signal: AbortSignal) {
     this.mirror = new SessionMirror(config["mqtt.sessions.bytes"]);
     gateway.limits.watch("mqtt-session-bytes", () => [this.mirror.limitUse()]);
@@ -59,7 +68,7 @@ export class SessionStore implements ClaimHost {
     );
   }
 
-  /** Undefined while this node is fenced. */
+  /** This node's identity as the owner of sessions. Undefined while it is fenced. */
   get owner(): CatalogOwner | undefined {
     return this.#catalog.owner;
   }
@@ -68,7 +77,10 @@ export class SessionStore implements ClaimHost {
     return this.#claims.has(key);
   }
 
-  /** Waits for the key's holder on this node to leave. The result has not yet taken the session. */
+  /**
+   * Creates a claim on a session, once its holder on this node has left. The claim has not yet taken the stored
+   * session.
+   */
   async reserve(key: string, holder: ClaimHolder, signal: AbortSignal): Promise<SessionClaim> {
     while (this.#claims.has(key)) await untilAborted(this.#claims.get(key)!.evict(), signal);
     const claim = new SessionClaim(this, key, holder);
@@ -131,7 +143,7 @@ export class SessionStore implements ClaimHost {
     await untilAborted(Promise.all(ends), signal).catch(() => {});
   }
 
-  /** False if this node knows that it was fenced after the claim took its session. */
+  /** Whether a claim is still valid. False if this node knows that it was fenced after the claim took its session. */
   holds(claim: SessionClaim): boolean {
     return claim.owner === undefined || isSameOwner(claim.owner, this.owner);
   }
@@ -173,7 +185,10 @@ export class SessionStore implements ClaimHost {
     this.#changed(key);
   }
 
-  /** @returns true if the node no longer uses the session; false if the entry may have changed. */
+  /**
+   * Asks another node to give a session up.
+   * @returns true if it no longer uses the session; false if the entry may have changed.
+   */
   async #awaitHandOver(claim: SessionClaim, nodeId: NodeId, signal: AbortSignal): Promise<boolean> {
     const { links, ports } = this.#gateway;
     const woken = new AbortController();

@@ -12,7 +12,7 @@ const batchBytesTarget = 131_072;
 
 /** While many clients connect, a write waits this long for more changes. */
 const gatherMs = 20;
-/** That takes this many overlapping connects within the window. */
+/** How many overlapping connects within `stormWindowMs` make session writes wait for more changes. */
 const stormConnects = 8;
 const stormWindowMs = 200;
 
@@ -27,7 +27,7 @@ export class SessionWriter {
   readonly #mirror: SessionMirror;
   readonly #clock: Clock;
   readonly #signal: AbortSignal;
-  /** By bucket. */
+  /** The batch writer for each bucket of session keys. */
   readonly #writers = new Map<string, BatchWriter<Waiting, unknown>>();
   /** When the latest overlapping connects began, oldest first. */
   readonly #overlapsMs: number[] = [];
@@ -39,7 +39,10 @@ export class SessionWriter {
     this.#signal = signal;
   }
 
-  /** As `CatalogApi.write` with this one change. @throws {ClusterError} also POLICY_VIOLATION beyond the user's share. */
+  /**
+   * Writes one session change, batched with others.
+   * @throws {ClusterError} as `CatalogApi.write`; POLICY_VIOLATION beyond the user's share.
+   */
   async write(change: CatalogChange): Promise<CatalogWriteResult> {
     const error = change.kind === "put" ? this.#mirror.reserve(change) : undefined;
     if (error !== undefined) throw error;
@@ -60,7 +63,8 @@ export class SessionWriter {
   }
 
   /**
-   * A client connects before an earlier one has its session. Node accepts one connection per event loop turn, and
+   * Notes that a client has connected before an earlier one has its session.
+   * Node accepts one connection per event loop turn, and
    * each write slows the turns, so batches would not grow by themselves.
    */
   noteOverlap(): void {
@@ -108,7 +112,7 @@ export class SessionWriter {
     return { unsettled: rest };
   }
 
-  /** Versions only grow, so a change whose version the mirror has seen replaced can never succeed. */
+  /** Reports a conflict, without writing, for a change whose expected version this node has already seen replaced. */
   #settleIfOutdated({ change: { key, ifVersion }, resolve }: Waiting): boolean {
     const current = this.#mirror.get(key);
     if (!ifVersion || current === undefined || current.version <= ifVersion) return false;

@@ -22,15 +22,18 @@ export interface SubscriptionOptions {
 
 export interface StoredSubscription extends SubscriptionOptions {
   readonly text: Subject;
-  /** Only the topics in which it starts after the session's cursor. */
+  /** Where the subscription starts, listing only the topics in which that is after the session's cursor. */
   readonly start: BusCursor;
-  /** Its retained messages have not all been sent. */
+  /** Whether some of the subscription's retained messages have yet to be sent. */
   readonly owesRetained: boolean;
   /** The last topic whose retained message has been sent, while more are owed. */
   readonly retainedAfter?: Subject | undefined;
-  /** While they are owed, the version of the retained messages at SUBACK. */
+  /** The version of the retained messages at SUBACK. Set only while some are yet to be sent. */
   readonly retainedVersion?: number | undefined;
-  /** While they are owed, the log's ends at SUBACK. The session's earlier messages go first. */
+  /**
+   * The log's ends at SUBACK, set while retained messages are yet to be sent. The session's earlier messages go
+   * first.
+   */
   readonly retainedBehind?: BusCursor | undefined;
 }
 
@@ -38,11 +41,11 @@ export interface StoredSubscription extends SubscriptionOptions {
 export interface FormerSubscription extends SubscriptionOptions {
   readonly text: Subject;
   readonly start: BusCursor;
-  /** It applies to the records before this. */
+  /** The position at which the subscription ended. It applies to the records before that. */
   readonly end: BusCursor;
 }
 
-/** One value of a retained message. */
+/** Identifies one value of a retained message, so that it can be found again for redelivery. */
 export interface RetainedSource {
   readonly retained: Subject;
   readonly version: number;
@@ -54,29 +57,32 @@ export interface StoredDelivery {
   readonly qos: Qos;
   readonly retain: boolean;
   readonly identifiers?: readonly number[] | undefined;
-  /** Undefined once only PUBREL is left to send. */
+  /** Where to find the message again. Undefined once only PUBREL is left to send. */
   readonly source?: RecordPosition | RetainedSource | undefined;
-  /** It was found while the client was offline, and has never been sent. */
+  /** Whether the message was found while the client was offline, and has never been sent. */
   readonly isQueued?: boolean | undefined;
 }
 
 export interface StoredWill {
   readonly delayMs: number;
-  /** From `encodePublication`. */
+  /** The will message, as encoded by `encodePublication`. */
   readonly publication: Uint8Array;
-  /** Set once its retained copy is stored, and before its record is written. */
+  /**
+   * The ticket that lets the will be written exactly once. Set once its retained copy is stored, and before its
+   * record is written.
+   */
   ticket?: WriteTicket | undefined;
 }
 
-/** What outlives a connection. */
+/** The state of an MQTT session that outlives a connection. */
 export interface SessionState {
   readonly subscriptions: readonly StoredSubscription[];
-  /** Oldest first. */
+  /** The removed or weakened subscriptions that still apply to the session's backlog, oldest first. */
   readonly formers?: readonly FormerSubscription[] | undefined;
   /** For each shared subscription, its `SharedSubscriptions.lossMark` when the session joined. */
   readonly lossMarks?: readonly (readonly [text: Subject, mark: number])[] | undefined;
   readonly cursor: BusCursor;
-  /** Oldest first. */
+  /** The unacknowledged messages to the client, oldest first. */
   readonly deliveries: readonly StoredDelivery[];
   readonly lastPacketId: number;
   /** The QoS 2 messages from the client that await PUBREL. One with a ticket may not be in the log. */
@@ -84,10 +90,13 @@ export interface SessionState {
 }
 
 export interface StoredSession extends SessionState {
-  /** Of the last connection. */
+  /** The principal of the session's last connection. */
   readonly principal: Principal;
   readonly expiryMs: number;
-  /** Unix time. Undefined while it is connected, also if its node has failed since. */
+  /**
+   * When the client disconnected, in Unix milliseconds. Undefined while it is connected, even if its node has
+   * failed since.
+   */
   readonly disconnectedAtMs?: number | undefined;
   readonly will?: StoredWill | undefined;
 }
@@ -100,14 +109,17 @@ export const emptyState: SessionState = {
   received: [],
 };
 
-/** A write covers one bucket, so few buckets make large batches. Their letters hash to consecutive shards. */
+/**
+ * The number of buckets of session keys. A write covers one bucket, so few buckets make large batches. Their
+ * letters hash to consecutive shards.
+ */
 const bucketCount = 4;
 const formatVersion = 0;
 const headBytes = 5;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** Each user has client ids of its own. */
+/** The catalog key of a session. It includes the user, since each has client ids of its own. */
 export function sessionKey(user: string, clientId: string): string {
   const name = user + catalogKeySeparator + clientId;
   return String.fromCharCode(0x61 + (hashOf(name) % bucketCount)) + catalogKeySeparator + name;
@@ -137,7 +149,10 @@ type OwedRetained = {
 type FormerRow = readonly [text: Subject, flags: number, identifier: number, start: number, end: number];
 
 interface SessionJson extends Omit<StoredSession, "subscriptions" | "formers" | "will"> {
-  /** It has its own cursors, since a node of 0.3.0 rewrites `starts` and copies this field. */
+  /**
+   * The session's former subscriptions. They have their own cursors, since a node of 0.3.0 rewrites `starts` and
+   * copies this field.
+   */
   readonly former?: { readonly rows: readonly FormerRow[]; readonly cursors: readonly BusCursor[] } | undefined;
   readonly subscriptions: readonly SubscriptionRow[];
   readonly starts: readonly BusCursor[];
@@ -145,7 +160,7 @@ interface SessionJson extends Omit<StoredSession, "subscriptions" | "formers" | 
   readonly willTicket: WriteTicket | undefined;
 }
 
-/** Many subscriptions share a cursor, so rows hold an index. */
+/** Returns a cursor's index in the stored list, and adds it if it is new. Many subscriptions share a cursor. */
 function indexIn(cursors: Map<BusCursor, number>, cursor: BusCursor): number {
   if (!cursors.has(cursor)) cursors.set(cursor, cursors.size);
   return cursors.get(cursor)!;
@@ -192,7 +207,7 @@ export function encodeSession({ subscriptions, formers = [], will, ...rest }: St
 }
 
 /**
- * A session whose node has failed counts as disconnected from when the catalog released it.
+ * Decodes a stored session. One whose node has failed counts as disconnected from when the catalog released it.
  * @throws {ClusterError} UNSUPPORTED_VERSION
  */
 export function decodeSession({ value, releasedAtMs }: CatalogEntry): StoredSession {
@@ -223,17 +238,20 @@ export function decodeSession({ value, releasedAtMs }: CatalogEntry): StoredSess
   };
 }
 
-/** Unix time. An interval of 0 is over whatever the clocks of other nodes say. */
+/**
+ * The Unix time at which an interval after the disconnect ends. An interval of 0 is over whatever other nodes'
+ * clocks say.
+ */
 function timeAfter({ disconnectedAtMs }: StoredSession, intervalMs: number): number {
   return intervalMs === 0 ? 0 : (disconnectedAtMs ?? Number.POSITIVE_INFINITY) + intervalMs;
 }
 
-/** For a session without a connection. */
+/** When a disconnected session expires, in Unix milliseconds. */
 export function expiresAtMs(session: StoredSession): number {
   return timeAfter(session, session.expiryMs);
 }
 
-/** For a session without a connection. Infinity if it has no will. */
+/** When a disconnected session's will is due, in Unix milliseconds. Infinity if it has no will. */
 export function willDueAtMs(session: StoredSession): number {
   const { will, expiryMs } = session;
   // Its record may be on its way, whatever this node's clock says.

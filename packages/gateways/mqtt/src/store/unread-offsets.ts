@@ -5,7 +5,7 @@ import type { Gateway } from "@varve/gateway";
 import { offsetIn } from "../session/matching.ts";
 import type { SessionState } from "./stored-session.ts";
 
-/** The offset of a partition in which a session needs no hold. */
+/** The offset that marks a partition in which a session does not hold back retention. */
 const unheld = Number.MAX_SAFE_INTEGER;
 
 /** A lower bound of the unread offsets of many sessions. They share one, since a cursor for each would be large. */
@@ -35,7 +35,7 @@ export function unreadOffsets(
   return unread;
 }
 
-/** Makes the floor keep whatever `unread` keeps. */
+/** Lowers a shared bound on unread offsets, so that retention also keeps whatever `unread` needs. */
 export function lowerTo(floor: UnreadFloor, unread: HeldOffsets): void {
   for (const [name, offsets] of unread) {
     const known = floor.get(name) ?? offsets;
@@ -44,7 +44,7 @@ export function lowerTo(floor: UnreadFloor, unread: HeldOffsets): void {
   }
 }
 
-/** Keeps only what both keep. Each must be a lower bound for the same session. */
+/** Combines two lower bounds of the same session's unread offsets, and keeps only what both need. */
 export function tighterOf(one: HeldOffsets, other: HeldOffsets): HeldOffsets {
   const tighter = new Map<string, number[]>();
   for (const [name, offsets] of one) {

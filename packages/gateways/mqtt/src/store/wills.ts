@@ -13,14 +13,17 @@ import { type ClaimHolder, offlineChange, type SessionClaim } from "./claim.ts";
 import type { SessionStore } from "./session-store.ts";
 import { clientIdOfKey, expiresAtMs, hashOf, type StoredSession, willDueAtMs } from "./stored-session.ts";
 
-/** Every node handles every entry, in an order that depends on the key, this far apart. */
+/**
+ * The delay between the nodes' turns at a due will or expired session. Every node handles every session, in an
+ * order that depends on its key.
+ */
 const staggerMs = 1_000;
 const retryMs = 2_000;
-/** Wall time can jump. */
+/** The longest timer for a will or an expiry. These are due by the wall clock, which can jump. */
 const waitMsMax = 600_000;
-/** Sessions that are handled at once. */
+/** The most sessions whose will or expiry is handled at once. */
 const runningMax = 500;
-/** Their stored size. A decoded session takes several times as much. */
+/** The most stored bytes of the sessions that are handled at once. A decoded session takes several times as much. */
 const runningBytesMax = 1_048_576;
 
 /** A will that fails with one of these would fail again. */
@@ -33,7 +36,7 @@ const rejectionCodes: readonly ErrorCode[] = [
   "POLICY_VIOLATION",
 ];
 
-/** It releases its claim as soon as it can anyway. */
+/** A claim holder that ignores eviction, because it releases its claim as soon as it can anyway. */
 const brief: ClaimHolder = { evict() {} };
 
 /** Acts for a session without a connection, with its user's current permissions. */
@@ -55,16 +58,22 @@ export class Wills {
   readonly #outcomes: Counter<"result">;
   readonly #timers = new Map<string, Timer>();
   readonly #due = new Set<string>();
-  /** A new iterator for each key would first skip the deleted ones. */
+  /** One lasting iterator over the due sessions. A new iterator for each key would first skip the deleted ones. */
   readonly #dueKeys = this.#due.values();
-  /** Other nodes had an earlier turn, and may just be busy, so these come last. */
+  /** The due sessions for which other nodes had an earlier turn. Those nodes may just be busy, so these come last. */
   readonly #overdue = new Set<string>();
-  /** Taken from the end, since the busy node works from the start. It may have keys that are no longer overdue. */
+  /**
+   * The overdue sessions as a stack. This node works from the end, since the busy node works from the start. It
+   * may have keys that are no longer overdue.
+   */
   readonly #overdueStack: string[] = [];
   #running = 0;
   #runningBytes = 0;
 
-  /** @param signal ends the handling of other connections' sessions. */
+  /**
+   * Starts publishing wills and expiring sessions.
+   * @param signal ends the handling of other connections' sessions.
+   */
   constructor(gateway: Gateway, store: SessionStore, retained: Retained, signal: AbortSignal) {
     this.#gateway = gateway;
     this.#store = store;
@@ -136,7 +145,10 @@ export class Wills {
     this.#timers.set(key, timer);
   }
 
-  /** @returns or throws the failure. */
+  /**
+   * Writes a will's message.
+   * @returns or throws the failure.
+   */
   async #write(claim: SessionClaim, session: StoredSession, message: Message): Promise<Failure | undefined> {
     const gateway = this.#gateway;
     const will = session.will!;

@@ -12,18 +12,24 @@ import { type Proposal, type Ruling, Rulings, rulingBytes } from "./rulings.ts";
 import type { View } from "./view.ts";
 import { forgottenView, ViewNames } from "./view-names.ts";
 
-/** A group's offsets in one partition, and this node's view of the group. */
+/**
+ * Asks which members a queue group has for a range of offsets in one partition, and proposes this node's view of
+ * them.
+ */
 export interface Question {
   readonly queue: string;
   readonly topicId: string;
   readonly partition: number;
   readonly from: number;
-  /** Exclusive. */
+  /** The end of the range of offsets, exclusive. */
   readonly to: number;
   readonly view: View;
 }
 
-/** Each view holds from its offset until the next. It is undefined if it cannot be known. */
+/**
+ * The membership views of a queue group that all nodes have agreed on. Each holds from its offset until the next,
+ * and is undefined if it cannot be known.
+ */
 export type AgreedViews = readonly { readonly from: number; readonly view: View | undefined }[];
 
 interface RuleRequest {
@@ -39,11 +45,14 @@ export class Arbiter {
   readonly #names: ViewNames;
   readonly #serving: Disposable;
   #waitMsMax: number;
-  /** Since when no attempt has succeeded. Monotonic. */
+  /** The monotonic time since which no call to the arbiters has succeeded. */
   #failingSinceMs: number | undefined;
   #failedMs = Number.NEGATIVE_INFINITY;
 
-  /** @param waitMsMax for an arbiter to respond or be fenced. */
+  /**
+   * Creates this node's part in agreeing on queue group members.
+   * @param waitMsMax how long to wait for an arbiter to respond or be fenced.
+   */
   constructor(gateway: Gateway, waitMsMax: number) {
     this.#gateway = gateway;
     this.#waitMsMax = waitMsMax;
@@ -57,7 +66,7 @@ export class Arbiter {
     this.#serving = serveJson(gateway, ruleService, (request: RuleRequest) => this.#rule(request));
   }
 
-  /** Never rejects. */
+  /** Gets the agreed membership of queue groups for ranges of offsets. Never rejects. */
   async ask(questions: readonly Question[]): Promise<readonly AgreedViews[]> {
     const proposals = questions.map(({ queue, topicId, partition, from, to, view }) => ({
       key: `${topicId} ${partition} ${queue}`,
@@ -76,7 +85,10 @@ export class Arbiter {
     return agreed;
   }
 
-  /** The node is stopping, perhaps with all others, which then no controller fences. */
+  /**
+   * Shortens the wait for arbiters because the node is stopping, perhaps with all others, which no controller
+   * would then fence.
+   */
   hurry(): void {
     this.#waitMsMax = arbiterCallMs;
   }
@@ -86,7 +98,10 @@ export class Arbiter {
     this.#names.close();
   }
 
-  /** Waits for a silent arbiter until it is fenced: if each node skipped one, none might be common to all. */
+  /**
+   * Passes proposals through the arbiters, with retries. It waits for a silent arbiter until that is fenced: if
+   * each node skipped one, none might be common to all.
+   */
   async #agree(proposals: readonly Proposal[]): Promise<readonly Proposal[] | undefined> {
     const { clock, logger } = this.#gateway.ports;
     for (;;) {
@@ -124,7 +139,10 @@ export class Arbiter {
     return (await this.#call(this.#gateway.nodeId, proposals, true)) as readonly Proposal[];
   }
 
-  /** @returns undefined if the node does not serve NATS. */
+  /**
+   * Sends proposals to one arbiter.
+   * @returns its rulings, or undefined if the node does not serve NATS.
+   */
   async #call(nodeId: NodeId, proposals: readonly Proposal[], isFirst: boolean): Promise<Ruling[] | undefined> {
     const rulings: Ruling[] = [];
     while (rulings.length < proposals.length) {

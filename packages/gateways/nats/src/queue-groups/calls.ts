@@ -6,7 +6,7 @@ import { ClusterError, type NodeId } from "@varve/model";
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** As `NodeLinks.call`, with a time limit. */
+/** Calls a service on another node, with a time limit. It fails as `NodeLinks.call` does. */
 export async function callNode<Response>(
   { links, ports }: Gateway,
   nodeId: NodeId,

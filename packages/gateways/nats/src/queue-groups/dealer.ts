@@ -9,18 +9,21 @@ import type { View } from "./view.ts";
 
 /** A queue group, or a connection whose other messages must not overtake those of its groups. */
 export interface Recipient<Match> {
-  /** Set for a group. */
+  /** The queue group's name. Undefined if the recipient is a connection. */
   readonly queue?: string;
-  /** @param view is the agreed one, for a group. Undefined if it cannot be known. */
+  /**
+   * Receives a message in its turn.
+   * @param view for a queue group, its agreed members; undefined if they cannot be known.
+   */
   deal(message: BusMessage, matches: readonly Match[], view: View | undefined): void;
-  /** Follows an `add` that returned false. */
+  /** Called when the recipient may continue, after an `add` that returned false. */
   resume(): void;
 }
 
 export interface DealerOptions {
   readonly logger: Logger;
   viewOf(queue: string): View;
-  /** Never rejects. */
+  /** Gets the agreed membership of queue groups from the arbiters. Never rejects. */
   ask(questions: readonly Question[]): Promise<readonly AgreedViews[]>;
 }
 
@@ -56,12 +59,15 @@ export class Dealer {
     this.#options = options;
   }
 
-  /** Resolves once the messages so far have been dealt. Undefined if they have. */
+  /** Resolves once the messages so far have been passed to their recipients. Undefined if they have. */
   get dealt(): Promise<void> | undefined {
     return this.#last;
   }
 
-  /** @returns false if the recipient must pause until it is resumed. */
+  /**
+   * Queues a message until its queue group's members are agreed.
+   * @returns false if the recipient must pause until it is resumed.
+   */
   add<Match>(recipient: Recipient<Match>, message: BusMessage, matches: readonly Match[]): boolean {
     const batch = this.#next ?? this.#startBatch();
     const range = recipient.queue === undefined ? undefined : extendRange(batch, recipient, recipient.queue, message);

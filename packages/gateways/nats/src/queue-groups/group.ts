@@ -28,9 +28,12 @@ export interface Member {
   readonly queue: string | undefined;
   readonly subject: Subject;
   readonly filter: SubjectFilter;
-  /** Its connection is slow or over its quota. */
+  /** Whether the member's connection is slow or over its quota. */
   readonly isBehind: boolean;
-  /** False once it has ended, for a subject that it may not read, and for its own message without `echo`. */
+  /**
+   * Whether the member can take this message. False once it has ended, for a subject that it may not read, and for
+   * its own message without `echo`.
+   */
   accepts(message: BusMessage): boolean;
   take(message: BusMessage): void;
 }
@@ -40,29 +43,41 @@ export interface GroupHost {
   readonly interest: InterestTable;
   readonly arbiter: Arbiter;
   readonly dealer: Dealer;
-  /** May read everything. Each member checks its own permissions. */
+  /** The caller as which queue groups read. It may read everything, and each member checks its own permissions. */
   readonly caller: BusCaller;
-  /** @returns which of the records a member on that node took; undefined if that is unknown. */
+  /**
+   * Offers records to a queue group's members on another node.
+   * @returns which of them a member took; undefined if that is unknown.
+   */
   offer(nodeId: NodeId, queue: string, positions: readonly RecordPosition[]): Promise<readonly boolean[] | undefined>;
   dropped(reason: "subject" | "no-member" | "no-view" | "peer-failure", count: number): void;
 }
 
-/** The members with one subject. Those with different subjects still share the messages that match both. */
+/**
+ * The members of a queue group that have the same subject. Those with different subjects still share the messages
+ * that match both.
+ */
 interface Branch {
   readonly filter: SubjectFilter;
   readonly active: Member[];
-  /** They get only what no active member on any node takes, since their client may have stopped listening. */
+  /**
+   * The members that are leaving. They get only what no active member on any node takes, since their client may
+   * have stopped listening.
+   */
   readonly leaving: Set<Member>;
   /** Members that have begun to join and not finished leaving. */
   users: number;
-  /** Counts the choices of a member. */
+  /** How often a member has been chosen, for taking turns. */
   turn: number;
   handle: BusSubscription;
   /** Resolves once no record before the branch's start can be given to it. */
   started: Promise<unknown> | undefined;
 }
 
-/** How often a group whose members are all behind looks again. A quota's end has no event. */
+/**
+ * How often a queue group whose members are all behind checks them again, since the end of a quota's delay has no
+ * event.
+ */
 const behindPollMs = 50;
 const noMembers = new NodeChooser("");
 
@@ -92,7 +107,7 @@ export class QueueGroup implements BusSubscriber<Branch>, Recipient<Branch> {
     return this.#branches.size === 0;
   }
 
-  /** The member gets a share once the other nodes have heard of it. Never rejects. */
+  /** Adds a member, which gets a share of the messages once the other nodes have heard of it. Never rejects. */
   async join(member: Member, start: BusCursor): Promise<void> {
     const { subject, filter } = member;
     let branch = this.#branches.get(subject);
@@ -118,13 +133,13 @@ export class QueueGroup implements BusSubscriber<Branch>, Recipient<Branch> {
     this.#resumeSoon();
   }
 
-  /** The second step: the group's view no longer has the member. */
+  /** The second step of leaving: removes the member from the group's view, which all nodes use to choose members. */
   withdraw({ subject }: Member): void {
     this.#host.interest.remove(subject);
     this.#host.interest.remove(memberKey(this.queue, subject));
   }
 
-  /** The last step, once every record that was given to this node because of the member is delivered. */
+  /** The last step of leaving, once every record that was given to this node because of the member is delivered. */
   finishLeave(member: Member): void {
     const branch = this.#branches.get(member.subject)!;
     branch.leaving.delete(member);
@@ -185,7 +200,7 @@ export class QueueGroup implements BusSubscriber<Branch>, Recipient<Branch> {
     this.#pauseForMembers();
   }
 
-  /** Looks at all members once, however many join or leave in this turn. */
+  /** Schedules one check of all members, however many join or leave in this turn. */
   #resumeSoon(): void {
     if (this.#isResuming) return;
     this.#isResuming = true;
@@ -214,7 +229,7 @@ export class QueueGroup implements BusSubscriber<Branch>, Recipient<Branch> {
     });
   }
 
-  /** Members take turns. One that is behind gets a message only if no other can. */
+  /** Gives a message to the next member in turn. One that is behind gets it only if no other can. */
   #give(message: BusMessage, branches: readonly Branch[]): boolean {
     const members = branches.length === 1 ? branches[0]!.active : branches.flatMap(({ active }) => active);
     const first = branches[0]!;

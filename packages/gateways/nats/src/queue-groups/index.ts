@@ -64,7 +64,10 @@ export class QueueGroups {
     this.#serving = serveJson(gateway, offerService, (offer: Offer, signal) => this.#takeOffer(offer, signal));
   }
 
-  /** @param start from `bus.locate`. */
+  /**
+   * Adds a member to a queue group.
+   * @param start from `bus.locate`.
+   */
   join(queue: string, member: Member, start: BusCursor): Promise<void> {
     const group = this.#groups.get(queue) ?? new QueueGroup(this.#host, queue);
     this.#groups.set(queue, group);
@@ -72,7 +75,8 @@ export class QueueGroups {
   }
 
   /**
-   * Call it once for each member, after its `join` has resolved. They may get messages until this resolves.
+   * Removes members from their queue groups. Call it once for each, after its `join` has resolved. They may get
+   * messages until this resolves.
    * @param members is read in batches, so that very many take little further memory.
    */
   leave(members: Iterable<Member>): Promise<void> {
@@ -83,7 +87,7 @@ export class QueueGroups {
     return left;
   }
 
-  /** A member has caught up. */
+  /** Resumes a queue group, one of whose members has caught up. */
   resume(queue: string): void {
     this.#groups.get(queue)?.resume();
   }
@@ -93,7 +97,10 @@ export class QueueGroups {
     this.#host.arbiter.hurry();
   }
 
-  /** Call it once all connections have closed. Passes their last messages on to other nodes. */
+  /**
+   * Closes the queue groups, and passes their last messages on to other nodes. Call it once all connections have
+   * closed.
+   */
   async close(): Promise<void> {
     this.hurry();
     await Promise.all(this.#leaving);
@@ -112,7 +119,7 @@ export class QueueGroups {
     if (batch.length > 0) await this.#leaveTogether(batch);
   }
 
-  /** The members share the lookups of the log's ends, and one announcement. Never rejects. */
+  /** Removes a batch of members, which share the lookups of the log's ends and one announcement. Never rejects. */
   async #leaveTogether(members: readonly Member[]): Promise<void> {
     const groups = members.map(({ queue }) => this.#groups.get(queue!)!);
     for (const [at, group] of groups.entries()) group.beginLeave(members[at]!);

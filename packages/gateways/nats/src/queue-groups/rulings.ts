@@ -4,27 +4,30 @@ import type { Allowance } from "@varve/runtime";
 import { arbiterMemoryMsMax, arbiterMemoryMsMin, groupHistoryBytesMax } from "../limits.ts";
 import { forgottenView, type ViewName } from "./view-names.ts";
 
-/** A view that holds from this offset until the next epoch. */
+/** A queue group's membership view, which holds from an offset until the next epoch. */
 export interface Epoch {
   readonly from: number;
   readonly view: ViewName;
 }
 
-/** The views for a range of offsets, as proposed or as ruled. */
+/** A queue group's membership views for a range of offsets, as a node proposes them or an arbiter has decided them. */
 export interface Proposal {
-  /** Names a group and a partition. */
+  /** Identifies the queue group and the partition. */
   readonly key: string;
-  /** Never empty. The range starts with the first. */
+  /** The views in the order of their offsets; never empty. The range starts with the first. */
   readonly epochs: readonly Epoch[];
-  /** Exclusive. */
+  /** The end of the range of offsets, exclusive. */
   readonly to: number;
 }
 
-/** A number asks for a proposal that starts at that offset. */
+/**
+ * An arbiter's response to a proposal: the decided views, or a number that asks for a proposal starting at that
+ * offset.
+ */
 export type Ruling = Proposal | number;
 
 interface History {
-  /** They cover every offset below `next`. */
+  /** The decided views of a queue group in one partition, which cover every offset below `next`. */
   readonly epochs: Epoch[];
   next: number;
   bytes: number;
@@ -35,7 +38,7 @@ const epochOverheadBytes = 64;
 const forgottenPerStepMax = 20_000;
 
 export class Rulings {
-  /** The least recently used is first. */
+  /** The decided views for each queue group and partition, with the least recently used first. */
   readonly #histories = new Map<string, History>();
   readonly #bytes: Allowance;
 
@@ -44,8 +47,9 @@ export class Rulings {
   }
 
   /**
-   * @param isFirst no other arbiter has ruled on the proposal. Only then does its view also fill the
-   * offsets below it that have none, and the ruling includes those.
+   * Decides a proposal, in which earlier decisions override the proposed views.
+   * @param isFirst whether no other arbiter has ruled on it. Only then does its view also fill the offsets below
+   * it that have none, and the ruling includes those.
    */
   rule(proposal: Proposal, isFirst: boolean, nowMs: number): Ruling {
     const { key, to } = proposal;
@@ -106,7 +110,7 @@ export class Rulings {
   }
 }
 
-/** About its size in memory, and at least half of that as JSON. */
+/** Estimates a ruling's size in memory, which is at least half of its size as JSON. */
 export function rulingBytes(ruling: Ruling): number {
   if (typeof ruling === "number") return epochOverheadBytes;
   return ruling.epochs.reduce((bytes, { view }) => bytes + bytesOf(view), ruling.key.length);

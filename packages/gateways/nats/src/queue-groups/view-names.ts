@@ -8,7 +8,10 @@ import { arbiterCallBytes, inlineViewBytesMax, longViewsBytesMax, offerCallMs } 
 import { callNode, serveJson } from "./calls.ts";
 import type { View } from "./view.ts";
 
-/** A short view itself, or a space and a digest. No view starts with a space. */
+/**
+ * How a membership view is sent between nodes: a short one as it is, a long one as a space and a digest. No view
+ * starts with a space.
+ */
 export type ViewName = string;
 
 /** Stands for a view that an arbiter no longer remembers. */
@@ -23,7 +26,10 @@ const partService = "nats.view";
 
 export class ViewNames {
   readonly #gateway: Gateway;
-  /** By name and queue, so that a colliding digest cannot affect another group. The least recently used is first. */
+  /**
+   * The texts of long views by name and queue, so that a colliding digest cannot affect another group. The least
+   * recently used is first.
+   */
   readonly #long = new Map<string, View>();
   readonly #serving: Disposable;
   readonly #bytes: Allowance;
@@ -45,7 +51,7 @@ export class ViewNames {
     return name;
   }
 
-  /** Undefined if no live node has it. Never rejects. */
+  /** Resolves a view's name to its text. Undefined if no live node has it. Never rejects. */
   async viewOf(queue: string, name: ViewName): Promise<View | undefined> {
     if (!name.startsWith(" ")) return name;
     if (name === forgottenView) return undefined;
@@ -88,7 +94,7 @@ export class ViewNames {
   }
 }
 
-/** The length, FNV-1a, and a second 32-bit hash with another multiplier. */
+/** Digests a view as its length, FNV-1a, and a second 32-bit hash with another multiplier. */
 function digestOf(view: View): string {
   let one = 0x811c9dc5;
   let other = 0;

@@ -5,7 +5,10 @@ import { type BusMessage, type Gateway, type InterestTable, SubjectTrie } from "
 import type { NodeId, Subject } from "@varve/model";
 import { filterOf, groupSubject, separator, subjectOfMemberKey } from "../subjects.ts";
 
-/** A line for each subject and node, with the number of members. Equal views have equal text. */
+/**
+ * A queue group's membership as text: a line for each subject and node, with the number of members. Equal views
+ * have equal text.
+ */
 export type View = string;
 
 interface Share {
@@ -16,7 +19,10 @@ interface Share {
 /** 2^32 divided by the golden ratio. Its multiples spread evenly, also if a group sees only every nth offset. */
 const spread = 0x9e3779b9;
 
-/** It leaves out a fenced node at once, which the table forgets only at its next heartbeat. */
+/**
+ * Builds this node's view of a queue group's members. It leaves out a fenced node at once, which the interest
+ * table forgets only at its next heartbeat.
+ */
 export function viewOf(gateway: Gateway, interest: InterestTable, queue: string): View {
   const live = new Set([gateway.nodeId, ...gateway.links.liveNodes()]);
   const lines: string[] = [];
@@ -47,7 +53,10 @@ export class NodeChooser {
     this.nodeIds = nodeIds;
   }
 
-  /** Each member whose subject matches is equally likely. Undefined if there is none. */
+  /**
+   * Chooses the node that gets a message, so that each member whose subject matches is equally likely. Undefined
+   * if there is none.
+   */
   choose({ subject, record }: Pick<BusMessage, "subject"> & { record: { offset: number } }): NodeId | undefined {
     if (subject !== this.#lastSubject) this.#lastShares = this.#shares.match(subject);
     this.#lastSubject = subject;

@@ -4,7 +4,10 @@ export interface AckId {
   readonly receipt: string;
   /** The stream that counts the message as outstanding. */
   readonly holder?: Holder | undefined;
-  /** Set for a message with an ordering key, in an ordered subscription. */
+  /**
+   * The message's position and its predecessor's. Set only for a message with an ordering key, in an ordered
+   * subscription.
+   */
   readonly place?: KeyPlace | undefined;
 }
 
@@ -23,10 +26,10 @@ export interface KeyPlace {
 const receiptLayout = /^[\w-]{1,200}(?:\.|$)/;
 const suffixLayout = /^(?:\.s(\d{1,10})-(\d{1,15}))?(?:\.k(\d{1,9})-(\d{1,15})(?:-(\d{1,15}))?)?$/;
 
-/** The unordered messages of a stream have the same suffix. */
+/** The last parsed suffix of an ack id, cached because the unordered messages of a stream have the same one. */
 let last: Omit<AckId, "receipt"> & { readonly suffix: string } = { suffix: "", holder: undefined, place: undefined };
 
-/** What follows the receipt, before `placeSuffix`. */
+/** The part of an ack id that names its stream. It follows the receipt, and precedes `placeSuffix`. */
 export function holderSuffix(holder: Holder | undefined): string {
   return holder === undefined ? "" : `.s${holder.nodeId}-${holder.streamId}`;
 }

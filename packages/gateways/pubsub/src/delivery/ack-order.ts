@@ -7,16 +7,22 @@ import { toOffset } from "@varve/model";
 import type { Subscription } from "../resources/registries.ts";
 import type { KeyPlace } from "./ack-id.ts";
 
-/** "wait": an earlier message is still with a subscriber. "overtaken": one was nacked, or its deadline passed. */
+/**
+ * Whether an ordered message's ack may be stored: "now"; "wait" while an earlier message is still with a
+ * subscriber; or "overtaken" if one was nacked or its deadline passed.
+ */
 export type AckTurn = "now" | "wait" | "overtaken";
 
 const pageJobsMax = 10_000;
-/** Offsets that are further apart are looked up separately. */
+/** The largest gap between offsets whose states are looked up together. */
 const gapMax = 1_000;
-/** Further lookups wait for the next attempt. */
+/** The most lookups of message states per attempt. Further ones wait for the next attempt. */
 const lookUpsMax = 100;
 
-/** Acts as the node. @returns for each of the acks of one request, whether it may be stored. */
+/**
+ * Decides for each ordered ack of one request whether it may be stored. It acts as the node, and so checks no
+ * permission.
+ */
 export async function ackTurns(
   gateway: Gateway,
   subscription: Subscription,
@@ -39,7 +45,10 @@ export async function ackTurns(
   return places.map((place) => turns.get(place) ?? "now");
 }
 
-/** By offset, the turn of the message that follows it. Those that were not looked up are missing. */
+/**
+ * For each offset, whether the ack of the message that follows it may be stored. Offsets that were not looked up
+ * are missing.
+ */
 async function turnsAfter(
   gateway: Gateway,
   { topic, groupId }: Subscription,

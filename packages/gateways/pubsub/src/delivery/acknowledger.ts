@@ -15,14 +15,20 @@ import type { StreamDirectory } from "./stream-directory.ts";
 
 const orderPollMsMin = 5;
 const orderPollMsMax = 500;
-/** Clients limit the size of trailers. Without details they take the status for every ack id. */
+/**
+ * The most bytes of error details in a response, since clients limit the size of trailers. Without details they
+ * take the status for every ack id.
+ */
 const detailsBytesMax = 5_000;
 const unordered = new ClusterError(
   "REQUEST_TIMED_OUT",
   "an earlier message with the same ordering key has not been acked yet",
 );
 
-/** The methods take a subscription that the caller may read, and return one result per ack id. */
+/**
+ * Applies acks and deadline changes. The methods take a subscription that the caller may read, and return one
+ * result per ack id.
+ */
 export class Acknowledger {
   readonly #registries: Registries;
   readonly #streams: StreamDirectory;
@@ -32,7 +38,10 @@ export class Acknowledger {
     this.#streams = streams;
   }
 
-  /** @throws {StatusError} INVALID_ARGUMENT for a text that is no ack id, before any is applied. */
+  /**
+   * Acknowledges messages.
+   * @throws {StatusError} INVALID_ARGUMENT for a text that is no ack id, before any is applied.
+   */
   async acknowledge(
     call: Call,
     subscription: Subscription,
@@ -48,7 +57,10 @@ export class Acknowledger {
     return subscriptions.settle(call.caller, subscription, ackIds.map(receiptOf), { kind: "accept", isInOrder });
   }
 
-  /** @param seconds 0 is a nack. */
+  /**
+   * Sets the ack deadline of messages.
+   * @param seconds 0 is a nack.
+   */
   modifyDeadline(
     { caller }: Call,
     subscription: Subscription,
@@ -62,7 +74,10 @@ export class Acknowledger {
     return this.#registries.subscriptions.settle(caller, subscription, ackIds.map(receiptOf), settlement);
   }
 
-  /** Requests can overtake each other, so an ack that is early waits for a while. */
+  /**
+   * Stores acks in the order of their ordering keys. Requests can overtake each other, so an ack that is early
+   * waits for a while.
+   */
   async #acknowledgeInTurn(call: Call, subscription: Subscription, ackIds: readonly AckId[]): Promise<SettleResult[]> {
     const { gateway, subscriptions } = this.#registries;
     const { clock } = gateway.ports;
@@ -86,7 +101,10 @@ export class Acknowledger {
   }
 }
 
-/** Fails a unary call unless all ack ids count. Without exactly-once delivery, a stale one counts too. */
+/**
+ * Fails a unary call unless every ack id has succeeded. Without exactly-once delivery, a stale one counts as a
+ * success.
+ */
 export function requireSettled(
   { attributes }: Subscription,
   ackIds: readonly string[],

@@ -8,7 +8,7 @@ import type { Delivery } from "./receiver.ts";
 interface Lease {
   readonly deliveryCount: number;
   readonly bytes: number;
-  /** Monotonic. */
+  /** The monotonic time at which the message's ack deadline passes. */
   untilMs: number;
 }
 
@@ -16,25 +16,28 @@ export class Outstanding {
   readonly #clock: Clock;
   readonly #messagesMax: number;
   readonly #bytesMax: number;
-  /** By partition and offset, which is much faster than by receipt. A later delivery replaces an earlier one. */
+  /**
+   * The stream's unacknowledged messages, by partition and offset, which is much faster than by receipt. A later
+   * delivery replaces an earlier one.
+   */
   readonly #leases = new Map<number, Map<number, Lease>>();
   #messages = 0;
   #bytes = 0;
   #nextExpiryMs = Number.POSITIVE_INFINITY;
 
-  /** A limit of 0 or less is none. */
+  /** Creates the flow control of one stream. A limit of 0 or less means none. */
   constructor(clock: Clock, messagesMax: number, bytesMax: number) {
     this.#clock = clock;
     this.#messagesMax = messagesMax > 0 ? Math.min(messagesMax, outstandingMessagesMax) : outstandingMessagesMax;
     this.#bytesMax = bytesMax > 0 ? bytesMax : Number.POSITIVE_INFINITY;
   }
 
-  /** 0 if either limit is reached. */
+  /** How many more messages the stream may get. 0 if its limit on messages or bytes is reached. */
   get freeMessages(): number {
     return this.freeBytes > 0 ? this.#messagesMax - this.#messages : 0;
   }
 
-  /** The last message may exceed it. */
+  /** How many more bytes the stream may get. The last message may exceed it. */
   get freeBytes(): number {
     return this.#bytesMax - this.#bytes;
   }
@@ -58,7 +61,10 @@ export class Outstanding {
     this.#nextExpiryMs = Math.min(this.#nextExpiryMs, untilMs);
   }
 
-  /** @param lockMs the new deadline, from now. 0 for an ack or a nack. */
+  /**
+   * Changes or ends the leases of messages.
+   * @param lockMs the new deadline, from now. 0 for an ack or a nack.
+   */
   update(receipts: readonly string[], lockMs: number): void {
     const untilMs = this.#clock.monotonicMs() + lockMs;
     for (const text of receipts) {

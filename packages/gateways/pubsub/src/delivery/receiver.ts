@@ -9,22 +9,22 @@ import type { Registries, Subscription } from "../resources/registries.ts";
 import { type Holder, holderSuffix, placeSuffix } from "./ack-id.ts";
 
 export interface ReceiveOptions extends PullOptions {
-  /** The first message may exceed it. */
+  /** The most bytes of messages to receive. The first message may exceed it. */
   readonly bytesMax: number;
   readonly holder?: Holder | undefined;
 }
 
-/** It can be encoded as a `ReceivedMessage`. */
+/** A message for a subscriber, in a form that can be encoded as a `ReceivedMessage`. */
 export interface Delivery {
   readonly ackId: string;
   readonly message: Message;
-  /** 0 without a dead-letter policy. */
+  /** The number of this delivery attempt, or 0 without a dead-letter policy. */
   readonly deliveryAttempt: number;
   readonly deliveryCount: number;
   readonly receipt: string;
   readonly partition: number;
   readonly offset: number;
-  /** Of the data, the attributes and the ordering key. */
+  /** The size of the message's data, attributes and ordering key. */
   readonly bytes: number;
 }
 
@@ -43,7 +43,7 @@ export class Receiver {
     this.#caller = caller;
   }
 
-  /** May resolve with no message before the wait is over. */
+  /** Receives messages from a subscription. May resolve with none before the wait is over. */
   async receive(subscription: Subscription, options: ReceiveOptions): Promise<readonly Delivery[]> {
     const { gateway, subscriptions } = this.#registries;
     const { bytesMax, holder, signal } = options;
@@ -88,7 +88,7 @@ export class Receiver {
     return deliveries;
   }
 
-  /** If it fails, the locks expire. */
+  /** Acknowledges or returns received messages. If that fails, their locks expire. */
   async settle(
     subscription: Subscription,
     jobs: readonly { readonly receipt: string }[],
@@ -105,7 +105,7 @@ export class Receiver {
   }
 }
 
-/** Takes a character for a byte, which is exact for ASCII. */
+/** Estimates a message's size, counting a character as a byte, which is exact for ASCII. */
 function sizeOf({ data, attributes, orderingKey }: Message): number {
   let bytes = data.length + orderingKey.length;
   if (attributes.size === 0) return bytes;

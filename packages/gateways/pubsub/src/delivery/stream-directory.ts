@@ -8,9 +8,12 @@ import { encode } from "../wire/encode.ts";
 import type { AckId, Holder } from "./ack-id.ts";
 
 export interface ListedStream {
-  /** Its subscription's. */
+  /** The name of the stream's subscription. */
   readonly name: string;
-  /** @param lockMs the messages' new deadline, from now. 0 for an ack or a nack. */
+  /**
+   * Tells the stream that its messages were acked or got a new deadline.
+   * @param lockMs the new deadline, from now. 0 for an ack or a nack.
+   */
   settled(receipts: readonly string[], lockMs: number): void;
   subscriptionChanged(): void;
 }
@@ -22,7 +25,7 @@ const notice = {
   streams: [3, [{ streamId: [1, "int"], receipts: [2, "strings"] }]],
 } as const;
 const noResponse = new Uint8Array(0);
-/** Further notices to a node are dropped, so that one that stalls costs bounded memory. */
+/** The most pending ack notices to one node. Further ones are dropped, so that a stalled node costs bounded memory. */
 const noticesPerNodeMax = 256;
 
 export class StreamDirectory implements Disposable {
@@ -55,7 +58,10 @@ export class StreamDirectory implements Disposable {
     for (const stream of this.#streams.values()) if (stream.name === name) stream.subscriptionChanged();
   }
 
-  /** Call only for a caller that may read the subscription. */
+  /**
+   * Tells the streams that delivered these messages of their acks or new deadlines. Call it only for a caller that
+   * may read the subscription.
+   */
   notify(name: string, ackIds: readonly AckId[], lockMs: number): void {
     const { links, nodeId: ownId, node } = this.#gateway;
     for (const [nodeId, byStream] of receiptsByHolder(ackIds)) {
@@ -86,7 +92,7 @@ export class StreamDirectory implements Disposable {
   }
 }
 
-/** By node and stream. */
+/** Groups the receipts in ack ids by the node and stream that delivered them. */
 function receiptsByHolder(ackIds: readonly AckId[]): Map<number, Map<number, string[]>> {
   const byNode = new Map<number, Map<number, string[]>>();
   let receipts: string[] = [];

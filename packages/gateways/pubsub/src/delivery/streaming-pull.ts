@@ -41,7 +41,7 @@ export class StreamingPull implements ServedStream, ListedStream {
   readonly #ending = new AbortController();
   readonly #call: Call;
   readonly #openedMs: number;
-  /** These two are set by the first request. */
+  /** The stream's identity in ack ids. This and `#outstanding` are set by the first request. */
   #holder: Holder | undefined;
   #outstanding: Outstanding | undefined;
   #lockMs = 0;
@@ -49,7 +49,7 @@ export class StreamingPull implements ServedStream, ListedStream {
   #requestsInFlight = 0;
   #isHalfClosed = false;
   #isClosed = false;
-  /** Written since the client fell behind. */
+  /** The bytes written since the client fell behind. */
   #unsentBytes = 0;
   #blockedMs: number | undefined;
   /** Aborts when the subscription changes or the stream ends. */
@@ -94,7 +94,10 @@ export class StreamingPull implements ServedStream, ListedStream {
     this.#options.onClosed(this);
   }
 
-  /** The messages that were sent stay locked, since their acks may still come by unary calls. */
+  /**
+   * Ends the stream with a status. The messages that were sent stay locked, since their acks may still come by
+   * unary calls.
+   */
   drain(status: StreamStatus = drainingStatus): void {
     const { context, stream } = this.#options;
     if (this.#ending.signal.aborted) return;
@@ -126,7 +129,7 @@ export class StreamingPull implements ServedStream, ListedStream {
     this.#wake();
   }
 
-  /** Invariant errors stay unhandled on purpose, to end the process. */
+  /** Runs a background task of the stream. Invariant errors stay unhandled on purpose, to end the process. */
   #run(task: () => Promise<void>): void {
     void task().catch((error: unknown) => this.drain(statusOf(error)));
   }
@@ -207,7 +210,7 @@ export class StreamingPull implements ServedStream, ListedStream {
     }
   }
 
-  /** Resolves early if the stream may be able to send. */
+  /** Waits until a time, or until the stream may be able to send. */
   #waitUntil(timeMs: number): Promise<void> {
     const { clock } = this.#options.context;
     return new Promise((resolve) => {
@@ -242,7 +245,7 @@ export class StreamingPull implements ServedStream, ListedStream {
     context.fetches.unsentBytes.held += response.length;
   }
 
-  /** Requests cause responses, so they wait while the client is far behind. */
+  /** Resumes reading requests, unless the client is far behind with the responses that they cause. */
   #continueReading(): void {
     const { stream } = this.#options;
     if (this.#ending.signal.aborted) return;
@@ -267,7 +270,10 @@ export class StreamingPull implements ServedStream, ListedStream {
   }
 }
 
-/** Clients give up on most statuses. After UNAVAILABLE they open a stream again, and learn of a deletion then. */
+/**
+ * Rethrows an error with the status that ends the stream. Clients give up on most statuses; after UNAVAILABLE they
+ * open a stream again, and learn of a deletion then.
+ */
 function retryOrEnd(error: unknown): never {
   const { status, message } = statusOf(error);
   throw new StatusError(status === "PERMISSION_DENIED" ? status : "UNAVAILABLE", message);

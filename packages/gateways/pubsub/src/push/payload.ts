@@ -8,10 +8,16 @@ import type { PushSettings } from "../resources/registries.ts";
 
 const headerName = /^[!#$%&'*+.^_`|~0-9a-z-]+$/;
 const headerValue = /^[\t -~]*$/;
-/** A publisher must not steer the request or its framing. */
+/**
+ * Matches the HTTP headers that a message's attributes must not set, since a publisher must not steer the push
+ * request or its framing.
+ */
 const reservedHeader =
   /^(host|connection|keep-alive|upgrade|expect|te|trailer|transfer-encoding|content-length|proxy-.*|x-goog-pubsub-.*)$/;
-/** Servers reject large headers, which would block the message for good. */
+/**
+ * The most bytes of attributes that are pushed as HTTP headers. Servers reject large headers, which would block
+ * the message for good.
+ */
 const attributeHeaderBytesMax = 7_000;
 const userAgent = { "user-agent": "varve" } as const;
 
@@ -44,7 +50,7 @@ export function pushRequest(subscription: string, push: PushSettings, delivery: 
   return { url, headers: { ...userAgent, "content-type": "application/json" }, body: new TextEncoder().encode(json) };
 }
 
-/** Leaves out the attributes that cannot be headers. */
+/** Converts a message's attributes to HTTP headers, and leaves out those that cannot be headers. */
 function attributeHeaders(attributes: ReadonlyMap<string, string>): Record<string, string> {
   const headers = new Map<string, string>();
   let freeBytes = attributeHeaderBytesMax;

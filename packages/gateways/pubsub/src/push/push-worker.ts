@@ -19,7 +19,7 @@ import type { AllowedHosts } from "../resources/allowed-hosts.ts";
 import type { PushSettings, Registries, Subscription } from "../resources/registries.ts";
 import { pushRequest } from "./payload.ts";
 
-/** What a node's workers share. */
+/** What a node's workers for push subscriptions share. */
 export interface PushHost {
   readonly registries: Registries;
   readonly allowedHosts: AllowedHosts;
@@ -34,9 +34,12 @@ export interface PushHost {
 }
 
 const ackStatuses: readonly number[] = [102, 200, 201, 202, 204];
-/** Lets the lock outlast the request, so that its outcome can be stored. */
+/** How much longer a message is locked than its push request may take, so that the outcome can be stored. */
 const lockMarginMs = 5_000;
-/** A failed message waits for this long or as long as its request took, times a factor that doubles up to the limit. */
+/**
+ * The least backoff of a message whose push has failed. The backoff is this or the request's duration, times a
+ * factor that doubles up to a limit.
+ */
 const messageBackoffMsMin = 1_000;
 const messageBackoffFactorMax = 60;
 const memoryWaitMs = 100;
@@ -50,7 +53,7 @@ export class PushWorker {
   readonly #stopping = new AbortController();
   readonly #requests = new Set<Promise<void>>();
   #window = 1;
-  /** Consecutive ones. Those of requests that ran together count once. */
+  /** The number of consecutive failed pushes. Requests that ran together count once. */
   #failures = 0;
   #resumeMs = 0;
   readonly #warnings: ThrottledLogger;
@@ -65,7 +68,7 @@ export class PushWorker {
     this.#backoff = new Backoff(ports.entropy, pushBackoffMsMin, pushBackoffMsMax, shorteningJitter);
   }
 
-  /** Resolves after `stop`, once the requests in flight are settled. */
+  /** Pushes the subscription's messages. Resolves after `stop`, once the requests in flight are settled. */
   async run(): Promise<void> {
     while (!this.#stopping.signal.aborted) {
       await this.#awaitBackoff();
@@ -154,7 +157,10 @@ export class PushWorker {
     return Math.ceil(Math.max(Math.min(ownMs, backoffMsMax), policyMs));
   }
 
-  /** @returns why the message is not acked, if it is not. */
+  /**
+   * Posts one message to the endpoint.
+   * @returns why the message is not acked, if it is not.
+   */
   async #post(delivery: Delivery): Promise<string | undefined> {
     const { post, aborted, registries } = this.#host;
     const { name, attributes } = this.#subscription;
@@ -175,7 +181,11 @@ export class PushWorker {
     }
   }
 
-  /** @param isRepeat the message has failed before, so the fault may be its own and not the endpoint's. */
+  /**
+   * Records a failed push.
+   * @param isRepeat whether the message has failed before, so that the fault may be its own and not the
+   * endpoint's.
+   */
   #failed(cause: string, earlierFailures: number, isRepeat = false): void {
     const { clock } = this.#host.registries.gateway.ports;
     const nowMs = clock.monotonicMs();

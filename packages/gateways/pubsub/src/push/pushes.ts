@@ -20,7 +20,7 @@ export class Pushes implements PushHost {
   readonly bytesInFlight: Allowance;
   readonly #abort = new AbortController();
   readonly #workers = new Map<string, PushWorker>();
-  /** Also of workers that were stopped, and still have requests in flight. */
+  /** The running push workers, including those that were stopped and still have requests in flight. */
   readonly #runs = new Set<Promise<void>>();
   readonly #requests: Counter<"outcome">;
 
@@ -49,7 +49,10 @@ export class Pushes implements PushHost {
     this.#requests.add(1, { outcome });
   }
 
-  /** @param subscription undefined if it was deleted. */
+  /**
+   * Starts, replaces or stops a subscription's push worker.
+   * @param subscription undefined if it was deleted.
+   */
   update(name: string, subscription: Subscription | undefined): void {
     this.#workers.get(name)?.stop();
     this.#workers.delete(name);

@@ -9,7 +9,10 @@ import type { OffsetRange } from "./registries.ts";
 const listedJobsMax = 100_000;
 const pageJobsMax = 10_000;
 
-/** Finds up to `snapshotAcksMax` messages. Acts as the node: check the caller's permission first. */
+/**
+ * Finds up to `snapshotAcksMax` acked messages behind unacked ones, for a snapshot. It acts as the node, so check
+ * the caller's permission first.
+ */
 export async function ackedRanges(
   gateway: Gateway,
   { topic, groupId }: Named<unknown>,
@@ -45,7 +48,10 @@ export async function ackedRanges(
   return ranges;
 }
 
-/** Acts as the node. A message that a subscriber has taken meanwhile stays with it. */
+/**
+ * Acknowledges, as the node, the messages that a snapshot records as acked. One that a subscriber has received
+ * meanwhile stays with it.
+ */
 export async function ackAgain(
   gateway: Gateway,
   { topic, topicId, groupId }: Named<unknown>,

@@ -4,18 +4,24 @@ import { isListedHost } from "@varve/model";
 import { quoted } from "../errors.ts";
 import { pushEndpointLengthMax } from "../limits.ts";
 
-/** Stricter than a URL parser, so that no parser can find another host in it. */
+/**
+ * Matches a push endpoint's URL. It is stricter than a URL parser, so that no parser can find another host in the
+ * URL.
+ */
 const endpointPattern = /^(https?):\/\/([a-z0-9._-]+|\[[0-9a-f:]+\])(?::(\d{1,5}))?(?:[/?][!-[\]-~]*)?$/i;
 
 export class AllowedHosts {
   readonly #entries: readonly string[];
 
-  /** @param entries the setting `pubsub.push.allowed.hosts`. */
+  /**
+   * Creates the list of hosts that push endpoints may name.
+   * @param entries the setting `pubsub.push.allowed.hosts`.
+   */
   constructor(entries: readonly string[]) {
     this.#entries = entries;
   }
 
-  /** @returns undefined if the endpoint is allowed. */
+  /** Says why a push endpoint is not allowed, or returns undefined if it is. */
   problemWith(endpoint: string): string | undefined {
     const match = endpoint.length <= pushEndpointLengthMax ? endpointPattern.exec(endpoint) : null;
     const [, scheme, name = "", port = scheme?.length === 5 ? "443" : "80"] = match ?? [];

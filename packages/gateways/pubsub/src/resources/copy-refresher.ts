@@ -19,7 +19,10 @@ export function serveRefreshes({ gateway, topics, schemas }: Registries): Dispos
   });
 }
 
-/** Never fails, since the change is already stored. A node that does not respond in time follows by its watch. */
+/**
+ * Has the other nodes refresh their cached copy of a changed topic or subscription. Never fails, since the change
+ * is already stored; a node that does not respond in time follows by its watch.
+ */
 export async function refreshCopies({ gateway }: Registries, table: "topics" | "schemas", name: string): Promise<void> {
   const { links, nodeId, ports } = gateway;
   const calls = new AbortController();

@@ -6,7 +6,10 @@ import type { Registries } from "./registries.ts";
 
 type Fields = Partial<Decoded<typeof messages.topic> & Decoded<typeof messages.subscription>>;
 
-/** @param message a topic, a subscription or a snapshot, as a client gave it. */
+/**
+ * Logs a warning for each field that is set but has no effect.
+ * @param message a topic, a subscription or a snapshot, as a client gave it.
+ */
 export function warnOfInertFields({ gateway }: Registries, message: Fields | undefined): void {
   const { messageStoragePolicy: storage, expirationPolicy, pushConfig, tags } = message ?? {};
   const warn = (name: string) => gateway.ignoredOptions.warn("pubsub", "field", name);

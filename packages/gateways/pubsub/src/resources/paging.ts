@@ -17,11 +17,11 @@ export interface PageQuery<Attributes> extends PageRequest {
 
 export interface Page<Entry> {
   readonly entries: readonly Entry[];
-  /** Empty after the last page. */
+  /** The token that requests the next page. Empty after the last page. */
   readonly nextPageToken: string;
 }
 
-/** Lists only what the caller may describe. */
+/** Lists one page of the resources that the caller may describe. */
 export function listPage<Attributes>(
   registry: NamedRegistry<Attributes>,
   { caller, signal }: Call,

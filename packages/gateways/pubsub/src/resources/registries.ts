@@ -11,25 +11,25 @@ import type { Decoded } from "../wire/schema.ts";
 import type { Encoding, Revision } from "./schema-revisions.ts";
 
 export interface StoredPolicy {
-  /** Counts the changes, and is the etag. */
+  /** The number of changes to the IAM policy, which serves as its etag. */
   readonly revision: number;
   readonly bindings: readonly Decoded<typeof binding>[];
 }
 
 export interface WithPolicy {
-  /** Only echoed. */
+  /** The resource's IAM policy. It is stored and returned, but has no effect. */
   readonly policy?: StoredPolicy | undefined;
 }
 
 export interface StoredSchema extends WithPolicy {
-  /** The latest first. Never empty. */
+  /** The schema's revisions, the latest first. Never empty. */
   readonly revisions: readonly Revision[];
 }
 
 export interface SchemaSettings {
   readonly schema: string;
   readonly encoding: Encoding;
-  /** Both are empty for no bound. */
+  /** The oldest schema revision that messages may match. Like `lastRevisionId`, it is empty for no bound. */
   readonly firstRevisionId: string;
   readonly lastRevisionId: string;
 }
@@ -40,13 +40,13 @@ export interface TopicAttributes extends WithPolicy {
   readonly retentionMs?: number | undefined;
   /** The longest retention that a subscription has needed. */
   readonly retentionMsMin: number;
-  /** Only echoed. */
+  /** The topic's message storage policy. It is stored and returned, but has no effect. */
   readonly storagePolicy?: { allowedPersistenceRegions: readonly string[]; enforceInTransit: boolean } | undefined;
   /** 0, or the Unix time at which the topic was created again on the log of a deleted one. */
   readonly generation: number;
-  /** Set while a deleted topic's log is kept for its subscriptions and snapshots. */
+  /** Who deleted the topic. Set while its log is kept for its subscriptions and snapshots. */
   readonly deletedBy?: Principal | undefined;
-  /** The log is being deleted, so no topic may be created on it. */
+  /** Whether the log is being deleted, so that no topic may be created on it. */
   readonly isPurging?: boolean | undefined;
 }
 
@@ -75,10 +75,10 @@ export interface SubscriptionAttributes extends TopicLink, WithPolicy {
   readonly isExactlyOnce: boolean;
   readonly isDetached: boolean;
   readonly filter: string;
-  /** Only echoed. */
+  /** The subscription's expiration policy. It is stored and returned, but has no effect. */
   readonly expiration?: { readonly ttlMs?: number | undefined } | undefined;
   readonly retry?: { readonly backoffMsMin: number; readonly backoffMsMax: number } | undefined;
-  /** `topic` is the name in Varve. */
+  /** The subscription's dead-letter policy. `topic` is the dead-letter topic's name in Varve. */
   readonly deadLetter?: { readonly topicName: string; readonly topic: string; readonly attempts: number } | undefined;
   readonly push?: PushSettings | undefined;
 }
@@ -87,9 +87,9 @@ export interface SnapshotAttributes extends TopicLink, WithPolicy {
   readonly labels: Labels;
   readonly expiresAtMs: number;
   readonly owner: Principal;
-  /** By partition. Every message below it was acked. */
+  /** For each partition, the offset below which every message was acked. */
   readonly offsets: readonly number[];
-  /** Later messages that were acked. */
+  /** The acked messages from `offsets` on. */
   readonly acked: readonly OffsetRange[];
 }
 
@@ -132,12 +132,18 @@ export function openRegistries({ gateway, catalog }: ProtocolContext): Registrie
   };
 }
 
-/** @throws {ClusterError} while an older node, which would not validate messages or keep a policy, may be running. */
+/**
+ * Requires the feature level for schemas and IAM policies.
+ * @throws {ClusterError} while an older node, which would not validate messages or keep a policy, may be running.
+ */
 export function requireNewForms({ gateway }: Registries, feature: string): void {
   requireFeature(feature, featureLevels.pubsubSchemas, gateway.node.featureLevel);
 }
 
-/** For the gateway's own bookkeeping, after the caller's permission for the whole operation was checked. */
+/**
+ * Returns a caller without ACLs or quotas, for the gateway's own bookkeeping. Check the real caller's permission
+ * for the whole operation first.
+ */
 export function unchecked(principal: Principal): BusCaller {
   const quotasOf = () => ({ produceQuota: unlimited, fetchQuota: unlimited });
   return { protocol: "pubsub", clientId: "", session: { principal, permissions: allPermissions, quotasOf } };

@@ -20,14 +20,17 @@ export interface Definition {
 }
 
 export interface Revision extends Definition {
-  /** Eight hexadecimal digits. */
+  /** The schema revision's id, of eight hexadecimal digits. */
   readonly id: string;
   readonly createdAtMs: number;
 }
 
 export type Encoding = Parameters<PayloadCheck>[1];
 
-/** @throws {StatusError} INVALID_ARGUMENT, as do the other functions. */
+/**
+ * Validates the schema in a request.
+ * @throws {StatusError} INVALID_ARGUMENT
+ */
 export function parseDefinition(message: Decoded<typeof schema> | undefined): Definition {
   const type = schemaTypes[message?.type ?? 0];
   if (type !== "AVRO" && type !== "PROTOCOL_BUFFER")
@@ -43,7 +46,10 @@ export function checkOf(definition: Definition): PayloadCheck {
   return payloadCheck(parse(definition));
 }
 
-/** Each must read what the other wrote, since publishers and subscribers upgrade in any order. */
+/**
+ * Requires that two schema revisions can each read what the other wrote, since publishers and subscribers upgrade
+ * in any order.
+ */
 export function requireCompatible(latest: Definition, next: Definition): void {
   const [one, other] = [parse(latest), parse(next)];
   const [found] = [...compareSchemas(other, one), ...compareSchemas(one, other)];

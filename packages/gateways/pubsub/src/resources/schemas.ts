@@ -23,7 +23,10 @@ const compiledBytesMax = 67_108_864;
 export class Schemas {
   readonly #registries: Registries;
   readonly #table: JsonTable<StoredSchema>;
-  /** A node's copy of a schema keeps its revisions' objects until the schema changes. */
+  /**
+   * The compiled validators, keyed by revision object. A node's copy of a schema keeps those objects until the
+   * schema changes.
+   */
   readonly #checks: SizedCache<Revision, PayloadCheck>;
 
   constructor(registries: Registries) {
@@ -36,7 +39,10 @@ export class Schemas {
     return (await this.#row(call, name, access)).value;
   }
 
-  /** @param name may end with @ and a revision's id. Otherwise it means the latest. */
+  /**
+   * Looks up a schema's revision.
+   * @param name may end with `@` and a revision's id. Without that it means the latest.
+   */
   async revision(call: Call, name: string): Promise<Revision> {
     const at = name.lastIndexOf("@");
     const isRevision = at > name.lastIndexOf("/");
@@ -44,7 +50,7 @@ export class Schemas {
     return revisions[isRevision ? indexOf(revisions, name.slice(at + 1)) : 0]!;
   }
 
-  /** Lists only what the caller may describe. */
+  /** Lists one page of the schemas that the caller may describe. */
   list(call: Call, request: PageRequest): Promise<Page<StoredSchema & { readonly name: string }>> {
     return pageOf(
       request,
@@ -79,7 +85,10 @@ export class Schemas {
     return revision;
   }
 
-  /** @returns the latest of the remaining revisions. */
+  /**
+   * Deletes one revision of a schema.
+   * @returns the latest of the remaining revisions.
+   */
   async deleteRevision(call: Call, name: string, id: string): Promise<Revision> {
     const { revisions } = await this.update(call, name, (current) => {
       const rest = current.revisions.toSpliced(indexOf(current.revisions, id), 1);
@@ -89,7 +98,10 @@ export class Schemas {
     return revisions[0]!;
   }
 
-  /** @param change called again after a conflict. */
+  /**
+   * Changes a stored schema.
+   * @param change called again after a conflict.
+   */
   async update(call: Call, name: string, change: (current: StoredSchema) => StoredSchema): Promise<StoredSchema> {
     for (;;) {
       const { value, version } = await this.#row(call, name, "alter-configs");
@@ -108,7 +120,7 @@ export class Schemas {
     await refreshCopies(this.#registries, "schemas", name);
   }
 
-  /** For a topic that is to get the settings. */
+  /** Validates the schema settings that a topic is about to get. */
   async checkSettings(call: Call, settings: SchemaSettings): Promise<void> {
     const { revisions } = await this.get(call, settings.schema, "describe");
     const { firstRevisionId, lastRevisionId } = settings;
@@ -117,7 +129,10 @@ export class Schemas {
       throw invalidArgument("first_revision_id must not be later than last_revision_id");
   }
 
-  /** Needs no ACL on the schema. @returns the messages, with attributes that name the revision that each fits. */
+  /**
+   * Validates messages against a topic's schema, which needs no ACL on the schema.
+   * @returns the messages, with attributes that name the revision that each fits.
+   */
   async validate({ signal }: Call, settings: SchemaSettings, messages: readonly Message[]): Promise<Message[]> {
     const cached = await this.#table.cached(settings.schema, signal);
     try {
@@ -180,7 +195,7 @@ export class Schemas {
   }
 }
 
-/** As for a snapshot, the ACLs are those of a group with a name that no subscription can have. */
+/** A schema's ACL resource. As for a snapshot, it is a group with a name that no subscription can have. */
 function aclResourceOf(name: string): AclResource {
   const { project, id } = parseName(name, "schemas");
   return { type: "group", name: `pubsub.${project}.-schema.${id}` };
@@ -201,7 +216,7 @@ function indexOf(revisions: readonly Revision[], id: string): number {
   return index;
 }
 
-/** The latest first. None if a bound was deleted. */
+/** The revisions within a topic's bounds, the latest first. Empty if a bound was deleted. */
 function allowedRevisions(revisions: readonly Revision[], { firstRevisionId, lastRevisionId }: SchemaSettings) {
   const find = (wanted: string, fallback: number) =>
     wanted === "" ? fallback : revisions.findIndex(({ id }) => id === wanted);

@@ -38,7 +38,10 @@ export const mutableSubscriptionFields: readonly (keyof SubscriptionMessage)[] =
 
 const backoffMsDefault = 10_000;
 
-/** The attributes that need no lookup. @throws {StatusError} */
+/**
+ * Parses those of a subscription's attributes that need no lookup.
+ * @throws {StatusError}
+ */
 export function parseSubscription(
   message: SubscriptionMessage,
 ): Omit<SubscriptionAttributes, keyof TopicLink | "deadLetter" | "push"> {
@@ -97,7 +100,10 @@ export function groupSettings(attributes: SubscriptionAttributes): GroupSettings
   };
 }
 
-/** @param topic undefined if it was deleted. */
+/**
+ * Converts a stored subscription to its API message.
+ * @param topic undefined if it was deleted.
+ */
 export function subscriptionMessage({ name, attributes }: Subscription, topic: Topic | undefined): SubscriptionMessage {
   const { expiration, retry, deadLetter, push } = attributes;
   const isBare = push !== undefined && push.payload !== "wrapped";

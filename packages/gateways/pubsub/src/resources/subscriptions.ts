@@ -29,7 +29,7 @@ import {
 } from "./subscription-fields.ts";
 import type { Topics } from "./topics.ts";
 
-/** Another update came between the lookups and the write. */
+/** Thrown when another update of a subscription came between the lookups and the write. */
 class Conflict extends Error {}
 
 export class Subscriptions {
@@ -51,7 +51,10 @@ export class Subscriptions {
     return this.#find(call, name, "describe");
   }
 
-  /** For the data path. @throws unless the caller may read the subscription, and it is attached. */
+  /**
+   * Looks up a subscription to pull from or acknowledge in.
+   * @throws unless the caller may read it, and it is attached.
+   */
   async forReading(call: Call, name: string, lookUp: "get" | "cached" = "cached"): Promise<Subscription> {
     const subscription = await this.#find(call, name, "read", lookUp);
     if (subscription.attributes.isDetached)
@@ -97,7 +100,10 @@ export class Subscriptions {
     await this.#change(call, name, (current) => ({ ...current, pushConfig }));
   }
 
-  /** Stores the time first, so that the messages that it brings back do not expire at once. */
+  /**
+   * Moves a subscription for a seek. Stores the seek's time first, so that the messages that it brings back do not
+   * expire at once.
+   */
   async rewind({ caller, signal }: Call, subscription: Subscription, target: ResetTarget): Promise<void> {
     const { name, id } = subscription;
     const stamp = (current: Subscription) => {
@@ -109,7 +115,7 @@ export class Subscriptions {
     await this.#registry.reset(caller, stamped, target, signal);
   }
 
-  /** Drops the backlog for good. */
+  /** Detaches a subscription from its topic, which drops its backlog for good. */
   async detach(call: Call, name: string): Promise<void> {
     const detached = await this.#change(call, name, (current) => ({ ...current, detached: true }));
     await this.#registry.purge(unchecked(principalOf(call.caller)), detached, call.signal);
@@ -156,7 +162,10 @@ export class Subscriptions {
     }
   }
 
-  /** The push config and the dead-letter policy are checked again only if the change replaces them. */
+  /**
+   * Prepares a subscription's update. The push config and the dead-letter policy are checked again only if it
+   * replaces them.
+   */
   async #changed(
     call: Call,
     current: Subscription,

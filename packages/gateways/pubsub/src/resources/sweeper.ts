@@ -20,7 +20,7 @@ export class Sweeper {
   readonly #topics: Topics;
   readonly #snapshots: Snapshots;
   readonly #signal: AbortSignal;
-  /** Monotonic. A change of an entry replaces its object, and so makes it due. */
+  /** The monotonic time of each resource's next check. A change replaces the resource's object, and so makes it due. */
   readonly #nextCheckMs = new WeakMap<Named<unknown>, number>();
 
   constructor(registries: Registries, topics: Topics, snapshots: Snapshots, signal: AbortSignal) {
@@ -30,7 +30,7 @@ export class Sweeper {
     this.#signal = signal;
   }
 
-  /** Resolves once the signal aborts. */
+  /** Periodically cleans up expired messages and resources. Resolves once the signal aborts. */
   async run(): Promise<void> {
     const { clock } = this.#registries.gateway.ports;
     using topics = copyOf(this.#registries.topics);
@@ -78,7 +78,10 @@ export class Sweeper {
       await this.#snapshots.delete({ caller: unchecked(attributes.owner), signal }, name);
   }
 
-  /** As at Google, a message expires once it is older than both the subscription's and the topic's retention. */
+  /**
+   * Drops a subscription's expired messages. As at Google, those are older than both the subscription's and the
+   * topic's retention.
+   */
   async #expireMessages(name: string): Promise<void> {
     const { gateway, topics, subscriptions } = this.#registries;
     const signal = this.#signal;
@@ -107,7 +110,10 @@ export class Sweeper {
   }
 }
 
-/** A seek gives the messages that it brings back a full period, whatever their age. */
+/**
+ * Whether any of a subscription's messages can have expired. A seek gives those that it brings back a full period,
+ * whatever their age.
+ */
 function mayExpire({ createdAtMs, attributes }: Subscription, nowMs: number): boolean {
   return nowMs - (attributes.soughtAtMs ?? createdAtMs) >= attributes.retentionMs;
 }

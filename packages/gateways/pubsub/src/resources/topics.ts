@@ -57,7 +57,10 @@ export class Topics {
     this.#topics = registries.topics;
   }
 
-  /** Finds a topic to which the caller has this access. @param isCached for the data path. */
+  /**
+   * Finds a topic to which the caller has this access.
+   * @param isCached reads this node's cache, as publishing does.
+   */
   async find({ caller, signal }: Call, name: string, access: NamedAccess, isCached = false): Promise<Topic> {
     parseName(name, "topics");
     const cached = isCached ? await this.#topics.cached(name, signal) : undefined;
@@ -153,7 +156,10 @@ export class Topics {
     }
   }
 
-  /** @throws {StatusError} UNAVAILABLE if another call has changed the entry, or is deleting the log. */
+  /**
+   * Deletes a deleted topic's log.
+   * @throws {StatusError} UNAVAILABLE if another call has changed the entry, or is deleting the log.
+   */
   async #purgeLog({ name, id, attributes }: Topic, signal: AbortSignal): Promise<void> {
     const caller = unchecked(attributes.deletedBy!);
     const nowMs = this.#registries.gateway.ports.clock.wallMs();
@@ -165,7 +171,10 @@ export class Topics {
     if (await this.#topics.update(caller, name, claim, signal)) await this.#topics.delete(caller, name, signal, id);
   }
 
-  /** The new topic shares the deleted one's log. Its generation keeps its messages from the earlier subscriptions. */
+  /**
+   * Recreates a deleted topic on the log that it has left. The new generation keeps its messages from the earlier
+   * subscriptions.
+   */
   async #createAgain({ caller, signal }: Call, deleted: Topic, attributes: TopicAttributes): Promise<Topic> {
     const { principal } = caller.session;
     const { name } = deleted;
@@ -244,7 +253,10 @@ function parseTopic(
   };
 }
 
-/** Leaves the topic's config alone unless its retention changes. */
+/**
+ * Builds the registry change for a topic's new attributes. It leaves the Varve topic's config alone unless the
+ * retention changes.
+ */
 function changeTo(attributes: TopicAttributes, current?: Topic): NamedChange<TopicAttributes> {
   const retentionMs = logRetentionMs(attributes);
   const isSame = current !== undefined && logRetentionMs(current.attributes) === retentionMs;

@@ -12,7 +12,7 @@ import { encodings, schemaTypes, schemaViews } from "../wire/schema-messages.ts"
 
 type Members = Readonly<Record<string, unknown>>;
 
-/** By the name of their fields. */
+/** The value names of each enum, by the name of the field that has it. */
 const enums: ReadonlyMap<string, readonly string[]> = new Map<string, readonly string[]>([
   ["state", ["STATE_UNSPECIFIED", "ACTIVE"]],
   ["type", schemaTypes],
@@ -23,10 +23,13 @@ const noBytes = new Uint8Array(0);
 
 export const isObject = (value: unknown): value is Members => isJsonObject(value as never);
 
-/** Google names a `Timestamp` this way, and no `Duration`. */
+/** Whether a time field is a `Timestamp`, and not a `Duration`, judged by Google's naming. */
 const isTimestamp = (name: string): boolean => name === "time" || name.endsWith("Time");
 
-/** Takes names in either case style. @throws {StatusError} INVALID_ARGUMENT, also for an unknown field with a value. */
+/**
+ * Converts a request's JSON to its protobuf message. Names may have either case style.
+ * @throws {StatusError} INVALID_ARGUMENT, also for an unknown field with a value.
+ */
 export function fromJson(schema: Schema, json: unknown, path: string): Decoded<Schema> {
   if (!isObject(json)) throw invalidArgument(`${path} must be an object`);
   const message: Record<string, unknown> = decode(schema, noBytes);
@@ -48,7 +51,10 @@ function isDefault(value: unknown): boolean {
   return !value || (typeof value === "object" && Object.keys(value).length === 0);
 }
 
-/** A query's parameters are all text, so text is also taken for the other scalars. @returns undefined if it is invalid. */
+/**
+ * Converts one field from JSON. Text is accepted for any scalar, since a query's parameters are all text.
+ * @returns undefined if it is invalid.
+ */
 function fieldFromJson(name: string, type: FieldType, value: unknown): unknown {
   const text = typeof value === "string" ? value : undefined;
   const list: readonly unknown[] | undefined = Array.isArray(value) ? value : undefined;
@@ -80,7 +86,7 @@ function fieldFromJson(name: string, type: FieldType, value: unknown): unknown {
   }
 }
 
-/** Takes both alphabets of base64. */
+/** Decodes base64 in either alphabet. */
 function bytesOf(text: string): Uint8Array | undefined {
   try {
     return bytesOfSubject(atob(text.replaceAll("-", "+").replaceAll("_", "/")));
@@ -105,7 +111,7 @@ function millisecondsOf(name: string, text: string): number | undefined {
   }
 }
 
-/** Leaves out the fields that have their default. */
+/** Converts a protobuf message to JSON, without the fields that have their default. */
 export function toJson(schema: Schema, message: Encodable<Schema>): Members {
   const json: Record<string, unknown> = {};
   for (const [name, [, type]] of Object.entries(schema))

@@ -7,7 +7,11 @@ type Path = readonly string[];
 
 const selectionLengthMax = 512;
 
-/** @returns the selected paths, in camel case. @throws {StatusError} INVALID_ARGUMENT */
+/**
+ * Parses the `fields` parameter of a partial response.
+ * @returns the selected paths, in camel case.
+ * @throws {StatusError} INVALID_ARGUMENT
+ */
 export function parseSelection(text: string): Path[] {
   const invalid = () =>
     invalidArgument(`fields must be like a,b/c,d(e,f), in at most ${selectionLengthMax} characters`);
@@ -28,7 +32,10 @@ export function parseSelection(text: string): Path[] {
   return paths;
 }
 
-/** A path applies to each element of a list. One that the response lacks selects nothing. */
+/**
+ * Keeps only the selected paths of a response. A path applies to each element of a list, and one that the response
+ * lacks selects nothing.
+ */
 export function select(json: unknown, paths: readonly Path[]): unknown {
   if (paths.some(({ length }) => length === 0)) return json;
   if (Array.isArray(json)) return json.map((item) => select(item, paths) ?? {});

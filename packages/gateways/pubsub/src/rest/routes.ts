@@ -4,7 +4,10 @@ import { invalidArgument, quoted, StatusError } from "../errors.ts";
 import type { UnaryMethod } from "../method.ts";
 import { methodsByName } from "../methods.ts";
 
-/** The method; the request's field that gets the resource's name; the field that the body is, unless it is the request. */
+/**
+ * Maps a REST route to gRPC: the method; the request's field that gets the resource's name; and the field that the
+ * body is, unless it is the whole request.
+ */
 type Route = readonly [method: string, nameField: string, bodyField?: string];
 
 export interface Found {
@@ -20,7 +23,7 @@ const iamRoutes = (collection: string): Record<string, Route> => ({
   [`POST ${collection}/*:testIamPermissions`]: ["TestIamPermissions", "resource"],
 });
 
-/** By HTTP method, and the path after /v1/projects/PROJECT/. */
+/** The REST routes, by HTTP method and the path after /v1/projects/PROJECT/. */
 export const routes: ReadonlyMap<string, Route> = new Map(
   Object.entries<Route>({
     "GET topics": ["ListTopics", "parent"],
@@ -61,7 +64,11 @@ export const routes: ReadonlyMap<string, Route> = new Map(
   }),
 );
 
-/** @param segments of the path, decoded. @throws {StatusError} NOT_FOUND */
+/**
+ * Finds the route of a REST request.
+ * @param segments of the path, decoded.
+ * @throws {StatusError} NOT_FOUND
+ */
 export function findRoute(httpMethod: string, segments: readonly string[]): Found {
   // A project's name may have a colon, but the last segment has one only before a verb.
   const [last = "", ...verb] = (segments.at(-1) ?? "").split(":");
@@ -79,7 +86,10 @@ export function findRoute(httpMethod: string, segments: readonly string[]): Foun
   };
 }
 
-/** @param path a field, or a field of a field. */
+/**
+ * Copies a request with one field set.
+ * @param path a field, or a field of a field.
+ */
 export function withField(request: object, path: string, value: string): Record<string, unknown> {
   const [field = "", inner, ...deeper] = path.split(".");
   if (inner === undefined) return { ...request, [field]: value };

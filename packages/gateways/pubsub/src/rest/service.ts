@@ -20,7 +20,7 @@ import { fromJson, isObject, toJson } from "./json-mapping.ts";
 import { parseSelection, select } from "./partial-response.ts";
 import { findRoute, withField } from "./routes.ts";
 
-/** Source: google/rpc/code.proto. Any other is 500. */
+/** The HTTP status for each gRPC status, from google/rpc/code.proto. One that is not listed gives a 500. */
 const httpStatuses: { readonly [Name in StatusName]?: number } = {
   INVALID_ARGUMENT: 400,
   FAILED_PRECONDITION: 400,
@@ -36,7 +36,7 @@ const httpStatuses: { readonly [Name in StatusName]?: number } = {
   UNAVAILABLE: 503,
   DEADLINE_EXCEEDED: 504,
 };
-/** For the errors of the HTTP server. Any other is INVALID_ARGUMENT. */
+/** The gRPC status for each of the HTTP server's own errors. One that is not listed gives INVALID_ARGUMENT. */
 const statusNames: Readonly<Record<number, StatusName>> = {
   401: "UNAUTHENTICATED",
   403: "PERMISSION_DENIED",
@@ -44,7 +44,10 @@ const statusNames: Readonly<Record<number, StatusName>> = {
   500: "INTERNAL",
   503: "UNAVAILABLE",
 };
-/** Google's clients add these to any request. They choose the form of the JSON, or a project to bill. */
+/**
+ * Matches the query parameters that Google's clients add to any request, to choose the form of the JSON or a
+ * project to bill.
+ */
 const systemParameter = /^(?:\$.*|alt|fields|prettyPrint|key|quotaUser)$/;
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 
@@ -104,7 +107,7 @@ function parseBody(body: Uint8Array): object {
   throw invalidArgument(`the body must be a JSON object in UTF-8, with at most ${restJsonValuesMax} values`);
 }
 
-/** The path and the body win over the query. */
+/** Adds the query's parameters to a request. Fields from the path and the body take precedence. */
 function withQuery(request: object, query: ReadonlyMap<string, string>): object {
   if (query.size > restParametersMax) throw invalidArgument(`the query may have ${restParametersMax} parameters`);
   let fields = {};
@@ -125,7 +128,7 @@ function statusOfHttp(code: number, message: string): StreamStatus {
   return { status: statusNames[code] ?? "INVALID_ARGUMENT", message };
 }
 
-/** The only details are the `ErrorInfo` of exactly-once delivery. */
+/** Builds a REST error response. Its only details are the `ErrorInfo` of exactly-once delivery. */
 function errorResponse(code: number, { status, message, details: encoded }: StreamStatus): HttpResponse {
   const details =
     encoded &&

@@ -35,7 +35,7 @@ const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 const layouts = new WeakMap<Schema, Layout>();
 
 /**
- * Skips unknown fields. Bytes are views of `message`.
+ * Decodes a protobuf message, and skips unknown fields. Bytes are views of `message`.
  * @throws {ClusterError} INVALID_REQUEST if it is malformed; {StatusError} if a list is too long.
  */
 export function decode<Of extends Schema>(schema: Of, message: Uint8Array): Decoded<Of> {
@@ -100,7 +100,10 @@ function readField(reader: WireReader, field: Field, tag: number, earlier: unkno
   }
 }
 
-/** Clients send the largest int64 to mean "no limit", which every range check then sees as too large. */
+/**
+ * Reads an integer field. Clients send the largest int64 to mean "no limit", which every range check then sees as
+ * too large.
+ */
 function readInt(reader: WireReader): number {
   const value = reader.int64();
   return Number.isNaN(value) ? Number.MAX_SAFE_INTEGER : value;

@@ -12,7 +12,8 @@ const utf8 = new TextEncoder();
 const reversedFields = new WeakMap<Schema, readonly (readonly [string, Schema[string]])[]>();
 
 /**
- * Leaves out scalars that have their default. Integers and times must not be negative.
+ * Encodes a protobuf message, without the scalars that have their default. Integers and times must not be
+ * negative.
  * @param bytesHint the expected size, which saves growing the buffer.
  */
 export function encode<Of extends Schema>(schema: Of, message: Encodable<Of>, bytesHint = 256): Uint8Array {
@@ -82,7 +83,7 @@ class BackwardWriter {
     this.#prefix(number, this.#length - before);
   }
 
-  /** Most text is short and ASCII, which a loop writes faster than the encoder. */
+  /** Writes a string field. Most text is short and ASCII, which a loop writes faster than `TextEncoder`. */
   #text(number: number, text: string): void {
     this.#reserve(text.length);
     const start = this.#start - text.length;

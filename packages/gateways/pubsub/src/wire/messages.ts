@@ -6,7 +6,7 @@ import { attributesMax, labelsMax, publishMessagesMax } from "../limits.ts";
 export const empty = {} as const;
 /** A request whose only field is a resource's name. */
 export const nameRequest = { name: [1, "string"] } as const;
-/** `parent` is a project or a topic. */
+/** The schema of a list request, whose `parent` is a project or a topic. */
 export const listRequest = { parent: [1, "string"], pageSize: [2, "int"], pageToken: [3, "string"] } as const;
 export const subscriptionNames = { subscriptions: [1, "strings"], nextPageToken: [2, "string"] } as const;
 export const snapshotNames = { snapshots: [1, "strings"], nextPageToken: [2, "string"] } as const;
@@ -89,7 +89,7 @@ export const modifyPushConfigRequest = {
   subscription: [1, "string"],
   pushConfig: [2, pushConfig as typeof pushConfig],
 } as const;
-/** ACTIVE, of a topic or a subscription. */
+/** The enum value ACTIVE, for the state of a topic or a subscription. */
 export const activeState = 1;
 
 export const receivedMessage = {

@@ -8,7 +8,7 @@ import { pubsubMessage } from "./messages.ts";
 import type { Decoded } from "./schema.ts";
 
 export interface ReceivedMessage {
-  /** ASCII, like the message's id. */
+  /** The message's ack id, which must be ASCII like its message id. */
   readonly ackId: string;
   readonly message: Decoded<typeof pubsubMessage>;
   readonly deliveryAttempt: number;
@@ -18,7 +18,11 @@ const tags = { received: 0x0a, ackId: 0x0a, message: 0x12, deliveryAttempt: 0x18
 const utf8 = new TextEncoder();
 const noBytes = new Uint8Array(0);
 
-/** @param rest the response's other fields. @returns a leased buffer, which the caller must release. */
+/**
+ * Encodes a response with received messages.
+ * @param rest the response's other fields.
+ * @returns a leased buffer, which the caller must release.
+ */
 export function encodeReceived(all: readonly ReceivedMessage[], rest: Uint8Array): Uint8Array {
   const others = otherFieldsOf(all);
   const messageSize = ({ message }: ReceivedMessage, index: number) =>
@@ -49,7 +53,7 @@ export function encodeReceived(all: readonly ReceivedMessage[], rest: Uint8Array
   return bytes;
 }
 
-/** Each message's attributes, time and ordering key. Neighbours often have the same. */
+/** Encodes each message's attributes, time and ordering key. Neighbouring messages often have the same. */
 function otherFieldsOf(all: readonly ReceivedMessage[]): Uint8Array[] {
   let fields: Uint8Array = noBytes;
   return all.map(({ message: { attributes, publishTime, orderingKey } }, index) => {
@@ -64,7 +68,10 @@ function fieldSize(length: number): number {
   return 1 + lengthSize(length);
 }
 
-/** A tag, and a length or an integer. Like the other writers, it returns the next position. */
+/**
+ * Writes a field's tag and its length or integer value.
+ * @returns the next position.
+ */
 function writeHead(bytes: Uint8Array, from: number, tag: number, value: number): number {
   let at = from;
   let rest = value;

@@ -13,7 +13,7 @@ export const createSchemaRequest = {
   schemaId: [3, "string"],
 } as const;
 export const getSchemaRequest = { name: [1, "string"], view: [2, "int"] } as const;
-/** `parent` is a project, or a schema whose revisions are listed. */
+/** The schema of a request that lists a project's schemas or a schema's revisions, as `parent` says. */
 export const listSchemasRequest = {
   parent: [1, "string"],
   view: [2, "int"],

@@ -8,7 +8,7 @@ interface Scalars {
   readonly int: number;
   readonly strings: readonly string[];
   readonly ints: readonly number[];
-  /** From strings to strings. */
+  /** A protobuf map from strings to strings. */
   readonly map: ReadonlyMap<string, string>;
   /** A `Duration` or a `Timestamp`, in milliseconds. */
   readonly time: number | undefined;
@@ -16,15 +16,15 @@ interface Scalars {
   readonly present: boolean;
 }
 
-/** A schema in a list is a repeated message. */
+/** The type of a protobuf field. A schema stands for a message, and a schema in a list for a repeated message. */
 export type FieldType = keyof Scalars | Schema | readonly [Schema];
 
 export interface Schema {
-  /** `elementsMax` lowers the limit of a repeated field or a map. */
+  /** A field's number and type. `elementsMax` lowers the size limit of a repeated field or a map. */
   readonly [name: string]: readonly [number: number, type: FieldType, elementsMax?: number];
 }
 
-/** Absent fields have protobuf's defaults. */
+/** A decoded protobuf message, in which absent fields have their defaults. */
 export type Decoded<Of extends Schema> = {
   readonly [Name in keyof Of]: Of[Name][1] extends infer Type
     ? Type extends keyof Scalars

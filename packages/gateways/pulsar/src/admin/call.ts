@@ -18,12 +18,15 @@ export interface Call {
   readonly signal: AbortSignal;
 }
 
-/** By method and path. Each `*` is passed as an argument. A handler returns JSON, or undefined for a 204. */
+/**
+ * The admin API's handlers, by method and path. Each `*` is passed as an argument. A handler returns JSON, or
+ * undefined for a 204.
+ */
 export type Routes = Readonly<Record<string, (call: Call, ...segments: string[]) => unknown>>;
 
 const bodyStepsMax = 100_000;
 
-/** Null if the body is empty. */
+/** Parses the request's JSON body. Null if it is empty. */
 export function bodyOf({ http }: Call): Json {
   if (http.body.length === 0) return null;
   try {
@@ -54,7 +57,10 @@ export function unsupported(what: string): RestError {
   return new RestError(412, `Varve does not support ${what}`);
 }
 
-/** Clients send every field of a structure, so one passes if it has a value that Pulsar takes for "not set". */
+/**
+ * Rejects unsupported fields that are set. Clients send every field of a structure, so a value that Pulsar takes
+ * for "not set" passes.
+ */
 export function rejectSetFields(fields: JsonObject, kind: string): void {
   const isUnset = (value: Json | undefined): boolean =>
     typeof value === "object" && value !== null
@@ -64,13 +70,13 @@ export function rejectSetFields(fields: JsonObject, kind: string): void {
   if (name !== undefined) throw unsupported(`the ${kind} ${name.slice(0, 100)}`);
 }
 
-/** Audits a denial. */
+/** Requires an ACL operation on the cluster, and audits a denial. */
 export function requireOnCluster({ caller }: Call, operation: AclOperation): void {
   const denial = caller.session.permissions.check(operation, clusterResource);
   if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
 }
 
-/** For a change that the node makes with its own permissions. */
+/** Runs and audits a change that the node makes with its own permissions. */
 export async function audited<Result>({ caller }: Call, action: string, target: string, change: Promise<Result>) {
   const { permissions } = caller.session;
   try {

@@ -79,7 +79,10 @@ export const namespaceRoutes: Routes = {
 
   "DELETE /admin/v2/namespaces/*/*": (call, ...parts) => remove(call, "namespace", nameOf(...parts)),
 
-  /** Pattern subscriptions ask this, so it needs no permission on the cluster, and no creation of the namespace. */
+  /**
+   * Lists a namespace's topics. Pattern subscriptions ask for this, so it needs no permission on the cluster, and
+   * the namespace need not have been created.
+   */
   "GET /admin/v2/namespaces/*/*/topics": ({ node, caller, query }, tenant, local) =>
     query.get("mode") === "NON_PERSISTENT" ? [] : node.topics.list(caller, `${tenant}/${local}`),
 };
@@ -89,7 +92,7 @@ function namesOf(call: Call): Promise<string[]> {
   return call.namespaces.names(call.signal);
 }
 
-/** As in Pulsar with its default settings, `force` is rejected. */
+/** Deletes a tenant or a namespace. As in Pulsar with its default settings, `force` is rejected. */
 async function remove(call: Call, kind: string, name: string): Promise<void> {
   requireOnCluster(call, "alter");
   if (flag(call, "force")) throw new RestError(405, `a ${kind} cannot be deleted by force; empty it first`);
@@ -108,7 +111,10 @@ function tenantInfoOf(call: Call): TenantInfo {
   return { adminRoles: roles, allowedClusters: oneCluster(allowedClusters, "allowedClusters") };
 }
 
-/** Bundles only spread a namespace over Pulsar's brokers, which Varve does for each partition. */
+/**
+ * Parses a new namespace's policies. `bundles` is ignored: it only spreads a namespace over brokers, which Varve
+ * does for each partition.
+ */
 function newPoliciesOf(call: Call) {
   const {
     deduplicationEnabled,
@@ -131,7 +137,7 @@ function newPoliciesOf(call: Call) {
   return policiesFrom(deduplicationEnabled, schema_compatibility_strategy);
 }
 
-/** Any one name stands for this cluster. */
+/** Validates a list of clusters, in which any single name stands for this cluster. */
 function oneCluster(json: Json | undefined, field: string): string[] {
   const clusters = stringsOf(json, field);
   if (clusters.length > 1) throw unsupported(`geo-replication; ${field} may name one cluster`);

@@ -25,7 +25,7 @@ export interface TenantInfo {
   readonly allowedClusters: readonly string[];
 }
 
-/** Of the name TENANT, or TENANT/NAMESPACE. */
+/** The stored value of a tenant (under the key TENANT) or a namespace (under TENANT/NAMESPACE). */
 export interface Stored {
   readonly tenant?: TenantInfo;
   readonly policies?: Policies;
@@ -50,14 +50,20 @@ export class Namespaces {
     return [...new Set([...stored, ...this.#implied()].flatMap((name) => [name, name.split("/")[0]!]))].sort();
   }
 
-  /** @throws {RestError} 404 */
+  /**
+   * Looks up a tenant or namespace that must exist.
+   * @throws {RestError} 404
+   */
   async require(name: string, signal: AbortSignal): Promise<Stored> {
     const stored = await this.#get(name, signal);
     if (stored !== undefined || (await this.names(signal)).includes(name)) return stored ?? {};
     throw new RestError(404, `${kindOf(name)} ${name} does not exist`);
   }
 
-  /** @throws {RestError} 409 */
+  /**
+   * Creates a tenant or namespace.
+   * @throws {RestError} 409
+   */
   async create(name: string, value: Stored, signal: AbortSignal): Promise<void> {
     this.requireLevel();
     if (isBuiltIn(name) || !(await this.#table.put(name, value, 0, signal)))
@@ -72,7 +78,10 @@ export class Namespaces {
     }
   }
 
-  /** @throws {RestError} 404; 409 unless it is empty. */
+  /**
+   * Deletes a tenant or namespace.
+   * @throws {RestError} 404; 409 unless it is empty.
+   */
   async delete(name: string, signal: AbortSignal): Promise<void> {
     await this.require(name, signal);
     if (isBuiltIn(name)) throw new RestError(409, `${kindOf(name)} ${name} cannot be deleted`);
@@ -82,7 +91,10 @@ export class Namespaces {
     await this.#table.delete(name, undefined, signal);
   }
 
-  /** @throws {ClusterError} UNSUPPORTED_VERSION */
+  /**
+   * Requires the feature level at which namespaces may be stored.
+   * @throws {ClusterError} UNSUPPORTED_VERSION
+   */
   requireLevel(): void {
     requireFeature("a Pulsar tenant or namespace", featureLevels.pulsarAdmin, this.#context.catalog.featureLevel);
   }

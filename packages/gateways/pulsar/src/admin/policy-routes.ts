@@ -35,7 +35,10 @@ export const policyRoutes: Routes = {
   [`DELETE ${topicPath}/schemaCompatibilityStrategy`]: (call, ...parts) => setOnTopic(call, parts, strategy, {}),
 };
 
-/** Leaves out what is not set. @throws {RestError} 400 */
+/**
+ * Converts a request's policies to topic settings, without those that are not set.
+ * @throws {RestError} 400
+ */
 export function policiesFrom(deduplicates: Json = null, strategyName: Json = null): Policies {
   if (deduplicates !== null && typeof deduplicates !== "boolean")
     throw new RestError(400, "deduplication must be true or false");

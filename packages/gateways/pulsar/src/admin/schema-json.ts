@@ -5,7 +5,7 @@ import { Budget, isJsonObject, type Json, type JsonObject, readJson } from "@var
 import type { DatedSchema } from "../schemas.ts";
 import type { Schema } from "../wire/metadata.ts";
 
-/** By their number. */
+/** The names of Pulsar's schema types, indexed by their number on the wire. */
 const typeNames = [
   ...["NONE", "STRING", "JSON", "PROTOBUF", "AVRO", "BOOLEAN", "INT8", "INT16", "INT32", "INT64", "FLOAT", "DOUBLE"],
   ...["DATE", "TIME", "TIMESTAMP", "KEY_VALUE", "INSTANT", "LOCAL_DATE", "LOCAL_TIME", "LOCAL_DATE_TIME"],
@@ -25,7 +25,10 @@ export function jsonOfSchema({ schema, number, createdAtMs }: DatedSchema): Json
   };
 }
 
-/** @throws {RestError} 422 */
+/**
+ * Parses a schema from the admin API's JSON.
+ * @throws {RestError} 422
+ */
 export function schemaOfJson({ type: typeName, schema, properties }: JsonObject, name: string): Schema {
   const type = typeNames.indexOf(String(typeName));
   if (type < 1) throw new RestError(422, `the type must be one of ${typeNames.slice(1).join(", ")}`);
@@ -42,7 +45,10 @@ export function schemaOfJson({ type: typeName, schema, properties }: JsonObject,
   };
 }
 
-/** The definition is that of the key and that of the value, each after its size. A size of -1 means none. */
+/**
+ * Converts a KeyValue schema's definition to text. The definition holds that of the key and that of the value,
+ * each after its size, where -1 means none.
+ */
 function keyValueTextOf(definition: Uint8Array): string {
   const view = new DataView(definition.buffer, definition.byteOffset, definition.length);
   let at = 0;

@@ -15,7 +15,7 @@ import { statsRoutes } from "./stats-routes.ts";
 import { subscriptionRoutes } from "./subscription-routes.ts";
 import { topicRoutes } from "./topic-routes.ts";
 
-/** Any other error is a 503. */
+/** The HTTP status for each error code. A code that is not listed gives a 503. */
 const statuses: { readonly [Code in ErrorCode | ServerError]?: number } = {
   SASL_AUTHENTICATION_FAILED: 401,
   TOPIC_AUTHORIZATION_FAILED: 403,
@@ -80,7 +80,10 @@ export function adminService(context: ProtocolContext, node: PulsarNode, namespa
   };
 }
 
-/** Java's admin client lists a namespace by asking for both kinds of topic. */
+/**
+ * Responds to requests about non-persistent topics. Java's admin client lists a namespace by asking for both kinds
+ * of topic.
+ */
 function nonPersistent(method: string, segments: readonly string[]): HttpResponse {
   const rest = segments.slice(5).join("/");
   const isListing = method === "GET" && segments[0] === "admin" && (rest === "" || rest === "partitioned");

@@ -14,7 +14,7 @@ interface Backlog {
 interface PartitionStats extends ConnectedClients {
   /** The log's end. */
   readonly end: number;
-  /** By subscription. */
+  /** The partition's backlog for each subscription. */
   readonly backlogs: Map<string, Backlog>;
 }
 

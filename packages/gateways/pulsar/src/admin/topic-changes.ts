@@ -8,7 +8,7 @@ import type { TopicName } from "../topic-names.ts";
 import type { Place } from "../topics.ts";
 import type { Call } from "./call.ts";
 
-/** Its segments are the tenant, the namespace and the topic. */
+/** The path of a topic in the admin API. Its segments are the tenant, the namespace and the topic. */
 export const topicPath = "/admin/v2/persistent/*/*/*";
 
 const pollMs = 10;
@@ -18,18 +18,21 @@ export function fullNameOf([tenant = "", namespace = "", topic = ""]: readonly s
   return `persistent://${tenant}/${namespace}/${topic}`;
 }
 
-/** For a call that cannot apply to one partition. */
+/** Rejects the name of a single partition, for a call that applies only to a whole topic. */
 export function wholeTopic<Name extends TopicName>(name: Name): Name {
   if (name.partition === undefined) return name;
   throw new RestError(412, `this call applies to the whole topic ${name.fullName}, not to a partition`);
 }
 
-/** Needs `describe` on the topic. */
+/** Looks up the topic that a request's path names. The caller needs `describe` on it. */
 export function placeOf({ node, caller }: Call, parts: readonly string[]): Promise<Place> {
   return node.topics.get(caller, node.topics.resolve(fullNameOf(parts)));
 }
 
-/** Resolves once this node's metadata shows the change, so that the caller's next request sees it. */
+/**
+ * Changes a topic, and resolves once this node's metadata shows the change, so that the caller's next request sees
+ * it.
+ */
 export async function changeTopic(
   { node: { gateway }, caller, signal }: Call,
   topic: string,

@@ -7,11 +7,11 @@ import { keyHashOf, mix } from "./key-hash.ts";
 
 export interface Candidate {
   readonly name: string;
-  /** Lower ones are served first. */
+  /** The consumer's priority level. Lower numbers are served first. */
   readonly priority: number;
-  /** Random. It decides which keys are this consumer's. */
+  /** A random number that decides which keys belong to this consumer. */
   readonly seed: number;
-  /** Of a Key_Shared consumer that chooses its keys. Both bounds are inclusive. */
+  /** The hash ranges of a Key_Shared consumer that chooses its keys. Both bounds are inclusive. */
   readonly ranges: NonNullable<Command<"subscribe">["keySharing"]>["ranges"];
   readonly credit: number;
 }
@@ -23,13 +23,13 @@ const noKey = new TextEncoder().encode("NONE_KEY");
 
 export class Assignment<Consumer extends Candidate> {
   readonly type: SubscriptionType;
-  /** One consumer gets all messages, in order. */
+  /** Whether one consumer gets all messages in order, as in an Exclusive or Failover subscription. */
   readonly isOrdered: boolean;
-  /** By priority, and then in the order of their arrival. */
+  /** The subscription's consumers, by priority and then in the order of their arrival. */
   consumers: readonly Consumer[] = [];
-  /** Of an ordered subscription. */
+  /** The one consumer that gets the messages of an Exclusive or Failover subscription. */
   active: Consumer | undefined;
-  /** Undefined if the topic is not partitioned. */
+  /** The partition's index, or undefined if the topic is not partitioned. */
   readonly #partition: number | undefined;
   /** For each hash, the consumer that has unacknowledged messages with it. */
   readonly #holders = new Map<number, { readonly consumer: Consumer; count: number }>();
@@ -41,12 +41,15 @@ export class Assignment<Consumer extends Candidate> {
     this.#partition = partition;
   }
 
-  /** What the consumers take together. */
+  /** How many more messages the consumers can receive together. */
   get credit(): number {
     return this.isOrdered ? (this.active?.credit ?? 0) : this.consumers.reduce((sum, { credit }) => sum + credit, 0);
   }
 
-  /** @throws {PulsarError} ConsumerBusy, ConsumerAssignError */
+  /**
+   * Adds a consumer to the subscription.
+   * @throws {PulsarError} ConsumerBusy, ConsumerAssignError
+   */
   add(consumer: Consumer, type: SubscriptionType): void {
     if (type !== this.type) throw new PulsarError("ConsumerBusy", `the subscription has ${this.type} consumers`);
     if (type === "Exclusive" && this.consumers.length > 0)
@@ -55,12 +58,15 @@ export class Assignment<Consumer extends Candidate> {
     this.#set([...this.consumers, consumer].sort((one, other) => one.priority - other.priority));
   }
 
-  /** Call `release` for its messages too. */
+  /** Removes a consumer. Call `release` for its messages too. */
   remove(consumer: Consumer): void {
     this.#set(this.consumers.filter((other) => other !== consumer));
   }
 
-  /** Messages with one hash are with one consumer at a time. Undefined if any consumer may have the message. */
+  /**
+   * Returns a message's key hash; messages with one hash are with one consumer at a time. Undefined if any
+   * consumer may have the message.
+   */
   hashOf({ key, metadata }: Message): number | undefined {
     if (this.isOrdered) return undefined;
     const isChunk = (metadata.chunkCount ?? 1) > 1;
@@ -70,7 +76,10 @@ export class Assignment<Consumer extends Candidate> {
     return bytes && keyHashOf(bytes);
   }
 
-  /** Undefined if the message must wait. Later messages with its hash then wait too, until something changes. */
+  /**
+   * Chooses the consumer for a message, or returns undefined if it must wait. Later messages with its hash then
+   * wait too, until something changes.
+   */
   choose({ metadata }: Message, hash: number | undefined): Consumer | undefined {
     if (this.isOrdered) return withCredit(this.active);
     if (hash === undefined) return this.#nextInTurn();
@@ -93,7 +102,10 @@ export class Assignment<Consumer extends Candidate> {
     if (hash !== undefined && --this.#holders.get(hash)!.count === 0) this.#holders.delete(hash);
   }
 
-  /** As in Pulsar, the partitions of a topic are spread over the consumers of the best priority, by name. */
+  /**
+   * Sets the consumers and chooses the active one. As in Pulsar, a topic's partitions are spread over the
+   * consumers of the best priority, by name.
+   */
   #set(consumers: readonly Consumer[]): void {
     this.consumers = consumers;
     if (!this.isOrdered) return;
@@ -115,7 +127,10 @@ export class Assignment<Consumer extends Candidate> {
     return consumers[at];
   }
 
-  /** Rendezvous hashing, so that a consumer that joins or leaves moves only its own keys. */
+  /**
+   * Finds the consumer that owns a key hash, by rendezvous hashing, so that one that joins or leaves moves only
+   * its own keys.
+   */
   #ownerOf(hash: number): Consumer | undefined {
     const slot = hash % hashRangeSize;
     let owner: Consumer | undefined;

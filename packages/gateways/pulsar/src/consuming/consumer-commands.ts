@@ -46,7 +46,7 @@ export class ConsumerCommands {
     receiver?.wake();
   }
 
-  /** Only an ack with a request id gets a response. */
+  /** Handles an ACK command. Only one with a request id gets a response. */
   async acknowledge(command: Command<"ack">): Promise<void> {
     const { client } = this.#context;
     const { consumerId, requestId, messageIds = [] } = command;
@@ -166,7 +166,7 @@ export class ConsumerCommands {
   }
 }
 
-/** A client that took the topic for unpartitioned would never read the partitions that were added. */
+/** Whether a client takes a topic with several partitions for unpartitioned, and so would never read the added ones. */
 export function missesPartitions({ partition }: Place, partitionCount: number): boolean {
   return partition === undefined && partitionCount > 1;
 }

@@ -19,9 +19,12 @@ export interface ConsumerRequest {
   readonly disconnect: Disconnect;
 }
 
-/** What concerns the subscription as a whole. */
+/** The operations of a consumer that affect its whole subscription. */
 export interface SubscriptionActions extends Pick<Receiver, "seek" | "unsubscribe"> {
-  /** @throws {ClusterError} once the consumer's user may no longer read it. */
+  /**
+   * Checks the consumer's permission again.
+   * @throws {ClusterError} once its user may no longer read the subscription.
+   */
   authorize(): void;
 }
 
@@ -34,7 +37,10 @@ export interface ConsumerHost {
   remove(consumer: Consumer): Promise<void>;
 }
 
-/** A consumer without a receiver queue fails on a batch. It shows by granting its permits one at a time. */
+/**
+ * The least grant of permits from which a consumer is sent batches. One without a receiver queue fails on a batch,
+ * and grants its permits one at a time.
+ */
 const batchGrantMin = 10;
 
 export class Consumer implements Receiver, Candidate {
@@ -48,10 +54,10 @@ export class Consumer implements Receiver, Candidate {
   readonly seek: Receiver["seek"];
   readonly unsubscribe: Receiver["unsubscribe"];
   readonly authorize: SubscriptionActions["authorize"];
-  /** The hash of each message by its offset, in the order of delivery. */
+  /** The consumer's unacknowledged messages: each one's key hash by its offset, in the order of delivery. */
   readonly unacked = new Map<number, number | undefined>();
   readonly batches: SentBatches = new SentBatches((offset) => this.unacked.has(offset));
-  /** What a Failover consumer was last told. */
+  /** Whether a Failover consumer was last told that it is the active one. */
   isActive: boolean | undefined;
   readonly #dispatcher: ConsumerHost;
   readonly #ids: MessageIds;
@@ -86,7 +92,7 @@ export class Consumer implements Receiver, Candidate {
     return this.outbox.client.acksBatchIndexes && this.outbox.largestGrant >= batchGrantMin;
   }
 
-  /** The permits that it is likely to grant soon. 0 for one that asks for single messages. */
+  /** The permits that the consumer is likely to grant soon. 0 for one that asks for single messages. */
   get expectedCredit(): number {
     const { largestGrant } = this.outbox;
     return largestGrant >= batchGrantMin ? largestGrant : 0;

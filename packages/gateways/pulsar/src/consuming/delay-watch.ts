@@ -5,19 +5,26 @@ import { sleep, type Timer } from "@varve/runtime";
 import type { LedPartition } from "../led-partition.ts";
 import type { QueuePartition } from "./queue-partition.ts";
 
-/** A take that has jobs responds sooner, so a busy subscription makes no further call. */
+/**
+ * How long an acquire request waits before delayed messages are looked for. One that finds jobs returns sooner, so
+ * a busy subscription makes no further call.
+ */
 const graceMs = 50;
 const pollMs = 30_000;
 
 export class DelayWatch {
-  /** It has ended a delay, which the take may have missed. Final once `stop` has resolved. */
+  /**
+   * Whether the watch has ended a message's delay, which the acquire request in flight may have missed. Final once
+   * `stop` has resolved.
+   */
   hasPromoted = false;
   readonly #timer: Timer;
   #stopping: AbortController | undefined;
   #watching: Promise<void> | undefined;
 
   /**
-   * @param from the offset of the first job that the dispatcher has not taken.
+   * Starts ending the delays of an Exclusive or Failover subscription's messages.
+   * @param from the offset of the first job that the dispatcher has not acquired.
    * @param fail is told of an error.
    */
   constructor(partition: LedPartition, queue: QueuePartition, from: number, fail: (error: unknown) => void) {

@@ -24,31 +24,37 @@ const idleMs = 2_000;
 export class Dispatcher {
   readonly partition: LedPartition;
   readonly assignment: Assignment<Consumer>;
-  /** Aborts once it has no consumer left. It takes no further one. */
+  /** Aborts once the dispatcher has no consumer left. It then accepts no further one. */
   readonly signal: AbortSignal;
-  /** Resolves once it makes no further call. */
+  /** Resolves once the dispatcher has stopped and makes no further call. */
   readonly ended: Promise<void>;
   readonly #queue: QueuePartition;
   readonly #stopping = new AbortController();
-  /** Locked, but not delivered. */
+  /** The jobs that are locked but not yet delivered. */
   #waiting: WaitingJob[] = [];
-  /** Jobs have gone back since the last take began, so those of that take would overtake them. */
+  /** Whether jobs were requeued since the last acquire request began, so that its jobs would overtake them. */
   #hasReturned = false;
-  /** Acknowledged since the last take began, which may still yield them. */
+  /** The offsets acknowledged since the last acquire request began, which may still return them. */
   readonly #cancelled = new Set<number>();
   #cancelledUpTo = -1;
-  /** Follows the last job that was taken. */
+  /** The offset after the last job that was acquired. */
   #nextOffset = 0;
-  /** No consumer has had a message from here on. Only those go in batches, so that a late ack has one meaning. */
+  /**
+   * The offset from which no consumer has had a message. Only those messages go in batches, so that a late ack has
+   * one meaning.
+   */
   #unsentFrom: number;
   #watched: Promise<void> | undefined;
-  /** A message has been sent since jobs last went back to the queue. */
+  /** Whether a message has been sent since jobs last went back to the queue. */
   #isFlowing = false;
   #isDealDue = false;
   #wakeUp: (() => void) | undefined;
   #idle: Timer | undefined;
 
-  /** @param unsentFrom Infinity to send every message singly. */
+  /**
+   * Creates the dispatcher of one subscription's partition.
+   * @param unsentFrom Infinity to send every message singly.
+   */
   constructor(partition: LedPartition, queue: QueuePartition, type: SubscriptionType, unsentFrom: number) {
     this.#unsentFrom = unsentFrom;
     this.partition = partition;
@@ -59,7 +65,10 @@ export class Dispatcher {
     this.ended = this.#run();
   }
 
-  /** @throws {PulsarError} as `Assignment.add` */
+  /**
+   * Adds a consumer.
+   * @throws {PulsarError} ConsumerBusy, ConsumerAssignError
+   */
   add(consumer: Consumer, type: SubscriptionType): void {
     const { assignment } = this;
     const { active } = assignment;
@@ -71,7 +80,7 @@ export class Dispatcher {
     if (active !== undefined && active !== assignment.active) this.#giveBack(active);
   }
 
-  /** Resolves once its acks are stored, or have failed. */
+  /** Removes a consumer, and resolves once its acks are stored or have failed. */
   async remove(consumer: Consumer): Promise<void> {
     const { assignment } = this;
     const { active } = assignment;
@@ -101,7 +110,10 @@ export class Dispatcher {
     });
   }
 
-  /** Any consumer may acknowledge any message, such as one that it got before it reconnected. */
+  /**
+   * Acknowledges messages by offset. Any consumer may acknowledge any message, such as one that it got before it
+   * reconnected.
+   */
   acknowledge(consumer: Consumer, offsets: readonly number[]): Promise<void> {
     const held: number[] = [];
     const others = new Set<number>();
@@ -138,7 +150,10 @@ export class Dispatcher {
     return this.#settle("cancelUpTo", [last]);
   }
 
-  /** As in Pulsar, an ordered subscription gets all again, and does not count that as a redelivery. */
+  /**
+   * Redelivers a consumer's messages. As in Pulsar, an ordered subscription gets all of them again, which does not
+   * count as a redelivery.
+   */
   redeliver(consumer: Consumer, offsets: readonly number[] | undefined): void {
     if (consumer === this.assignment.active) this.#giveBack(consumer);
     else
@@ -194,7 +209,7 @@ export class Dispatcher {
     this.#queue.close();
   }
 
-  /** Waits until the queue has every ack that the next take must see. */
+  /** Waits until the queue has every ack that the next acquire request must see. */
   #catchUp(): Promise<void> {
     this.#hasReturned = false;
     this.#cancelled.clear();
@@ -299,7 +314,10 @@ export class Dispatcher {
     }
   }
 
-  /** A consumer is told once it has permits, by when it knows that it has subscribed. */
+  /**
+   * Tells Failover consumers whether they are active. Each is told once it has permits, by when it knows that it
+   * has subscribed.
+   */
   #announceActive(): void {
     const { consumers, active } = this.assignment;
     for (const consumer of consumers) {

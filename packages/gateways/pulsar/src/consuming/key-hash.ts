@@ -1,6 +1,6 @@
 // MurmurHash3 (x86, 32 bits, seed 0), by which Pulsar's clients name ranges of keys.
 
-/** Without its sign bit, as in Pulsar. */
+/** Hashes a message's key for Key_Shared. The result has no sign bit, as in Pulsar. */
 export function keyHashOf(bytes: Uint8Array): number {
   let hash = 0;
   for (let at = 0; at < bytes.length; at += 4) {

@@ -13,7 +13,10 @@ export interface LastMessage {
   readonly acknowledgedUpTo?: MessageId;
 }
 
-/** @param readerStart as in `Receiver`. The id is the one under which that receiver gets the message. */
+/**
+ * Finds a partition's last message, with the id under which the asking consumer gets it.
+ * @param readerStart as in `Receiver`.
+ */
 export async function lastMessageOf(
   partition: LedPartition,
   readerStart: number | undefined,
@@ -33,7 +36,10 @@ export async function lastMessageOf(
   return { last, acknowledgedUpTo: ids.idOf(Math.min(readerStart - 1, last.entryId)) };
 }
 
-/** Searches backward in doubling steps, since the log may end in aborted or compacted records. */
+/**
+ * Finds a partition's last record. It searches backward in doubling steps, since the log may end in aborted or
+ * compacted records.
+ */
 async function lastRecordOf(partition: LedPartition, signal: AbortSignal) {
   const start = (await partition.offsetAt({ kind: "earliest" }, signal)) ?? 0;
   let reads = 0;

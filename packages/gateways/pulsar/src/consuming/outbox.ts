@@ -12,13 +12,16 @@ import { type Long, Writer } from "../wire/protobuf.ts";
 
 const flushBytes = 131_072;
 const permitsMax = 2 ** 31;
-/** Shared by all outboxes. It is empty between their calls. */
+/** The frame writer that all outboxes share. It is empty between their calls. */
 const writer = new Writer(4 * flushBytes);
 
 export class Outbox {
   readonly client: Client;
   readonly consumerId: Long;
-  /** The client drops messages of an earlier one. It raises it when it asks for all of them again. */
+  /**
+   * The consumer epoch to send with messages. The client drops those of an earlier epoch, and raises it when it
+   * asks for all of them again.
+   */
   epoch: Long | undefined;
   /** The most permits that one command has granted. */
   largestGrant = 0;
@@ -30,7 +33,10 @@ export class Outbox {
   #pending: { readonly entry: OutgoingEntry; readonly offset: number; readonly redeliveryCount: number }[] = [];
   #pendingBytes = 0;
 
-  /** @param wake called when the quota may allow more. */
+  /**
+   * Creates the sender of one consumer's messages.
+   * @param wake called when the quota may allow more.
+   */
   constructor(client: Client, partition: LedPartition, command: Command<"subscribe">, wake: () => void) {
     this.client = client;
     this.consumerId = command.consumerId;
@@ -40,7 +46,7 @@ export class Outbox {
     this.#wake = wake;
   }
 
-  /** Messages that it takes now. */
+  /** How many messages the consumer can receive now. */
   get credit(): number {
     return this.client.isBehind || this.#throttle !== undefined ? 0 : Math.max(0, this.#permits);
   }
@@ -52,7 +58,7 @@ export class Outbox {
     this.#checkQuota();
   }
 
-  /** Call `flush` before the next wait. */
+  /** Queues a message for the consumer. Call `flush` before the next wait. */
   add(message: Message, redeliveryCount: number): void {
     const { offset, bytes } = message;
     for (const entry of fitsFrame(bytes) ? [message] : chunksOf(message)) {
@@ -62,7 +68,7 @@ export class Outbox {
     this.#count(bytes);
   }
 
-  /** As `add`, for consecutive messages of one batch that fit into a frame. */
+  /** Queues consecutive messages of one batch, which must fit into a frame. Call `flush` before the next wait. */
   addBatch(messages: readonly Message[], redeliveryCount: number): void {
     const first = messages[0]!;
     if (messages.length === 1) return this.add(first, redeliveryCount);

@@ -8,12 +8,12 @@ import { turn } from "@varve/runtime";
 import { type LedPartition, unwrap } from "../led-partition.ts";
 import { type Message, messageOf } from "../mapping/outgoing.ts";
 
-/** The pooled buffers of one take, which its messages are views of. */
+/** The pooled buffers of one acquire response, of which its messages are views. */
 export interface TakenBytes {
   readonly chunks: readonly Uint8Array[];
   /**
-   * How many of the take's jobs have not been sent. At 0 the dispatcher releases the chunks. If it drops a job
-   * instead, they are left to the garbage collector.
+   * How many of the response's jobs have not been sent. At 0 the dispatcher releases the buffers. If it drops a
+   * job instead, they are left to the garbage collector.
    */
   unsent: number;
 }
@@ -24,10 +24,16 @@ export interface Job {
   readonly redeliveryCount: number;
 }
 
-/** "cancel" finishes a job that this member does not hold, and "cancelUpTo" also every job before it. */
+/**
+ * How a subscription acknowledges jobs. "cancel" finishes a job that this member does not hold, and "cancelUpTo"
+ * also every job before it.
+ */
 export type AcknowledgeType = keyof typeof actions | "cancel" | "cancelUpTo";
 
-/** How long the locks outlast their hold. Long, since a successor does not wait for it. */
+/**
+ * How long a subscription's locks last after this node stops holding them. It can be long, since a successor does
+ * not wait for it.
+ */
 const lockMs = 600_000;
 
 const actions = {
@@ -40,7 +46,7 @@ const takeBytesMax = 2_097_152;
 const cancelCallsMax = 100;
 
 export class QueuePartition {
-  /** Told if the broker ends the hold. */
+  /** Called if the broker stops keeping this member's locks. */
   onEnded: ((error: ClusterError) => void) | undefined;
   readonly #partition: LedPartition;
   readonly #queues: QueueApi;
@@ -59,7 +65,11 @@ export class QueuePartition {
     this.#signal = partition.gateway.node.signal;
   }
 
-  /** Starts the hold, which returns the member's jobs without counting their delivery. @throws {ClusterError} */
+  /**
+   * Starts a hold, during which the broker keeps this member's locks. It first requeues the member's earlier jobs
+   * without counting their delivery.
+   * @throws {ClusterError}
+   */
   async hold(signal: AbortSignal): Promise<void> {
     const { groupId, from, ifOwner } = this.#terms;
     await this.#queues.startQueue(groupId, this.#partition.id, from, ifOwner, signal);
@@ -114,8 +124,8 @@ export class QueuePartition {
   }
 
   /**
-   * Acks gather while the previous ones are stored.
-   * @returns as `stored`.
+   * Acknowledges jobs. Acks gather while the previous ones are stored.
+   * @returns a promise that settles as that of `stored`.
    */
   settle(ackType: AcknowledgeType, offsets: Iterable<number>): Promise<void> {
     if (this.#waiting.size === 0) this.#lastRound = this.#lastRound.then(() => this.#storeRound());
@@ -147,7 +157,10 @@ export class QueuePartition {
     }
   }
 
-  /** A range is all or nothing, so one with a job that the member has lost is repeated job by job. */
+  /**
+   * Sends acks as ranges. A range is all or nothing, so one with a job that the member has lost is repeated job by
+   * job.
+   */
   async #acknowledge(ackType: keyof typeof actions, offsets: readonly number[], mayJoin = true): Promise<void> {
     if (offsets.length === 0) return;
     const common = { id: this.#partition.id, action: actions[ackType], deliveryCount: undefined };

@@ -24,7 +24,7 @@ export interface ReaderOptions {
   readonly command: Command<"subscribe">;
   readonly start: ReaderStart;
   readonly disconnect: Disconnect;
-  /** The reader that replaces this one is to start there. */
+  /** Reports the offset of a seek, at which the reader that replaces this one must start. */
   readonly sought: (offset: number) => void;
 }
 
@@ -36,7 +36,7 @@ export class Reader implements Receiver {
   readonly outbox: Outbox;
   readonly readerStart: number;
   readonly #options: ReaderOptions;
-  /** The offsets of entries, ascending. The oldest are forgotten beyond a limit. */
+  /** The offsets of the unacknowledged entries, ascending. The oldest are forgotten beyond a limit. */
   #unacked: number[] = [];
   #next: number;
   /** Aborted to close the reader, or to move it. */

@@ -9,16 +9,19 @@ import type { MessageId } from "../wire/metadata.ts";
 import type { Long } from "../wire/protobuf.ts";
 
 export class SentBatches {
-  /** By the offset of the first message. */
+  /** The number of messages in each batch that was sent, by the offset of its first message. */
   readonly #sizes = new Map<number, number>();
   readonly #isHeld: (offset: number) => boolean;
 
-  /** @param isHeld whether the consumer has yet to acknowledge a message. */
+  /**
+   * Creates the record of the batches sent to one consumer.
+   * @param isHeld whether the consumer has yet to acknowledge a message.
+   */
   constructor(isHeld: (offset: number) => boolean) {
     this.#isHeld = isHeld;
   }
 
-  /** Call for every entry that is sent, also for a single message. */
+  /** Records an entry that is sent to the consumer. Call it for single messages too. */
   sent(entry: number, size: number): void {
     if (size > 1) this.#sizes.set(entry, size);
     else if (this.#sizes.size > 0) this.#sizes.delete(entry);
@@ -66,7 +69,7 @@ export class SentBatches {
   }
 }
 
-/** As words of 32 bits, lowest first. A message's bit is set while it is unacknowledged. */
+/** Splits a batch's ack set into words of 32 bits, lowest first. A message's bit is set while it is unacknowledged. */
 function wordsOf(ackSet: readonly Long[]): number[] {
   return ackSet.flatMap((long) => [0n, 32n].map((shift) => Number(BigInt.asUintN(32, BigInt(long) >> shift))));
 }

@@ -23,7 +23,7 @@ export const subscriptionsTable: CatalogTable = {
 };
 
 export interface SubscriptionAttributes {
-  /** Clients unsubscribe one partition at a time. The group is deleted with the last. */
+  /** The partitions that clients have unsubscribed, which they do one at a time. The group is deleted with the last. */
   readonly unsubscribed: readonly number[];
 }
 
@@ -75,7 +75,7 @@ export class Subscriptions {
     throw new PulsarError("ServiceNotReady", `topic ${topic} was created again`);
   }
 
-  /** It checks no ACL. */
+  /** Looks up a topic's subscription by name, without checking ACLs. */
   async find({ topic, topicId }: Place, name: string, signal: AbortSignal): Promise<Subscription | undefined> {
     const entry = await this.registry.get(`${topic}/${name}`, signal);
     return entry?.topicId === topicId ? entry : undefined;
@@ -233,7 +233,10 @@ export class Subscriptions {
       throw new PulsarError("ServiceNotReady", "the consumer was disconnected");
   }
 
-  /** @returns how many partitions are then unsubscribed. */
+  /**
+   * Changes which of a subscription's partitions are unsubscribed.
+   * @returns how many then are.
+   */
   async #update(
     caller: BusCaller,
     { name }: Subscription,

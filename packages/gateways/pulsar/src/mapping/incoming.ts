@@ -26,23 +26,27 @@ export interface NewRecord {
 
 export interface NewRecords {
   readonly records: readonly NewRecord[];
-  /** An upper bound on their size in a batch. */
+  /** An upper bound on the records' size in a batch. */
   readonly bytes: number;
 }
 
 export interface Origin {
   readonly producerName: Uint8Array;
   readonly sequenceId: Long;
-  /** Of the entry's last message. */
+  /** The sequence id of the entry's last message. */
   readonly highestSequenceId: Long;
   readonly isUnordered: true | undefined;
 }
 
-/** By their number, from 1. */
+/** Pulsar's compression codecs, in the order of their numbers on the wire, starting at 1. */
 const codecs = ["lz4", "zlib", "zstd", "snappy"] as const;
 const headerWriter = new Writer(65_536);
 
-/** @param bytesMax of a record batch. @throws {PulsarError} NotAllowedError */
+/**
+ * Converts a producer's entry to records.
+ * @param bytesMax the largest record batch.
+ * @throws {PulsarError} NotAllowedError
+ */
 export function recordsOf(entry: Entry, origin: Origin, bytesMax: number, compression: Compression): NewRecords {
   const records: NewRecord[] = [];
   let bytes = 0;
@@ -63,7 +67,7 @@ export function recordsOf(entry: Entry, origin: Origin, bytesMax: number, compre
   return { records, bytes };
 }
 
-/** Only a consumer can decompress a chunk or an encrypted message. */
+/** Whether an entry must be stored undecoded, since only a consumer can decompress a chunk or an encrypted message. */
 export function isOpaque({ chunkCount = 1, encryptionKeys }: StoredMetadata): boolean {
   return chunkCount > 1 || encryptionKeys !== undefined;
 }

@@ -8,7 +8,7 @@ import { successorEpochMin, type TopicId } from "@varve/model";
 import { murmur2 } from "@varve/record";
 import type { MessageId } from "../wire/metadata.ts";
 
-/** What a duplicate gets in its receipt, and what precedes every message. */
+/** The message id that a duplicate gets in its receipt. It also precedes every real message. */
 export const noMessageId: MessageId = { ledgerId: -1, entryId: -1 };
 
 const firstLedgerMax = 2 ** 31 - 1;
@@ -19,7 +19,7 @@ const firstLedgerEpochMax = successorEpochMin - 1;
 
 interface Ledger {
   readonly id: number;
-  /** The offsets that it is known to hold. `end` is exclusive. */
+  /** The first offset that the ledger is known to hold. `end` is the exclusive end of that range. */
   readonly start: number;
   readonly end: number;
 }
@@ -65,7 +65,7 @@ export class MessageIds {
     return entry + 64 * word + (bits & -bits).toString(2).length - 1;
   }
 
-  /** Leaves out the ids that name no entry of this topic. */
+  /** Filters message ids, keeping those that name an entry of this topic. */
   own(ids: readonly MessageId[]): MessageId[] {
     return ids.filter((id) => this.#isInLog(id) && id.entryId >= 0 && Number.isSafeInteger(id.entryId));
   }

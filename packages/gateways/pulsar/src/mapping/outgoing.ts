@@ -13,18 +13,21 @@ export interface Message extends Entry {
   readonly offset: number;
   /** The record's key. */
   readonly key: Uint8Array | null;
-  /** Its place in its producer's batch. The size is 1 if there was none. */
+  /** The message's index in its producer's batch. The batch size is 1 if there was none. */
   readonly batchIndex: number;
   readonly batchSize: number;
-  /** An upper bound on its size in a frame. */
+  /** An upper bound on the message's size in a frame. */
   readonly bytes: number;
 }
 
-/** The numbers and tags of a message's metadata. */
+/** The bytes that are allowed for the numbers and tags in a message's metadata. */
 const fixedBytes = 192;
 const propertyFramingBytes = 12;
 const entryBytesMax = pulsarMessageBytesMax + pulsarFramePaddingBytes / 2;
-/** Leaves space for the largest key, properties and stored metadata. */
+/**
+ * The payload size of each chunk of an oversized message. It leaves space for the largest key, properties and
+ * stored metadata.
+ */
 const chunkBytes = 1_048_576;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -33,7 +36,7 @@ const foreignProducer = encoder.encode("varve");
 const memberWriter = new Writer(65_536);
 const noBytes = new Uint8Array(0);
 
-/** Undefined if the record has none, or a malformed one. */
+/** Decodes the Pulsar metadata in a record's header. Undefined if there is none, or it is malformed. */
 export function storedMetadataOf({ headers }: LogRecord): { stored: StoredMetadata; bytes: number } | undefined {
   const value = headers.findLast(({ key }) => key === metadataHeader)?.value;
   if (value === undefined || value === null || value.length > pulsarHeadBytesMax) return undefined;
@@ -64,7 +67,10 @@ export function messageOf(record: LogRecord): Message {
   return { offset, key, batchIndex, batchSize, metadata, payload, bytes: headBytes + payload.length };
 }
 
-/** Leaves out those beyond the limits of a message. @returns their size. */
+/**
+ * Adds a record's headers to a message as properties, except those beyond a message's limits.
+ * @returns their size.
+ */
 function addProperties(metadata: EntryMetadata, { headers }: LogRecord): number {
   let bytes = 0;
   for (const header of headers) {
@@ -100,7 +106,7 @@ export function fitsFrame(bytes: number): boolean {
   return bytes <= entryBytesMax;
 }
 
-/** For a message that a client would reject as too large. Each has the message's id. */
+/** Splits a message that a client would reject as too large into chunks, each with the message's id. */
 export function* chunksOf({ metadata, payload, offset }: Message): Generator<Entry, void> {
   const chunkCount = Math.ceil(payload.length / chunkBytes);
   const chunked = { chunkedMessageId: encoder.encode(`varve-${offset}`), chunkCount, chunkedBytes: payload.length };

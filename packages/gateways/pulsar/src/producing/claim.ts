@@ -11,7 +11,10 @@ export interface ClaimRequest {
   readonly partition: LedPartition;
   readonly name: string;
   readonly isNamedByUser: boolean;
-  /** As `isNamedByUser`, which is also set if a client leaves out both that field and the name. */
+  /**
+   * Whether the application has named the producer. Unlike `isNamedByUser`, it is false if a client leaves out
+   * both that field and the name.
+   */
   readonly hasGivenName: boolean;
   readonly maySkip: boolean;
   readonly epoch: number;
@@ -19,20 +22,20 @@ export interface ClaimRequest {
   readonly mode: AccessMode;
   /** The epoch of an exclusive producer that reconnects. */
   readonly topicEpoch: number | undefined;
-  /** Called for a claim that has waited, once the partition is its own. */
+  /** Called when a producer that has waited for exclusive access gets the partition. */
   readonly promoted: (claim: ProducerClaim) => void;
 }
 
 export class ProducerClaim implements Endpoint {
   readonly request: ClaimRequest;
-  /** Resolves once it is closed, and its last write has ended. */
+  /** Resolves once the producer's claim on the partition is closed, and its last write has ended. */
   readonly ended: Promise<void>;
   topicEpoch: number | undefined;
-  /** Set once it may send. */
+  /** The producer that writes for this claim. Set once it may send. */
   producer: Producer | undefined;
-  /** Its client's request, from the response that says to wait until the final one. */
+  /** The client's pending request, from the response that says to wait until the final one. */
   waitingRequest: { fail(error: PulsarError): void } | undefined;
-  /** A producer with ExclusiveWithFencing has displaced it. */
+  /** Whether a producer with ExclusiveWithFencing has displaced this one. */
   isFenced = false;
   hasSent = false;
   isClosed = false;
@@ -54,7 +57,7 @@ export class ProducerClaim implements Endpoint {
     return this.ended;
   }
 
-  /** Closes it at once, also if its connection is still opening it. */
+  /** Closes the producer at once, even if its connection is still opening it. */
   evict(cause: string): void {
     this.request.disconnect(cause);
     void this.close();

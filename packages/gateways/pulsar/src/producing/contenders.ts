@@ -4,12 +4,12 @@
 import { hostOf, type NodeId } from "@varve/model";
 import type { ProducerClaim } from "./claim.ts";
 
-/** What a leader knows of an exclusive claim. It is plain JSON. */
+/** What a leader knows of a producer that has or wants exclusive access. It is plain JSON. */
 export interface Contender {
   readonly name: string;
   readonly hasGivenName: boolean;
   readonly user: string;
-  /** With `address`, it identifies the connection. */
+  /** The node that the producer is connected to. With `address`, it identifies the connection. */
   readonly nodeId: NodeId;
   readonly address: string;
   readonly hasSent: boolean;
@@ -24,7 +24,10 @@ export function contenderOf({ request, hasSent }: ProducerClaim): Contender {
   return { name, hasGivenName, user, nodeId: partition.gateway.nodeId, address: client.address, hasSent };
 }
 
-/** 0 if nothing tells them apart, and Infinity if they are two producers. */
+/**
+ * How unlike two partitions' exclusive producers are: 0 if nothing tells them apart, and Infinity if they are
+ * certainly two producers.
+ */
 export function distance(one: Contender, other: Contender): number {
   if (one.user !== other.user) return Infinity;
   if (one.name !== other.name && (one.hasGivenName || other.hasGivenName)) return Infinity;

@@ -4,22 +4,35 @@ import { PulsarError } from "../errors.ts";
 import { type ClaimRequest, ProducerClaim } from "./claim.ts";
 
 export class PartitionAccess {
-  /** Any number of Shared claims, or one other. */
+  /** The producers that may write: any number with Shared access, or one with another mode. */
   readonly admitted = new Set<ProducerClaim>();
-  /** In the order of their arrival. On partition 0, it is empty unless some claim is admitted. */
+  /**
+   * The producers that wait for exclusive access, in order of arrival. On partition 0, it is empty unless some
+   * claim is admitted.
+   */
   readonly waiting = new Set<ProducerClaim>();
-  /** Closed, but still writing. */
+  /** The producers that are closed, but still writing. */
   readonly #ending = new Set<ProducerClaim>();
   readonly #vacated: () => void;
-  /** Set for a partition above 0. It is told of each change, and calls `promote` while there is no holder. */
+  /**
+   * Chooses the next exclusive producer of a partition above 0. It is told of each change, and calls `promote`
+   * while there is no holder.
+   */
   succession: { schedule(): void } | undefined;
 
-  /** @param vacated called when it has no claim left. */
+  /**
+   * Creates the access control for one partition's producers.
+   * @param vacated called when no claim is left.
+   */
   constructor(vacated: () => void) {
     this.#vacated = vacated;
   }
 
-  /** @returns a claim that is admitted, or waiting. @throws {PulsarError} ProducerBusy, ProducerFenced */
+  /**
+   * Registers a producer.
+   * @returns its claim, which is admitted or waiting.
+   * @throws {PulsarError} ProducerBusy, ProducerFenced
+   */
   claim(request: ClaimRequest): ProducerClaim {
     const { mode, name, topicEpoch, partition } = request;
     const [first] = this.admitted;

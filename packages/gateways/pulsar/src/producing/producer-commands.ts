@@ -85,7 +85,10 @@ export class ProducerCommands {
     );
   }
 
-  /** Ignores the sends of a producer that the node has closed. The client repeats them. @throws {FrameError} */
+  /**
+   * Handles a SEND. It ignores those of a producer that the node has closed, and the client repeats them.
+   * @throws {FrameError}
+   */
   send(command: Command<"send">, rest: Uint8Array): void {
     const claim = this.producers.get(command.producerId)?.endpoint;
     if (claim?.producer === undefined) return;

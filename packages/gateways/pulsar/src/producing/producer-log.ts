@@ -11,12 +11,15 @@ import type { LedPartition } from "../led-partition.ts";
 import { storedMetadataOf } from "../mapping/outgoing.ts";
 import type { StoredMetadata } from "../wire/metadata.ts";
 
-/** Above every id that a controller allocates, and below those of transactional producers. */
+/**
+ * The lowest Kafka producer id for Pulsar producers: above every id that a controller allocates, and below those
+ * of transactional producers.
+ */
 const firstProducerId = 2 ** 51;
 const writeTimeoutMs = 30_000;
 const commitWaitMs = 5_000;
 const epochMax = 32_767;
-/** Epochs that one write may try. */
+/** The most producer epochs that one write may try. */
 const attemptsMax = 8;
 
 export class ProducerLog {
@@ -32,7 +35,8 @@ export class ProducerLog {
   }
 
   /**
-   * @returns the name's last message, if the log still has it.
+   * Recovers the state of a named producer from the log.
+   * @returns its last message, if the log still has it.
    * @throws {ClusterError} a retriable one while that message is not committed.
    */
   async open(name: Uint8Array, signal: AbortSignal): Promise<StoredMetadata | undefined> {
@@ -45,7 +49,10 @@ export class ProducerLog {
     return last && subjectOfBytes(last.producerName) === subjectOfBytes(name) ? last : undefined;
   }
 
-  /** Resolves with the base offset once the batch is committed. @throws {ClusterError} which ends the log's use. */
+  /**
+   * Writes a batch, and resolves with its base offset once it is committed.
+   * @throws {ClusterError} after which this object is unusable.
+   */
   async append(builder: BatchBuilder): Promise<number> {
     const { broker, gateway, id, epoch: leaderEpoch } = this.#partition;
     const count = builder.recordCount;

@@ -23,7 +23,7 @@ export interface ProducerOptions extends SequenceIdsOptions {
   readonly partition: LedPartition;
   readonly log: ProducerLog;
   readonly name: Uint8Array;
-  /** Of all producers' unacknowledged sends. */
+  /** The node's memory for the unacknowledged sends of all producers. */
   readonly memory: FairPool;
   readonly disconnect: Disconnect;
   readonly closed: () => void;
@@ -32,20 +32,23 @@ export interface ProducerOptions extends SequenceIdsOptions {
 
 interface Send {
   readonly command: Command<"send">;
-  /** None for a duplicate, or with an error. */
+  /** The records to write for this send. Empty for a duplicate, or with an error. */
   readonly records: readonly NewRecord[];
   readonly timestamp: number;
-  /** In a batch. */
+  /** The size of the send's records in a batch. */
   readonly bytes: number;
-  /** A send that is not stored counts too. */
+  /** The bytes to charge to the produce quota, even if the send is not stored. */
   readonly quotaBytes: number;
   readonly memoryBytes: number;
   readonly error?: PulsarError;
 }
 
-/** The objects around the bytes of a send, and of a record. */
+/** The estimated heap of the objects around the bytes of a send, and of a record. */
 const objectBytes = 384;
-/** A consumer gets an opaque entry as it is, in a frame with a somewhat longer head. */
+/**
+ * The largest entry that is stored without being decoded. A consumer gets it as it is, in a frame with a somewhat
+ * longer head.
+ */
 const opaqueBytesMax = pulsarMessageBytesMax + 2_048;
 
 const incompleteMax = 100;
@@ -71,12 +74,15 @@ export class Producer implements Endpoint {
     this.#sequenceIds = new SequenceIds(options);
   }
 
-  /** -1 if the name has stored no message. */
+  /** The last sequence id of this producer name, or -1 if it has stored no message. */
   get lastSequenceId(): Long {
     return this.#sequenceIds.last;
   }
 
-  /** @throws {FrameError} */
+  /**
+   * Handles a SEND command.
+   * @throws {FrameError}
+   */
   send(command: Command<"send">, rest: Uint8Array): void {
     if (this.isClosed) return;
     const { client, partition, memory } = this.#options;
@@ -106,7 +112,10 @@ export class Producer implements Endpoint {
     this.#options.closed();
   }
 
-  /** Validation comes first, so that a rejected message that is sent again never gets a duplicate's receipt. */
+  /**
+   * Validates a send, and then checks whether it is a duplicate. In this order, a rejected message that is sent
+   * again never gets a duplicate's receipt.
+   */
   #check(command: Command<"send">, entry: Entry, frameBytes: number): Send {
     const { partition, name } = this.#options;
     const { gateway, place } = partition;
@@ -166,7 +175,7 @@ export class Producer implements Endpoint {
     return Math.min(config["max.message.bytes"], config["segment.bytes"], pulsarBatchBytesMax);
   }
 
-  /** Sends that arrive during one write share the next. */
+  /** Writes the waiting sends. Those that arrive during one write share the next. */
   async #writeAll(): Promise<void> {
     const { client, partition } = this.#options;
     const { clock } = partition.gateway.ports;

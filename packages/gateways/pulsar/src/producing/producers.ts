@@ -15,13 +15,16 @@ import type { TopicEpochs } from "./topic-epochs.ts";
 
 export class Producers {
   readonly #memory: FairPool;
-  /** A closed producer stays until its last write has ended. */
+  /** The producers by name. A closed producer stays until its last write has ended. */
   readonly #byName = new Map<string, Producer>();
   readonly #mutex = new KeyedMutex();
   readonly #epochMutex = new KeyedMutex();
   readonly #countDuplicates: (messages: number) => void;
 
-  /** By partition and leader epoch. The log itself rejects the writes of an earlier leader epoch. */
+  /**
+   * The producers' access state, by partition and leader epoch. The log itself rejects the writes of an earlier
+   * leader epoch.
+   */
   readonly #access = new Map<string, PartitionAccess>();
   readonly #epochs: TopicEpochs;
 
@@ -35,7 +38,10 @@ export class Producers {
     this.#countDuplicates = (messages) => duplicates.add(messages);
   }
 
-  /** @throws as `PartitionAccess.claim` */
+  /**
+   * Registers a producer's claim on a partition.
+   * @throws {PulsarError} ProducerBusy, ProducerFenced
+   */
   claim(request: ClaimRequest): { readonly claim: ProducerClaim; readonly mustWait: boolean } {
     const { partition } = request;
     const key = accessKeyOf(partition);
@@ -74,14 +80,14 @@ export class Producers {
     }
   }
 
-  /** Serves the queues of the partitions 0 that this node leads. */
+  /** Tells other leaders who has or awaits exclusive access to each partition 0 that this node leads. */
   serveQueues(gateway: Gateway, broker: LocalBroker): Disposable {
     return serveFirstPartitions(gateway, broker, (topicId, epoch) =>
       this.#access.get(accessKeyOf({ id: { topicId, partition: 0 }, epoch })),
     );
   }
 
-  /** Those that may send. */
+  /** The producers that may send to the partition. */
   connectedTo(partition: LedPartition): ClaimRequest[] {
     return [...(this.#access.get(accessKeyOf(partition))?.admitted ?? [])].map(({ request }) => request);
   }

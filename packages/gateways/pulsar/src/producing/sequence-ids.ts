@@ -9,28 +9,31 @@ import type { Long } from "../wire/protobuf.ts";
 export interface Numbered {
   readonly first: Long;
   readonly highest: Long;
-  /** Of messages. */
+  /** The number of messages in the send. */
   readonly count: number;
 }
 
 export interface SequenceIdsOptions {
-  /** The name's last stored message. */
+  /** The last stored message of this producer name. */
   readonly last: StoredMetadata | undefined;
   /** Counts the producer's reconnections. */
   readonly epoch: number;
-  /** A skipped id is the application's choice, and no sign of a send that was overtaken. */
+  /** Whether a skipped sequence id is the application's choice, and no sign of a send that was overtaken. */
   readonly maySkip: boolean;
 }
 
 const gapsMax = 1_000;
 
 export class SequenceIds {
-  /** Of the last complete message that was accepted; -1 if there is none. */
+  /** The sequence id of the last complete message that was accepted; -1 if there is none. */
   last: Long = -1;
-  /** Stored with each message, so that it lasts through reconnections. */
+  /**
+   * Whether the producer's sequence ids are out of order. It is stored with each message, so that it lasts through
+   * reconnections.
+   */
   isUnordered = false;
   readonly #maySkip: boolean;
-  /** What follows if no id is skipped. */
+  /** The sequence id that follows if none is skipped. */
   #next = 0;
   /** The latest ranges of skipped ids. Both bounds are exclusive. */
   readonly #gaps: (readonly [after: Long, before: Long])[] = [];
@@ -47,7 +50,7 @@ export class SequenceIds {
     if (epoch === 0) this.#lastChunk = undefined;
   }
 
-  /** Call it with each send's first id, before the other methods. */
+  /** Notes a send's first sequence id. Call it for each send, before the other methods. */
   observe(first: Long): void {
     if (first <= this.last) this.isUnordered ||= this.#gaps.some(([after, before]) => after < first && first < before);
     else this.isUnordered ||= !this.#maySkip && first > this.#next;

@@ -34,7 +34,7 @@ export class Succession {
   readonly #partition: LedPartition;
   #timer: Timer | undefined;
   #isAsking = false;
-  /** Set while the partition has waiters and no holder. */
+  /** The time since which the partition has had waiting producers and no holder. Undefined otherwise. */
   #vacantSinceMs: number | undefined;
   #failedAtMs = -Infinity;
 
@@ -43,7 +43,10 @@ export class Succession {
     this.#partition = partition;
   }
 
-  /** Call after each change of the partition's claims. @param vacantDelayMs until the next attempt to fill it. */
+  /**
+   * Schedules the choice of the next exclusive producer. Call it after each change of the partition's claims.
+   * @param vacantDelayMs until the next attempt to fill a vacancy.
+   */
   schedule(vacantDelayMs = 0): void {
     const { admitted, waiting } = this.#access;
     const { clock } = this.#partition.gateway.ports;

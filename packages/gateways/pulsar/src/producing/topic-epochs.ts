@@ -17,7 +17,7 @@ export const topicEpochsTable: CatalogTable = {
 export interface StoredTopicEpoch {
   readonly topicEpoch: number;
   readonly topicId: TopicId;
-  /** Of the last leader that admitted an exclusive producer. */
+  /** The leader epoch of the last leader that admitted an exclusive producer. */
   readonly leaderEpoch: number;
 }
 
@@ -29,7 +29,8 @@ export class TopicEpochs {
   }
 
   /**
-   * @param held by a producer that reconnects. A new producer gets the next epoch.
+   * Returns the topic epoch for an exclusive producer.
+   * @param held the epoch of a producer that reconnects. A new producer gets the next.
    * @throws {PulsarError} ProducerFenced; ServiceNotReady on a deposed leader.
    */
   async acquire(partition: LedPartition, held: number | undefined, signal: AbortSignal): Promise<number> {

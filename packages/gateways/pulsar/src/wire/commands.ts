@@ -179,7 +179,7 @@ const consuming = {
   activeConsumerChange: [31, message({ consumerId: id(1), isActive: [2, "bool"] })],
 } as const;
 
-/** Decoded only to be rejected. */
+/** The schemas of the commands that are decoded only to be rejected. */
 const unsupported = {
   consumerStats: [25, request],
   watchTopics: [64, request],
@@ -197,9 +197,9 @@ export type Command<Name extends CommandName> = Decoded<(typeof commandTable)[Na
 export type Envelope = Decoded<typeof envelope>;
 
 export const lookupOutcomes = { connect: 1, failed: 2 } as const;
-/** By their number. */
+/** Pulsar's subscription types, indexed by their number on the wire. */
 export const subscriptionTypes = ["Exclusive", "Shared", "Failover", "Key_Shared"] as const;
-/** By their number. */
+/** Pulsar's producer access modes, indexed by their number on the wire. */
 export const accessModes = ["Shared", "Exclusive", "WaitForExclusive", "ExclusiveWithFencing"] as const;
 export type AccessMode = (typeof accessModes)[number];
 export type SubscriptionType = (typeof subscriptionTypes)[number];

@@ -12,17 +12,17 @@ import { decode, type MessageType, Writer } from "./protobuf.ts";
 
 export interface Frame {
   readonly command: Envelope;
-  /** What follows the command. */
+  /** The bytes of the frame that follow its command. */
   readonly rest: Uint8Array;
 }
 
-/** One message, one chunk, or a batch. */
+/** What one SEND or MESSAGE frame carries: one message, one chunk, or a batch. */
 export interface Entry {
   readonly metadata: EntryMetadata;
   readonly payload: Uint8Array;
 }
 
-/** Its payload may come in parts, which saves joining them. */
+/** A message, chunk or batch to send. Its payload may come in parts, which saves joining them. */
 export interface OutgoingEntry {
   readonly metadata: EntryMetadata;
   readonly payload: Uint8Array | Uint8Array[];
@@ -36,13 +36,20 @@ export function frameBytesOf(bytes: Uint8Array, at: number): number {
   return bytes.length - at < 4 ? 4 : 4 + (readInt32(bytes, at) >>> 0);
 }
 
-/** @throws {FrameError} */
+/**
+ * Splits a frame into its decoded command and the rest.
+ * @throws {FrameError}
+ */
 export function decodeFrame(frame: Uint8Array): Frame {
   const end = endOfSized(frame, 4, "command");
   return { command: decode(envelope, frame, 8, end), rest: frame.subarray(end) };
 }
 
-/** @returns undefined if the checksum does not match. @throws {FrameError} */
+/**
+ * Decodes the metadata and payload of a SEND.
+ * @returns undefined if the checksum does not match.
+ * @throws {FrameError}
+ */
 export function decodeEntry(rest: Uint8Array, compression: Compression): Entry | undefined {
   const hasChecksum = rest.length >= 6 && ((rest[0]! << 8) | rest[1]!) === checksumMagic;
   if (hasChecksum && readInt32(rest, 2) >>> 0 !== crc32c(rest, 6, rest.length, compression)) return undefined;

@@ -22,7 +22,7 @@ const encryptionKey = message({
   properties: [3, property, "repeated"],
 });
 
-/** The fields that a record has no place for. They are stored: see docs/formats/pulsar.md. */
+/** The fields of Pulsar's metadata that a record has no place for. They are stored: see docs/formats/pulsar.md. */
 const storedFields = {
   producerName: [1, "bytes", "required"],
   sequenceId: [2, "long", "required"],
@@ -52,19 +52,19 @@ export const storedMetadata = message({
 });
 export type StoredMetadata = Decoded<typeof storedMetadata>;
 
-/** Precedes the payload of a SEND or a MESSAGE. */
+/** The schema of the metadata that precedes the payload of a SEND or a MESSAGE. */
 export const entryMetadata = message({
   ...storedFields,
   publishTime: [3, "int", "required"],
   key: [6, "bytes"],
-  /** Present if the payload is a batch. */
+  /** The number of messages in the payload. Present only if it is a batch. */
   messageCount: [11, "int"],
   deliverAt: [19, "int"],
   isValueNull: [25, "bool"],
 });
 export type EntryMetadata = Decoded<typeof entryMetadata>;
 
-/** Precedes each message of a batch. */
+/** The schema of the metadata that precedes each message of a batch. */
 export const memberMetadata = message({
   properties: [1, property, "repeated"],
   key: [2, "bytes"],

@@ -7,7 +7,7 @@ import { slabs } from "@varve/runtime";
 export type Long = number | bigint;
 
 interface Scalars {
-  /** Rounded beyond 2^53. */
+  /** An integer field as a number, which is rounded beyond 2^53. */
   int: number;
   long: Long;
   bool: boolean;
@@ -38,7 +38,7 @@ export interface MessageType<Value> {
   readonly byNumber: readonly (NamedField | undefined)[];
   readonly byName: ReadonlyMap<string, NamedField>;
   readonly required: readonly string[];
-  /** Only carries the type. */
+  /** Never set. It only carries the message's TypeScript type. */
   readonly value?: Value;
 }
 
@@ -46,7 +46,7 @@ export type Decoded<Type> = Type extends MessageType<infer Value> ? Value : neve
 
 const [varintWire, fixed64Wire, lengthWire, fixed32Wire] = [0, 1, 2, 5];
 const varintBytesMax = 10;
-/** Seven bytes hold 49 bits, which a number sums exactly. */
+/** The longest varint that a number sums exactly: seven bytes hold 49 bits. */
 const exactVarintBytes = 7;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -68,7 +68,10 @@ interface Cursor {
   at: number;
 }
 
-/** @throws {FrameError} */
+/**
+ * Decodes a protobuf message.
+ * @throws {FrameError}
+ */
 export function decode<Value>(
   type: MessageType<Value>,
   bytes: Uint8Array,
@@ -142,12 +145,15 @@ export class Writer {
   #at = 0;
   readonly #bufferBytesMin: number;
 
-  /** @param bufferBytesMin small results share a buffer of this size. */
+  /**
+   * Creates a writer.
+   * @param bufferBytesMin small results share a buffer of this size.
+   */
   constructor(bufferBytesMin: number) {
     this.#bufferBytesMin = bufferBytesMin;
   }
 
-  /** Since the last `take`. */
+  /** The number of bytes written since the last `take`. */
   get length(): number {
     return this.#at - this.#start;
   }
@@ -163,7 +169,7 @@ export class Writer {
     return taken;
   }
 
-  /** As `take`, but the buffer is used again. The caller releases the copy. */
+  /** Returns a copy of the bytes written since the last `take`, and reuses the buffer. The caller releases the copy. */
   takeCopy(): Uint8Array {
     const taken = slabs.take(this.length);
     taken.set(this.bytes.subarray(this.#start, this.#at));
@@ -186,7 +192,7 @@ export class Writer {
     return this.length - count;
   }
 
-  /** Big-endian. */
+  /** Writes a big-endian integer at a position from `skip`. */
   setUint(position: number, byteCount: 2 | 4, value: number): void {
     const at = this.#start + position;
     for (let index = 0; index < byteCount; index += 1) this.bytes[at + index] = value >>> (8 * (byteCount - 1 - index));
@@ -205,7 +211,7 @@ export class Writer {
     this.setUint(position, 4, this.length - position - 4);
   }
 
-  /** Ignores properties that are undefined or not in the table. */
+  /** Writes a protobuf message. Ignores properties that are undefined or not in its schema. */
   message<Value>(type: MessageType<Value>, value: NoInfer<Value>): void {
     for (const name in value) {
       const content = value[name];
@@ -229,7 +235,7 @@ export class Writer {
     }
   }
 
-  /** Expects a length of one byte, and moves the content if it needs more. */
+  /** Writes a nested message. It leaves one byte for the length, and moves the content if that needs more. */
   #nested(type: MessageType<object>, value: object): void {
     const position = this.skip(1);
     this.message(type, value);

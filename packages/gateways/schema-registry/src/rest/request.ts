@@ -5,7 +5,7 @@ import { parseTarget, RestError } from "@varve/listener";
 import { Budget, isJsonArray, isJsonObject, type Json, type JsonObject, readJson } from "@varve/schemas";
 import { requestStepsMax } from "../limits.ts";
 
-/** `subject` only selects a context, and there is one. */
+/** The query parameters that the registry knows. `subject` only selects a context, and there is just one. */
 // biome-ignore format: keeps the list compact
 const parameters = new Set([
   "offset", "limit", "deleted", "deletedOnly", "latestOnly", "subjectPrefix", "subject", "permanent", "normalize",
@@ -14,7 +14,7 @@ const parameters = new Set([
 const schemaFields = new Set(["schema", "schemaType", "references", "metadata", "ruleSet", "id", "version", "subject"]);
 
 export class RestRequest {
-  /** Decoded one by one, so a subject may hold %2F. */
+  /** The path's segments, decoded one by one so that a subject may hold %2F. */
   readonly segments: readonly string[];
   readonly #query: ReadonlyMap<string, string>;
   readonly #body: Uint8Array;
@@ -26,12 +26,12 @@ export class RestRequest {
     this.#body = body;
   }
 
-  /** Undefined if it is absent or empty. */
+  /** Reads a query parameter. Undefined if it is absent or empty. */
   text(name: string): string | undefined {
     return this.#query.get(name) || undefined;
   }
 
-  /** Python's client sends "True". */
+  /** Reads a boolean query parameter. It also accepts "True", which Python's client sends. */
   flag(name: string): boolean {
     return this.text(name)?.toLowerCase() === "true";
   }
@@ -49,7 +49,7 @@ export class RestRequest {
     return this.#json;
   }
 
-  /** Clients send -1, 0 or null for none. */
+  /** Reads an optional number. Clients send -1, 0 or null for none. */
   optionalNumber(name: string): number | undefined {
     const value = this.json[name] ?? 0;
     if (typeof value !== "number") throw new RestError(422, `${name} must be a number.`);
@@ -93,7 +93,7 @@ export function versionOf(segment: string): number | "latest" {
   return segment === "latest" || segment === "-1" ? "latest" : /^\d+$/.test(segment) ? Number(segment) : Number.NaN;
 }
 
-/** Clients differ in whether they send null, empty members or nothing. */
+/** Returns a JSON object unless it is empty. Clients differ in whether they send null, empty members or nothing. */
 export function unlessEmpty(value: Json | undefined): JsonObject | undefined {
   if (!isJsonObject(value)) return undefined;
   const isEmpty = (member: Json | undefined) => typeof member === "object" && Object.keys(member ?? {}).length === 0;

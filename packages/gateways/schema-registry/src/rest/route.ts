@@ -21,5 +21,8 @@ export class RawText {
   }
 }
 
-/** By method and path. Each `*` in the path is passed as an argument. A handler returns the response's JSON. */
+/**
+ * The registry's handlers, by method and path. Each `*` in the path is passed as an argument. A handler returns
+ * the response's JSON.
+ */
 export type Routes = Readonly<Record<string, (call: Call, ...segments: string[]) => unknown>>;

@@ -89,7 +89,10 @@ async function dispatch(routes: RouteTable<Routes[string]>, method: string, call
   return isGlobal ? handler(call) : handler(call, subject, ...rest);
 }
 
-/** @throws the error, if it is unexpected. */
+/**
+ * Returns Confluent's error code for an error.
+ * @throws the error, if it is unexpected.
+ */
 function codeOf(error: unknown): number {
   if (error instanceof RestError) return error.status;
   if (error instanceof SchemaError) return schemaErrorCodes[error.reason];

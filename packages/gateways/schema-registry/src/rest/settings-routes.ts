@@ -14,7 +14,10 @@ import { configKeys } from "../settings.ts";
 import { unlessEmpty } from "./request.ts";
 import type { Call, Routes } from "./route.ts";
 
-/** Ignoring one of these would silently drop a rule, such as the encryption of a field. */
+/**
+ * The unsupported settings that are rejected, because ignoring one would silently drop a rule, such as the
+ * encryption of a field.
+ */
 const unsupported = [
   "alias",
   "compatibilityGroup",
@@ -102,7 +105,7 @@ async function deleteMode({ api, signal }: Call, subject?: string): Promise<obje
   return { mode: own.mode ?? mode };
 }
 
-/** Anything but a string becomes a value that the API rejects. */
+/** Converts a setting's value to upper case. Anything but a string becomes a value that the API rejects. */
 function upperCase(value: unknown): string {
   return typeof value === "string" ? value.toUpperCase() : "";
 }

@@ -13,13 +13,16 @@ export const schemasTable: CatalogTable = {
 export const indexPrefix = "i/";
 export const headKey = "i/head";
 
-/** Every write replaces it, so its catalog version is the version of the whole registry. */
+/** The entry that every write replaces, so that its catalog version is the version of the whole registry. */
 export interface HeadEntry {
   readonly kind: "head";
   readonly highestId: number;
 }
 
-/** With the id that the version had. A version that is referenced cannot be deleted permanently. */
+/**
+ * A schema reference together with the id of the version that it names. A referenced version cannot be deleted
+ * permanently.
+ */
 export interface PinnedReference extends SchemaReference {
   readonly id: number;
 }
@@ -28,12 +31,12 @@ export interface SchemaEntry {
   readonly kind: "schema";
   readonly id: number;
   readonly format: SchemaFormat;
-  /** Of the format, the normal form and the references. */
+  /** A hash of the schema's format, normal form and references. */
   readonly fingerprint: string;
-  /** Of the metadata and rules; empty if there are none. */
+  /** A hash of the schema's metadata and rules; empty if there are none. */
   readonly contractFingerprint: string;
   readonly references: readonly PinnedReference[];
-  /** No version has the id any more, and its text is gone. The entry stays until `ErasedIds` packs it. */
+  /** Whether no version has this id any more, and its text is gone. The entry stays until `ErasedIds` packs it. */
   readonly isRemoved: boolean;
 }
 
@@ -65,7 +68,7 @@ export type Importer = "operator" | "mirror";
 
 export interface SettingsEntry {
   readonly kind: "settings";
-  /** Empty for the global settings. */
+  /** The subject that these settings belong to; empty for the global settings. */
   readonly subject: string;
   readonly settings: RegistrySettings;
   /** Who set the global mode IMPORT. It is not stored below feature level 7. */
@@ -121,7 +124,10 @@ export function decodeEntry(value: Uint8Array): IndexEntry {
   return JSON.parse(decoder.decode(value)) as IndexEntry;
 }
 
-/** The text is not wrapped in JSON, whose escapes could take it past the size of a write. */
+/**
+ * Builds the write of a schema's text. The text is not wrapped in JSON, whose escapes could take it past the size
+ * of a write.
+ */
 export function putBody(id: number, { text, contractJson = "" }: SchemaBody): CatalogChange {
   return { kind: "put", key: bodyKeyOf(id), value: encoder.encode(`${contractJson}\n${text}`) };
 }

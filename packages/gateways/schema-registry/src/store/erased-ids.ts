@@ -12,7 +12,7 @@ const digestCharacters = 12;
 export class ErasedIds {
   /** The removed entries that are not packed yet, by id. */
   readonly #unpacked = new Map<number, SchemaEntry>();
-  /** By slot. */
+  /** The stored pages of erased schema ids, by slot. */
   readonly #pages = new Map<number, ErasedPageEntry>();
   #newest: ErasedPageEntry | undefined;
 

@@ -53,15 +53,19 @@ export class RegistryIndex {
   }
 
   /**
-   * A restored or promoted cluster inherits the mode IMPORT, but not the mirror that would end it, so the mode lapses.
-   * The store skips ids before it sets that mode. If the skip is still due, the mode is therefore inherited.
+   * Whether the global mode IMPORT was inherited by a restored or promoted cluster, and so no longer counts: the
+   * mirror that would end it is gone. The store skips ids before it sets that mode, so the mode is inherited if
+   * the skip is still due.
    */
   get hasLapsedImport(): boolean {
     if (this.#settings.get("")?.mode !== "IMPORT" || this.importer === "operator") return false;
     return this.#catalog.promotedEpoch > this.skippedEpoch;
   }
 
-  /** @returns the entry that the update has put, if any. */
+  /**
+   * Applies a catalog update to the index.
+   * @returns the entry that it has put, if any.
+   */
   apply({ key, entry: stored }: CatalogUpdate): IndexEntry | undefined {
     const before = this.#entries.get(key);
     if (before !== undefined) this.#toggle(before, false);
@@ -79,20 +83,26 @@ export class RegistryIndex {
     return this.#versionsOfSubject.keys();
   }
 
-  /** Ascending. */
+  /** A subject's versions, in ascending order. */
   versionsOf(subject: string, includeDeleted = false): VersionEntry[] {
     const versions = this.#versionsOfSubject.get(subject).filter(({ isDeleted }) => includeDeleted || !isDeleted);
     return versions.sort((left, right) => left.version - right.version);
   }
 
-  /** As `versionsOf`. @throws {SchemaError} if there is none. */
+  /**
+   * A subject's versions, in ascending order.
+   * @throws {SchemaError} if there is none.
+   */
   existingVersionsOf(subject: string, includeDeleted = false): VersionEntry[] {
     const versions = this.versionsOf(subject, includeDeleted);
     if (versions.length === 0) throw new SchemaError("subjectNotFound", `Subject '${subject}' not found.`);
     return versions;
   }
 
-  /** "latest" is a soft-deleted version only if no other is left. @throws {SchemaError} */
+  /**
+   * Looks up one version of a subject. "latest" is a soft-deleted version only if no other is left.
+   * @throws {SchemaError}
+   */
   versionOf(subject: string, wanted: number | "latest", includeDeleted = false): VersionEntry {
     const versions = this.existingVersionsOf(subject, includeDeleted);
     const found = wanted === "latest" ? latestOf(versions) : versions.find(({ version }) => version === wanted);
@@ -104,14 +114,17 @@ export class RegistryIndex {
     return this.#schemas.get(id);
   }
 
-  /** @throws {SchemaError} */
+  /**
+   * Looks up a schema by id.
+   * @throws {SchemaError}
+   */
   schemaOf(id: number): SchemaEntry {
     const schema = this.#schemas.get(id);
     if (schema === undefined) throw schemaNotFound(id);
     return schema;
   }
 
-  /** Ascending by id. An import may give one schema several ids. */
+  /** The schemas with this fingerprint, ascending by id. An import may give one schema several ids. */
   schemasWith(fingerprint: string): SchemaEntry[] {
     return this.#schemasOfFingerprint.get(fingerprint).sort((left, right) => left.id - right.id);
   }
@@ -128,7 +141,10 @@ export class RegistryIndex {
     return { subject, version, id, isDeleted, format: this.schemaOf(id).format };
   }
 
-  /** @param subject undefined for the global settings. */
+  /**
+   * Reports a subject's settings.
+   * @param subject undefined for the global settings.
+   */
   settingsOf(subject: string | undefined): RegistrySettingsReport {
     const stored = this.#settings.get("") ?? {};
     const global: RegistrySettings = this.hasLapsedImport ? { ...stored, mode: "READWRITE" } : stored;
@@ -145,7 +161,10 @@ export class RegistryIndex {
     return this.#settings.get(subject ?? "")?.[key] ?? this.#settings.get("")?.[key];
   }
 
-  /** A record names only its id, so the subjects that share a schema must not disagree. */
+  /**
+   * The `protobufMapEntries` setting for a schema id. A record names only its id, so the subjects that share a
+   * schema must not disagree.
+   */
   mapEntriesOf(id: number): RegistrySettings["protobufMapEntries"] {
     const chosen = new Set(
       this.usesOf(id).flatMap(({ subject }) => this.#settings.get(subject)?.protobufMapEntries ?? []),
@@ -153,7 +172,7 @@ export class RegistryIndex {
     return chosen.size > 1 ? undefined : ([...chosen][0] ?? this.settingOf(undefined, "protobufMapEntries"));
   }
 
-  /** `:.:S` is the subject S in Confluent's default context, unless a subject has that very name. */
+  /** Removes Confluent's default context `:.:` from a subject, unless a subject has that very name. */
   unqualified(subject: string): string {
     const isQualified = subject.startsWith(":.:") && this.versionsOf(subject, true).length === 0;
     return isQualified && !this.#settings.has(subject) ? subject.slice(3) : subject;
@@ -182,7 +201,10 @@ export class RegistryIndex {
   }
 }
 
-/** @param versions ascending, and not empty. */
+/**
+ * The version that "latest" stands for.
+ * @param versions ascending, and not empty.
+ */
 export function latestOf(versions: readonly VersionEntry[]): VersionEntry {
   return versions.findLast(({ isDeleted }) => !isDeleted) ?? (versions.at(-1) as VersionEntry);
 }

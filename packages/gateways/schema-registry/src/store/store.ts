@@ -24,11 +24,11 @@ const packRetryMs = 10_000;
 
 export interface Decision<Result> {
   readonly result: Result;
-  /** Empty if nothing needs to be written. */
+  /** The catalog changes to commit. Empty if nothing needs to be written. */
   readonly changes: readonly CatalogChange[];
   /** A schema id that the changes use, or that is reserved. */
   readonly id?: number | undefined;
-  /** The changes set the global mode IMPORT. */
+  /** Whether the changes set the global mode IMPORT. */
   readonly beginsImport?: boolean | undefined;
 }
 
@@ -43,7 +43,7 @@ export interface StoreOptions {
 export class Store {
   readonly #options: StoreOptions;
   readonly #backoff: Backoff;
-  /** By id. */
+  /** The cached schema texts, by id. */
   readonly #bodies: SizedCache<number, SchemaBody>;
   #index: RegistryIndex;
   readonly #follower: TableFollower;
@@ -87,7 +87,10 @@ export class Store {
     return untilAborted(write, signal);
   }
 
-  /** An id names one schema for ever, so its body can be cached. @throws {SchemaError} if it was removed. */
+  /**
+   * Returns a schema's text, which is cached since an id names one schema forever.
+   * @throws {SchemaError} if it was removed.
+   */
   async bodyOf(id: number, signal: AbortSignal): Promise<SchemaBody> {
     const cached = this.#bodies.get(id);
     if (cached !== undefined) return cached;
@@ -141,7 +144,10 @@ export class Store {
     }
   }
 
-  /** Builds each snapshot apart, so that readers never see half of one. */
+  /**
+   * Creates the receiver of catalog updates. It builds each snapshot separately, so that readers never see half of
+   * one.
+   */
   #newCopy(): TableCopy {
     let index = new RegistryIndex(this.#options.catalog);
     return {
@@ -167,14 +173,20 @@ export class Store {
   }
 }
 
-/** A promoted or restored cluster may have records whose schemas it lacks. So it skips the next ids before it issues one. */
+/**
+ * The last schema id to skip before one is issued. A promoted or restored cluster may have records whose schemas
+ * it lacks.
+ */
 function lastSkippedId({ highestId, skippedEpoch }: RegistryIndex, promotedEpoch: number): number {
   // The previous cluster's own skip may be among the lost writes. Each promotion or restore raises the epoch by at
   // least the margin, so the difference covers every skip that this registry has missed.
   return Math.min((highestId || lostRegistryIdMax) + Math.max(schemaIdMargin, promotedEpoch - skippedEpoch), numberMax);
 }
 
-/** The end of a lapsed IMPORT must commit with the skip of ids, after which the stored mode would count again. */
+/**
+ * Returns the changes that end an inherited IMPORT mode. They must commit with the skip of ids, after which the
+ * stored mode would count again.
+ */
 function endLapsedImport(index: RegistryIndex): CatalogChange[] {
   return index.hasLapsedImport
     ? [put({ kind: "settings", subject: "", settings: index.settingsOf(undefined).own })]

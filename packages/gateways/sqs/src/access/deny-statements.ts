@@ -5,14 +5,14 @@ import { accountId } from "../queues/names.ts";
 import { wildcard } from "../wildcard.ts";
 import { iamActions } from "./iam-actions.ts";
 
-/** What a statement is matched against. The regions and accounts of ARNs do not count. */
+/** The request that a policy's statement is matched against. The regions and accounts of ARNs do not count. */
 export interface PolicyRequest {
   /** The action's IAM name, as in `sqs:SendMessage`. */
   readonly action: string;
   readonly resourceArn: string;
-  /** The caller, or for a copy of an SNS message the subscription's owner. */
+  /** The ARN of the caller, or for a copy of an SNS message of the subscription's owner. */
   readonly userArn: string;
-  /** The topic, if SNS delivers a copy. */
+  /** The topic's ARN, if SNS delivers a copy. */
   readonly sourceArn?: string | undefined;
   readonly isSecure: boolean;
 }
@@ -23,7 +23,7 @@ type Fields = Readonly<Record<string, unknown>>;
 export interface Denies {
   /** One test for each Deny statement that Varve can evaluate. */
   readonly tests: readonly Test[];
-  /** What Varve cannot evaluate in the first of the other Deny statements. */
+  /** Describes what Varve cannot evaluate in the first unsupported Deny statement, if there is one. */
   readonly unsupported: string | undefined;
 }
 
@@ -35,7 +35,10 @@ const conditionKeys = new Map<string, (request: PolicyRequest) => string | undef
   ["aws:sourcearn", ({ sourceArn }) => sourceArn],
 ]);
 
-/** @param policy a JSON object. */
+/**
+ * Compiles the Deny statements of an AWS policy.
+ * @param policy the text of a JSON object.
+ */
 export function compileDenies(policy: string): Denies {
   const tests: Test[] = [];
   let unsupported: string | undefined;
@@ -75,7 +78,10 @@ function element(statement: Fields, name: string, compile: (value: unknown) => T
   return (request) => test(request) !== isNegated;
 }
 
-/** A misspelled action would deny nothing. A batch has no action of its own, but may stand beside its single one. */
+/**
+ * Compiles a statement's actions. A misspelled action is not accepted, since it would deny nothing. A batch has no
+ * action of its own, but may stand beside its single one.
+ */
 function actionTest(value: unknown): Test {
   const patterns = textsOf(value).map((text) => text.toLowerCase());
   const matches = anyPattern(patterns);

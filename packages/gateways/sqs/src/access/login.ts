@@ -10,7 +10,10 @@ import { readSignature } from "./signature.ts";
 
 const noCredentials: Credentials = { kind: "none" };
 
-/** @throws {SqsError | ClusterError} */
+/**
+ * Identifies the caller of an AWS request.
+ * @throws {SqsError | ClusterError}
+ */
 export async function logIn(
   request: HttpRequest,
   { hashing, clock }: SqsPorts,

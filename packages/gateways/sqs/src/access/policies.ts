@@ -10,7 +10,10 @@ import { compileDenies, type Denies, type PolicyRequest } from "./deny-statement
 const remedy = "correct or remove that statement; to deny a user or an address, use a deny ACL";
 /** The heap of the compiled policies on a large node. */
 const compiledBytesMax = 33_554_432;
-/** Of a policy that is a long list of the shortest patterns. A usual one takes far less. */
+/**
+ * The heap of a compiled policy per character, for a long list of the shortest patterns. A usual policy takes far
+ * less.
+ */
 export const compiledBytesPerCharacter = 80;
 
 /** An SQS queue or an SNS topic. */
@@ -21,7 +24,10 @@ export interface Requester extends Pick<PolicyRequest, "sourceArn" | "isSecure">
 }
 
 export class Policies {
-  /** Without enforced ACLs a caller can be anyone, so policies are only stored. */
+  /**
+   * Whether policies' Deny statements apply. Without enforced ACLs a caller can be anyone, so policies are only
+   * stored.
+   */
   readonly areEnforced: boolean;
   readonly #node: ProtocolContext["gateway"]["node"];
   readonly #findings: RecentFindings;
@@ -41,7 +47,10 @@ export class Policies {
     if (unsupported) throw new SqsError(type, `Varve cannot apply a Deny in Policy with ${unsupported}; ${remedy}`);
   }
 
-  /** Reports in health a deny that it does not apply. @param action as in `sqs:SendMessage`. */
+  /**
+   * Whether the resource's policy denies an action. A deny that is not applied is reported in health.
+   * @param action as in `sqs:SendMessage`.
+   */
   denies({ user, ...context }: Requester, action: string, resource: Resource): boolean {
     const { attributes } = resource.attributes;
     if (!this.areEnforced || !attributes.Policy) return false;
@@ -57,7 +66,10 @@ export class Policies {
     return false;
   }
 
-  /** As `denies`. @throws {SqsError} AccessDenied */
+  /**
+   * Checks an action against the resource's policy.
+   * @throws {SqsError} AccessDenied
+   */
   require(requester: Requester, action: string, resource: Resource): void {
     if (this.denies(requester, action, resource))
       throw new SqsError("AccessDenied", `the Policy of ${resource.name} denies ${action} to ${requester.user}`);

@@ -18,7 +18,11 @@ export function requesterOf({ caller, isSecure }: Call): Requester {
   return { user: caller.session.principal.user, isSecure };
 }
 
-/** Leaves bad names, missing resources and ACLs to the action. @throws {SqsError} AccessDenied */
+/**
+ * Checks a request against its queue's or topic's policy. Bad names, missing resources and ACLs are left to the
+ * action.
+ * @throws {SqsError} AccessDenied
+ */
 export async function requirePolicy(call: Call, api: ApiName, action: string): Promise<void> {
   const { node, caller, signal } = call;
   if (!node.policies.areEnforced || api === "STS") return;

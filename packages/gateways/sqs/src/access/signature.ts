@@ -11,7 +11,7 @@ import { hexOf } from "../wire/bytes.ts";
 import { type Parameter, parseForm, splitTarget } from "../wire/form.ts";
 import { integerOf } from "../wire/input.ts";
 
-/** As the client sent them. */
+/** The parts of an AWS request signature, as the client sent them. */
 interface Claims {
   readonly algorithm: string | undefined;
   readonly credential: string | undefined;
@@ -37,7 +37,11 @@ export function regionOf({ headers }: SignedRequest): string {
   return /\/\d{8}\/([\w-]{1,64})\//.exec(headers.get("authorization") ?? "")?.[1] ?? "us-east-1";
 }
 
-/** @returns undefined for an unsigned request. @throws {SqsError} if the signature is malformed or out of date. */
+/**
+ * Parses a request's AWS signature.
+ * @returns undefined for an unsigned request.
+ * @throws {SqsError} if it is malformed or out of date.
+ */
 export function readSignature(request: SignedRequest, hashing: Hashing, nowMs: number): RequestSignature | undefined {
   const { path, query } = splitTarget(request.target);
   const parameters = parseForm(query);
@@ -96,7 +100,7 @@ function claimsOfQuery(parameters: ReadonlyMap<string, string>): Claims | undefi
   };
 }
 
-/** SDKs recognize the first words of these messages. */
+/** Rejects a signature that is out of date. SDKs recognize the first words of these errors. */
 function checkDate(date: string, lifetimeMs: number, nowMs: number): void {
   const ageMs = nowMs - unixMsOf(date);
   const distance = `${Math.round(Math.abs(ageMs) / 1_000)} s`;
@@ -117,7 +121,10 @@ function unixMsOf(date: string): number {
   return (((days * 24 + hour) * 60 + minute) * 60 + second) * 1_000;
 }
 
-/** The path is already percent-encoded. Every service but S3 encodes it once more. */
+/**
+ * Returns a request's path in the form that is signed. It is already percent-encoded, and every service but S3
+ * encodes it once more.
+ */
 function canonicalPath(path: string): string {
   return path.replace(/\/+/g, "/").split("/").map(percentEncode).join("/");
 }

@@ -7,7 +7,10 @@ import type { Input } from "../wire/input.ts";
 
 export type EntryResult = Output | SqsError;
 
-/** @throws {SqsError} if the batch as a whole is invalid. */
+/**
+ * Reads the entries of a batch request.
+ * @throws {SqsError} if the batch as a whole is invalid.
+ */
 export function entriesOf(input: Input, name = "Entries"): Input[] {
   const entries = input.structures(name);
   if (entries.length === 0) throw new SqsError("EmptyBatchRequest", "the batch has no entries");
@@ -22,13 +25,19 @@ export function entriesOf(input: Input, name = "Entries"): Input[] {
   return entries;
 }
 
-/** @throws {SqsError} */
+/**
+ * Checks the total size of a batch's messages.
+ * @throws {SqsError}
+ */
 export function requireBatchBytes(messages: readonly { readonly sizeBytes: number }[], bytesMax: number): void {
   const bytes = messages.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   if (bytes > bytesMax) throw new SqsError("BatchRequestTooLong", `a batch may have ${bytesMax} bytes, not ${bytes}`);
 }
 
-/** @param results one for each entry. */
+/**
+ * Builds the response to a batch request.
+ * @param results one for each entry.
+ */
 export function batchOutput(entries: readonly Input[], results: readonly EntryResult[]): Output {
   const Successful: Output[] = [];
   const Failed: Output[] = [];

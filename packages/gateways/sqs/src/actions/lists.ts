@@ -24,7 +24,7 @@ async function* queuesOf(call: Call, after: string | undefined): AsyncGenerator<
   for await (const { name } of visibleQueues(call, { prefix, after })) yield name;
 }
 
-/** As in SQS, only a request with MaxResults gets a token. */
+/** Returns one page of a listing. As in SQS, only a request with MaxResults gets a token. */
 async function pageOf({ input, origin }: Call, namesAfter: (after: string | undefined) => AsyncIterable<string>) {
   const limit = input.integer("MaxResults", 1, sqsListedQueuesMax);
   const names: string[] = [];
@@ -41,7 +41,10 @@ async function pageOf({ input, origin }: Call, namesAfter: (after: string | unde
 
 export const tokenOfName = (name: string): string => toBase64(utf8(name));
 
-/** @throws {SqsError} */
+/**
+ * Decodes a paging token into the name after which the listing continues.
+ * @throws {SqsError}
+ */
 export function nameOfToken(token: string | undefined, isName: (name: string) => boolean): string | undefined {
   if (!token) return undefined;
   const bytes = fromBase64(token);

@@ -8,7 +8,7 @@ import { queueNameOf } from "../queues/lookup.ts";
 import { arnOf } from "../queues/names.ts";
 import { type Input, missing } from "../wire/input.ts";
 
-/** A client's own policy can have any JSON value here. */
+/** One statement of a queue's policy. A client's own policy can have any JSON value in its place. */
 type Statement = { readonly Sid?: unknown } | null;
 
 export const addPermission: Action = async (call) => {
@@ -52,7 +52,7 @@ function requiredTexts(input: Input, name: string, form: RegExp): string[] {
   return items;
 }
 
-/** A policy without statements is removed. */
+/** Changes the statements of a queue's policy. A policy without statements is removed. */
 async function changeStatements(call: Call, next: (statements: Statement[]) => Statement[]): Promise<void> {
   const { node, caller, region, signal } = call;
   const change = ({ name, attributes: definition }: Queue) => {

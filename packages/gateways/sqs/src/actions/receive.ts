@@ -18,7 +18,7 @@ interface Wanted {
   readonly lockMs: number;
 }
 
-/** Beyond its wait, a receive spends this long on dropping expired messages. */
+/** How long a receive may spend on dropping expired messages, beyond its wait. */
 const expiryMsMax = 1_000;
 
 export const receiveMessage: Action = async (call) => {
@@ -43,8 +43,9 @@ export const receiveMessage: Action = async (call) => {
 };
 
 /**
- * Retention removes whole segments, so the period is enforced here. An expiry in each record would not
- * follow a change of the period. Other producers' timestamps can be anything, so their records stay.
+ * Receives messages, and drops those older than the retention period. Log retention removes only whole segments,
+ * and an expiry in each record would not follow a change of the period. Other producers' timestamps can be
+ * anything, so their records stay.
  */
 async function receiveUnexpired(call: Call, queue: Queue, limit: number, lockMs: number, waitMs: number) {
   const { node, caller, draining: signal } = call;

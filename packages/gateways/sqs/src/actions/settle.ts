@@ -74,7 +74,10 @@ async function settleAll(call: Call, queue: Queue, requests: readonly Request[])
   return results;
 }
 
-/** A timeout of 0 lets the lock expire. After a release, the same receipt could no longer delete the message. */
+/**
+ * Converts a delete or a new visibility timeout to an ack. A timeout of 0 lets the lock expire, since after a
+ * release the same receipt could no longer delete the message.
+ */
 function settlementOf(seconds: Request["seconds"]): Settlement {
   return seconds === undefined ? { kind: "accept" } : { kind: "renew", lockMs: seconds * 1_000, mayRelock: true };
 }

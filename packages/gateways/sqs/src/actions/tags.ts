@@ -29,7 +29,10 @@ export const untagQueue: Action = (call) => {
   return changeTags(call, (tags) => Object.fromEntries(Object.entries(tags).filter(([key]) => !removed.includes(key))));
 };
 
-/** @throws {SqsError} */
+/**
+ * Adds tags to a resource's existing ones, and validates the result.
+ * @throws {SqsError}
+ */
 export function mergeTags(tags: Tags, added: ReadonlyMap<string, string>): Tags {
   for (const [key, value] of added) {
     if (key === "" || key.length > keyLengthMax || value.length > valueLengthMax || !isAllowedText(`${key} ${value}`))

@@ -23,9 +23,9 @@ import { type Purge, Purges } from "./purges.ts";
 
 interface Sent {
   readonly messageId: string;
-  /** Set once the record is known to be stored. */
+  /** The record's offset. Set once the record is known to be stored. */
   readonly offset?: number;
-  /** Absent for 0. */
+  /** The record's partition. Absent for partition 0. */
   readonly partition?: number;
   /** The Unix ms at which the message was sent, if that was before the claim. */
   readonly sentAtMs?: number | undefined;
@@ -54,7 +54,8 @@ export class Deduplication {
   }
 
   /**
-   * @returns a claim for each message. Duplicates within the batch share one object.
+   * Claims the deduplication id of each FIFO message.
+   * @returns a claim for each. Duplicates within the batch share one object.
    * @throws {SqsError | ClusterError} if any claim fails, so that no later message of its group overtakes it.
    */
   claim(
@@ -86,17 +87,23 @@ export class Deduplication {
     return { ...claim, value: { ...claim.value, ...position } };
   }
 
-  /** Saves later duplicates their write, and lets them report the original's sequence number. Safe to repeat. */
+  /**
+   * Stores that a deduplication id's record is written. That saves later duplicates their write, and lets them
+   * report the original's sequence number. Safe to repeat.
+   */
   async confirm(claim: Claim, signal: AbortSignal): Promise<void> {
     await this.#claims.put(claim, signal);
   }
 
-  /** As `confirm`, but it gives up soon, and ignores a failure. */
+  /** Confirms a deduplication id like `confirm`, but gives up soon, and ignores a failure. */
   tryConfirm(claim: Claim): Promise<void> {
     return this.#claims.tryPut(claim);
   }
 
-  /** Voids the queue's claims. @param ends each partition's end at the time of the purge. */
+  /**
+   * Voids the deduplication ids of a purged queue.
+   * @param ends each partition's end at the time of the purge.
+   */
   async purged(queue: Queue, ends: readonly number[], signal: AbortSignal): Promise<void> {
     if (this.#storesPurges) await this.#purges.record(queue, ends, signal);
   }
@@ -129,7 +136,10 @@ export class Deduplication {
   }
 }
 
-/** Clocks decide only for a claim whose record has no known position. Both kinds of entry last equally long. */
+/**
+ * Whether a purge has voided a deduplication id. If its record has no known position, the expiry times decide,
+ * since both kinds of entry last equally long.
+ */
 function isPurged({ value: { partition = 0, offset }, expiresAtMs }: Claim, purge: Purge | undefined): boolean {
   if (purge === undefined) return false;
   return offset === undefined ? expiresAtMs < purge.expiresAtMs : offset < (purge.value[partition] ?? 0);

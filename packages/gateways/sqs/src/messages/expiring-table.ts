@@ -10,7 +10,7 @@ export interface Expiring<Value> {
   readonly key: string;
   readonly value: Value;
   readonly expiresAtMs: number;
-  /** Of the stored entry that a write replaces; 0 if there must be none. */
+  /** The version of the stored entry that a write replaces; 0 if there must be none. */
   readonly version: number;
 }
 
@@ -27,12 +27,15 @@ export class ExpiringTable<Value> {
     this.#table = { name, shardBy: "key", entriesMax: sqsDeduplicationIdsMax, bytesMax: 67_108_864 };
   }
 
-  /** @param parts contain no space. */
+  /**
+   * Joins parts into a key of this table.
+   * @param parts contain no space.
+   */
   keyOf(...parts: readonly string[]): string {
     return toBase64(this.#ports.hashing.hash("sha256", utf8(parts.join(" "))).subarray(0, keyBytes));
   }
 
-  /** The catalog deletes an entry a little after it has expired. */
+  /** Whether an entry is unexpired. The catalog deletes it only a little after it has expired. */
   isLive({ expiresAtMs }: Expiring<Value>): boolean {
     return this.#ports.clock.wallMs() < expiresAtMs;
   }
@@ -42,7 +45,10 @@ export class ExpiringTable<Value> {
     return entry && decode(entry);
   }
 
-  /** @returns the entry as it is stored now: this one, or after a conflict the other, if there is one. */
+  /**
+   * Writes an entry.
+   * @returns the entry as it is stored now: this one, or after a conflict the other, if there is one.
+   */
   async put(entry: Expiring<Value>, signal: AbortSignal): Promise<Expiring<Value> | undefined> {
     const { key, expiresAtMs, version: ifVersion } = entry;
     const change = { kind: "put", key, value: utf8(JSON.stringify(entry.value)), expiresAtMs, ifVersion } as const;
@@ -51,7 +57,7 @@ export class ExpiringTable<Value> {
     return result.current && decode(result.current);
   }
 
-  /** For an entry whose loss is harmless. It gives up soon, and ignores a failure. */
+  /** Writes an entry whose loss is harmless. It gives up soon, and ignores a failure. */
   async tryPut(entry: Expiring<Value>): Promise<void> {
     const deadline = new AbortController();
     const giveUp = () => deadline.abort(new ClusterError("REQUEST_TIMED_OUT", "the catalog is slow"));

@@ -7,7 +7,7 @@ import { sqsBatchEntriesMax } from "../limits.ts";
 import type { Queue } from "../queues/definition.ts";
 import { hexOf } from "../wire/bytes.ts";
 
-/** A job can be returned only while it is locked. */
+/** The least lock while a FIFO receive chooses among its jobs. The rest can be returned only while they are locked. */
 const choosingMs = 1_000;
 
 export async function receiveByGroup(
@@ -32,7 +32,7 @@ export async function receiveByGroup(
 
 export const receiptsOf = (jobs: readonly PulledJob[]): string[] => jobs.map(({ receipt }) => receipt);
 
-/** In the order of their first jobs. */
+/** Groups jobs by message group, in the order of each group's first job. */
 function groupsOf(jobs: readonly PulledJob[]): PulledJob[][] {
   const groups = new Map<string, PulledJob[]>();
   for (const job of jobs) {

@@ -11,13 +11,16 @@ export interface MessageAttribute {
   readonly name: string;
   /** String, Number or Binary, optionally followed by a dot and a label. */
   readonly type: string;
-  /** UTF-8, unless the type is binary. */
+  /** The attribute's value, which is UTF-8 unless the type is binary. */
   readonly value: Uint8Array;
 }
 
 const lengthMax = 256;
 const nameForm = /^[\p{L}\p{Nd}_-]+(?:\.[\p{L}\p{Nd}_-]+)*$/u;
-/** The last is Varve's own: headers with it control delivery. */
+/**
+ * Matches the attribute names that clients may not use. `varve.` is reserved because headers with it control
+ * delivery.
+ */
 const reservedName = /^(?:aws|amazon|varve)\./i;
 const typeForm = /^(?:String|Number|Binary)(?:\..+)?$/;
 const numberForm = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
@@ -30,7 +33,10 @@ export const isAttributeType = (type: string): boolean =>
 
 export const isBinaryType = (type: string): boolean => type.startsWith("Binary");
 
-/** @throws {SqsError} */
+/**
+ * Parses and validates a message's attributes.
+ * @throws {SqsError}
+ */
 export function parseMessageAttributes(
   given: ReadonlyMap<string, Input>,
   countMax: number = sqsMessageAttributesMax,
@@ -61,7 +67,7 @@ function parseValue(name: string, type: string, input: Input): Uint8Array {
   return value;
 }
 
-/** What they count towards the size of a message. */
+/** The bytes that attributes count towards the size of a message. */
 export function attributeBytes(attributes: readonly MessageAttribute[]): number {
   return attributes.reduce((sum, { name, type, value }) => sum + utf8(name + type).length + value.length, 0);
 }
@@ -90,8 +96,10 @@ export function attributesDigest(hashing: Hashing, attributes: readonly MessageA
 export type Selector = (name: string) => boolean;
 
 /**
+ * Compiles the attribute names that a receive asks for.
  * @param patterns names, "All", or prefixes followed by ".*".
- * @returns undefined without patterns. @throws {SqsError}
+ * @returns undefined without patterns.
+ * @throws {SqsError}
  */
 export function selectorOf(patterns: readonly string[]): Selector | undefined {
   if (patterns.length === 0) return undefined;

@@ -15,11 +15,14 @@ import { receiptsOf } from "./group-order.ts";
 import { StoredMessage, sqsHeaders } from "./records.ts";
 
 const stepMessagesMax = 50;
-/** Outlasts a write that waits for a failover. */
+/** The lock on dead letters that are being moved, which outlasts a write that waits for a failover. */
 const lockMs = 60_000;
 const waitMs = 1_000;
 
-/** @param callerNow the task's user, with the permissions that it has at the time of the call. */
+/**
+ * Returns the function that moves the next batch of a dead-letter queue's messages.
+ * @param callerNow the task's user, with the permissions that it has at the time of the call.
+ */
 export function moveStep(
   node: SqsNode,
   callerNow: () => BusCaller,
@@ -75,7 +78,7 @@ async function move(
     if (result instanceof Error) throw result;
 }
 
-/** As in SQS, the copy is a new message with a new id. */
+/** Builds the record for a moved dead letter. As in SQS, it is a new message with a new id. */
 function copyOf({ record }: PulledJob, letter: StoredMessage): NamedRecord {
   const id = letter.positionId("move");
   const idHeaders: readonly string[] = [sqsHeaders.id, queueHeaders.jobId];

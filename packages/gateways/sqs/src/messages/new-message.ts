@@ -20,17 +20,20 @@ export interface NewMessage {
   /** The system attribute AWSTraceHeader. */
   readonly trace: MessageAttribute | undefined;
   readonly groupId: string | undefined;
-  /** Set if the queue is FIFO, and only then. */
+  /** The message's deduplication id. Set if the queue is FIFO, and only then. */
   readonly deduplicationId: string | undefined;
   readonly delayMs: number;
-  /** As SQS counts it. */
+  /** The message's size, as SQS counts it. */
   readonly sizeBytes: number;
 }
 
 const traceName = "AWSTraceHeader";
 const traceBytesMax = 4_096;
 
-/** @throws {SqsError} */
+/**
+ * Parses and validates a message that a client sends.
+ * @throws {SqsError}
+ */
 export function parseMessage(input: Input, queue: QueueAttributes, hashing: Hashing): NewMessage {
   const text = input.requiredText("MessageBody");
   if (!isAllowedText(text)) {

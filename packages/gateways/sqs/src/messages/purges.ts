@@ -6,7 +6,7 @@ import type { SqsPorts } from "../ports.ts";
 import type { Queue } from "../queues/definition.ts";
 import { type Expiring, ExpiringTable } from "./expiring-table.ts";
 
-/** Its value has each partition's end at the time of the purge. */
+/** The stored record of a queue's purge. Its value has each partition's end at that time. */
 export type Purge = Expiring<readonly number[]>;
 
 export class Purges {
@@ -18,7 +18,7 @@ export class Purges {
     this.#purges = new ExpiringTable(catalog, ports, "sqs.purges");
   }
 
-  /** Linearizable. */
+  /** Reads a queue's last recorded purge, linearizably. */
   last(queueId: string, signal: AbortSignal): Promise<Purge | undefined> {
     return this.#purges.get(this.#purges.keyOf(queueId), signal);
   }

@@ -32,7 +32,10 @@ export class ReceiveAttempts {
     this.#attempts = new ExpiringTable(catalog, ports, "sqs.receive-attempts");
   }
 
-  /** Repeats the attempt if all of its messages are still in flight. Otherwise it calls `receive`. */
+  /**
+   * Serves a FIFO receive with an attempt id. It returns the earlier attempt's messages if all are still in
+   * flight, and calls `receive` if not.
+   */
   async run(attempt: Attempt, receive: () => Promise<readonly PulledJob[]>): Promise<readonly PulledJob[]> {
     const { id, caller, queue, signal } = attempt;
     const key = this.#attempts.keyOf(queue.id, id, encodeURIComponent(caller.session.principal.user));

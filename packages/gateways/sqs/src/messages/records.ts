@@ -16,7 +16,10 @@ export const sqsHeaders = {
   sender: "varve.via.sqs.sender",
   deduplicationId: "varve.via.sqs.deduplication.id",
   trace: "varve.via.sqs.trace",
-  /** Followed by an attribute's name. Absent for the type String. */
+  /**
+   * The prefix of the header that holds an attribute's type, followed by its name. There is no such header for the
+   * type String.
+   */
   typePrefix: "varve.via.sqs.type.",
 } as const;
 
@@ -48,7 +51,7 @@ export class StoredMessage {
   readonly #queue: Named<unknown>;
   readonly #record: ConsumerRecord;
   readonly #hashing: Hashing;
-  /** The last of each name. */
+  /** The record's headers, with the last value of each name. */
   readonly #headers = new Map<string, Uint8Array | null>();
 
   constructor(queue: Named<unknown>, record: ConsumerRecord, hashing: Hashing) {
@@ -72,13 +75,13 @@ export class StoredMessage {
     return uuidOf(this.#hashing.hash("sha256", utf8(`${purpose} ${this.#queue.topicId} ${partition} ${offset}`)));
   }
 
-  /** As in SQS, a move to a dead-letter queue restarts the time only for FIFO queues. */
+  /** The message's SentTimestamp. As in SQS, a move to a dead-letter queue restarts it only for FIFO queues. */
   get sentMs(): number {
     const original = isFifoName(this.#queue.name) ? undefined : this.text(`${deadLetterHeaderPrefix}timestamp`);
     return integerOf(original, 0, Number.MAX_SAFE_INTEGER) ?? this.#record.timestamp;
   }
 
-  /** When it could first be received from this queue. */
+  /** When the message could first be received from this queue. */
   get dueMs(): number {
     return integerOf(this.text(queueHeaders.deliverAt), 0, Number.MAX_SAFE_INTEGER) ?? this.#record.timestamp;
   }
@@ -115,7 +118,10 @@ export class StoredMessage {
     return { text, md5, isBase64: plain === undefined };
   }
 
-  /** Leaves out the headers that SQS would reject: those with an empty value, or a name that it does not allow. */
+  /**
+   * The record's headers as message attributes, except those that SQS would reject for an empty value or a name
+   * that it does not allow.
+   */
   attributes(): MessageAttribute[] {
     const attributes: MessageAttribute[] = [];
     for (const [name, value] of this.#headers) {

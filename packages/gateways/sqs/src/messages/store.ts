@@ -12,14 +12,14 @@ import { recordOf, sequenceNumberOf } from "./records.ts";
 
 export interface Stored {
   readonly messageId: string;
-  /** Only in a FIFO queue or topic. */
+  /** The message's sequence number. Set only in a FIFO queue or topic. */
   readonly sequenceNumber?: string;
 }
 
 /** A message that this call has written. */
 export interface Appended extends Stored {
   readonly position: RecordPosition;
-  /** In a FIFO queue or topic, the claim that is yet to be confirmed. */
+  /** In a FIFO queue or topic, the claim on the deduplication id that is yet to be confirmed. */
   readonly claim?: Claim;
 }
 
@@ -27,14 +27,17 @@ export interface Destination<Message> {
   readonly log: TopicRef;
   /** The partition for all messages. By default their groups choose. */
   readonly partition?: number | undefined;
-  /** Set if it is FIFO. */
+  /** Where deduplication ids apply. Set only for a FIFO queue or topic. */
   readonly scope: DeduplicationScope | undefined;
   /** Gets the messages that were written. If it throws, a repeat of them does not count as a duplicate. */
   readonly forward?: (written: readonly (Message & Appended)[]) => Promise<void>;
 }
 
 export interface Writer extends Pick<Call, "node" | "caller" | "signal"> {
-  /** Waits for a write's outcome without a timeout. The node retries a write anyway, so repeats would pile up. */
+  /**
+   * Whether to wait for a write's outcome without a timeout. The node retries a write anyway, so repeats would
+   * pile up.
+   */
   readonly waitsForOutcome?: boolean;
 }
 
@@ -45,10 +48,10 @@ interface Identified {
   readonly messageId: string;
 }
 
-/** A request has no connection to pause. */
+/** A backpressure callback that does nothing, since a request has no connection to pause. */
 const noHold = () => () => {};
 
-/** As `store`. */
+/** Writes messages to an SQS queue, with one result each. It throws as `store` does. */
 export function storeInQueue(
   call: Writer,
   queue: Queue,
@@ -62,7 +65,11 @@ export function storeInQueue(
   );
 }
 
-/** @returns one result for each message. @throws {SqsError} if all fail, other than for their contents. */
+/**
+ * Writes messages to a queue or an SNS topic's log.
+ * @returns one result for each.
+ * @throws {SqsError} if all fail, other than for their contents.
+ */
 export async function store<Message extends NewMessage>(
   call: Writer,
   destination: Destination<Message>,
@@ -123,7 +130,10 @@ async function storeOnce<Message extends NewMessage>(
   return sends.map(resultOf);
 }
 
-/** @returns the position of each. */
+/**
+ * Appends messages to the log.
+ * @returns the position of each.
+ */
 async function write(
   { node, caller, waitsForOutcome }: Writer,
   { log, partition }: Destination<never>,

@@ -13,11 +13,15 @@ import { Input, integerOf } from "../wire/input.ts";
 import { isFifoName, nameOfArn } from "./names.ts";
 
 interface Rule {
-  /** @returns the canonical form; "" removes the attribute. @throws {SqsError} */
+  /**
+   * Validates an attribute's value.
+   * @returns its canonical form; "" removes the attribute.
+   * @throws {SqsError}
+   */
   parse(text: string, name: string): string;
   readonly default?: string;
   readonly isFifoOnly?: boolean;
-  /** It is stored for tools that compare it, and has no effect. */
+  /** Whether the attribute has no effect, and is only stored for tools that compare it. */
   readonly isInert?: boolean;
 }
 
@@ -62,7 +66,10 @@ function anyText(text: string, name: string): string {
   return text;
 }
 
-/** @param read returns what to store in place of the client's text, if anything. */
+/**
+ * Builds the parser of an attribute that holds JSON.
+ * @param read returns what to store in place of the client's text, if anything.
+ */
 const json =
   (read: (input: Input) => object | undefined): Rule["parse"] =>
   (text, name) => {
@@ -150,7 +157,11 @@ export function defaultAttributes(queueName: string): QueueAttributes {
   );
 }
 
-/** @returns canonical values, of which "" removes its attribute. @throws {SqsError} */
+/**
+ * Validates a queue's attributes.
+ * @returns canonical values, of which "" removes its attribute.
+ * @throws {SqsError}
+ */
 export function parseAttributes(queueName: string, given: ReadonlyMap<string, string>): QueueAttributes {
   const isFifo = isFifoName(queueName);
   const parsed: { [Name in AttributeName]?: string } = {};
@@ -166,14 +177,17 @@ export function parseAttributes(queueName: string, given: ReadonlyMap<string, st
   return parsed;
 }
 
-/** The names of those that ask for something which Varve does not do. */
+/** The names of the given attributes that ask for something which Varve does not do. */
 export function inertAttributesOf(given: QueueAttributes): AttributeName[] {
   return (Object.keys(given) as AttributeName[]).filter(
     (name) => rules[name].isInert && given[name] !== (rules[name].default ?? ""),
   );
 }
 
-/** @throws {SqsError} if the result contradicts itself. */
+/**
+ * Applies changes to a queue's attributes.
+ * @throws {SqsError} if the result contradicts itself.
+ */
 export function mergeAttributes(current: QueueAttributes, changes: QueueAttributes): QueueAttributes {
   const merged: QueueAttributes = Object.fromEntries(
     Object.entries({ ...current, ...changes }).filter(([, value]) => value !== ""),

@@ -9,9 +9,12 @@ import { type QueueAttributes, redrivePolicyOf } from "./attributes.ts";
 export interface QueueDefinition {
   readonly attributes: QueueAttributes;
   readonly tags: Readonly<Record<string, string>>;
-  /** Of the latest `RedrivePolicy`. It outlasts the policy, or the group would drop the letters that are under way. */
+  /**
+   * The dead-letter topic of the latest `RedrivePolicy`. It outlasts the policy, or the group would drop the
+   * letters that are under way.
+   */
   readonly deadLetterTopic?: string | undefined;
-  /** The topic existed before the queue, so its retention is not the queue's. */
+  /** Whether the topic existed before the queue, so that its retention is not the queue's. */
   readonly isAdopted: boolean;
 }
 
@@ -26,7 +29,10 @@ export const queuesTable: CatalogTable = {
   bytesMax: 134_217_728,
 };
 
-/** A repeated write can start until its deduplication id expires, and then take a while to arrive. */
+/**
+ * How long a queue remembers job ids. A repeated write can start until its deduplication id expires, and then take
+ * a while to arrive.
+ */
 const jobIdWindowMs = sqsDeduplicationMs + 120_000;
 
 export const retentionMsOf = ({ attributes }: QueueDefinition): number =>

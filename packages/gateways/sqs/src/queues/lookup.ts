@@ -8,14 +8,17 @@ import { deadLetterQueueOf } from "./attributes.ts";
 import type { Queue } from "./definition.ts";
 import { isQueueName, nameOfUrl } from "./names.ts";
 
-/** @throws {SqsError} */
+/**
+ * Reads the name of the queue that a request addresses.
+ * @throws {SqsError}
+ */
 export function queueNameOf({ input }: Call): string {
   const name = nameOfUrl(input.requiredText("QueueUrl"));
   if (!isQueueName(name)) throw noSuchQueue();
   return name;
 }
 
-/** Sees every change that was confirmed before, on any node. */
+/** Looks up a queue, and sees every change that was confirmed before on any node. */
 export async function findQueue(call: Call, name: string, access: NamedAccess): Promise<Queue | undefined> {
   const { node, caller, signal } = call;
   if (!isQueueName(name)) return undefined;
@@ -25,7 +28,10 @@ export async function findQueue(call: Call, name: string, access: NamedAccess): 
   return queue;
 }
 
-/** As `findQueue`. @throws {SqsError} QueueDoesNotExist */
+/**
+ * Looks up a queue that must exist, linearizably.
+ * @throws {SqsError} QueueDoesNotExist
+ */
 export async function requireQueue(call: Call, access: NamedAccess, name: string = queueNameOf(call)): Promise<Queue> {
   const queue = await findQueue(call, name, access);
   if (queue === undefined) throw noSuchQueue();
@@ -33,8 +39,8 @@ export async function requireQueue(call: Call, access: NamedAccess, name: string
 }
 
 /**
- * For messages: uses this node's copy of the queue's definition. If that queue turns out to be deleted,
- * the work is repeated on its successor, which another node may just have created.
+ * Runs an operation on a queue's messages, using this node's cached definition. If that queue turns out to be
+ * deleted, the work is repeated on its successor, which another node may just have created.
  */
 export async function withQueue<Result>(
   call: Call,

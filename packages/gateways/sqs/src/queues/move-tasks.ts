@@ -13,10 +13,13 @@ import type { Queue } from "./definition.ts";
 export interface MoveTask {
   readonly id: string;
   readonly status: "RUNNING" | "CANCELLING" | "CANCELLED" | "COMPLETED" | "FAILED";
-  /** Undefined returns each message to the queue that it came from. */
+  /** The queue to move messages to. Undefined returns each to the queue that it came from. */
   readonly destination?: string | undefined;
   readonly perSecondMax?: number | undefined;
-  /** The messages that were ready at the start. It moves no more, so that one which fails again is not chased. */
+  /**
+   * The number of messages that were ready at the start. The task moves no more, so that one which fails again is
+   * not chased.
+   */
   readonly total: number;
   readonly moved: number;
   readonly failure?: string | undefined;
@@ -24,7 +27,7 @@ export interface MoveTask {
   readonly reportedMs: number;
 }
 
-/** Newest first. */
+/** A queue's recent message move tasks, newest first. */
 export interface MoveHistory {
   readonly queueId: string;
   readonly tasks: readonly MoveTask[];
@@ -40,7 +43,10 @@ export const movesTable: CatalogTable = {
   bytesMax: 67_108_864,
 };
 
-/** Longer than any step. A task without a report for this long has lost its node. */
+/**
+ * How long a move task may go without a report before it counts as having lost its node. It is longer than any
+ * step.
+ */
 const silenceMsMax = 90_000;
 
 const isActive = ({ status }: MoveTask): boolean => status === "RUNNING" || status === "CANCELLING";
@@ -61,7 +67,10 @@ export class MoveTasks {
     return this.#tasksOf(queue, (await this.#table.get(queue.name, signal))?.value);
   }
 
-  /** Resolves once the task is stored. @throws {SqsError} if the queue has an active one. */
+  /**
+   * Starts a message move task, and resolves once it is stored.
+   * @throws {SqsError} if the queue has an active one.
+   */
   async start(queue: Queue, task: MoveTask, step: MoveStep, signal: AbortSignal): Promise<void> {
     await this.#change(queue, signal, (tasks) => {
       if (tasks.some(isActive)) throw new SqsError("UnsupportedOperation", `${queue.name} has an active move task`);
@@ -74,7 +83,10 @@ export class MoveTasks {
     this.#running.set(stop, run);
   }
 
-  /** @returns undefined unless the task was active. */
+  /**
+   * Cancels a message move task.
+   * @returns undefined unless it was active.
+   */
   cancel(queue: Queue, id: string, signal: AbortSignal): Promise<MoveTask | undefined> {
     return this.#update(queue, id, signal, (task) => ({ ...task, status: "CANCELLING" }));
   }

@@ -16,13 +16,16 @@ export const arnOf = (region: string, name: string): string => `arn:aws:sqs:${re
 
 export const userArnOf = (user: string): string => `arn:aws:iam::${accountId}:user/${user}`;
 
-/** Also takes a path or a bare name. */
+/** Extracts a queue's name from its URL, a path or a bare name. */
 export function nameOfUrl(url: string): string {
   const path = url.endsWith("/") ? url.slice(0, -1) : url;
   return path.slice(path.lastIndexOf("/") + 1);
 }
 
-/** @throws {SqsError} */
+/**
+ * Extracts a queue's name from its ARN.
+ * @throws {SqsError}
+ */
 export function nameOfArn(arn: unknown, parameter: string): string {
   const name = typeof arn === "string" ? /^arn:[\w-]{1,32}:sqs:[\w-]{0,64}:\w{0,32}:(.*)$/.exec(arn)?.[1] : undefined;
   if (name === undefined || !isQueueName(name)) throw invalidValue(`${parameter} is not the ARN of a queue`);

@@ -11,7 +11,11 @@ export function taskHandleOf({ node, region }: Call, queueName: string, taskId: 
   return toBase64(utf8(JSON.stringify({ taskId, sourceArn: arnOf(region, queueName) })));
 }
 
-/** Reads both forms, since a task can outlast a change of the setting. @returns undefined for other text. */
+/**
+ * Parses a move task's handle in its strict or its ordinary form, since a task can outlast a change of
+ * `sqs.strict`.
+ * @returns undefined for other text.
+ */
 export function parseTaskHandle(handle: string): { readonly queueName: string; readonly taskId: string } | undefined {
   const [name = "", id] = handle.split(":", 2);
   if (id !== undefined) return { queueName: name, taskId: id };

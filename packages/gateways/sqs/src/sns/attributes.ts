@@ -8,12 +8,16 @@ import { Input, integerOf } from "../wire/input.ts";
 import { compileFilterPolicy } from "./filter-policy.ts";
 import type { Attributes } from "./topics.ts";
 
-/** @returns the canonical form; "" removes the attribute. @throws {SqsError} */
+/**
+ * Validates an SNS attribute's value.
+ * @returns its canonical form; "" removes the attribute.
+ * @throws {SqsError}
+ */
 type Parse = (text: string, name: string) => string;
 
 const displayNameLengthMax = 100;
 const arnLengthMax = 2_048;
-/** Tools parse this attribute, so a topic always has one. */
+/** The default `Policy` of a topic. Tools parse this attribute, so a topic always has one. */
 const emptyPolicy = JSON.stringify({ Version: "2012-10-17", Statement: [] });
 
 const oneOf =
@@ -90,7 +94,11 @@ export const defaultTopicAttributes = (name: string): Attributes => ({
 
 export const defaultSubscriptionAttributes: Attributes = { RawMessageDelivery: "false" };
 
-/** @returns canonical values, without the FIFO attributes that a standard topic has turned off. @throws {SqsError} */
+/**
+ * Validates a topic's attributes.
+ * @returns canonical values, without the FIFO attributes that a standard topic has turned off.
+ * @throws {SqsError}
+ */
 export function parseTopicAttributes(name: string, given: ReadonlyMap<string, string>): Attributes {
   const parsed = parse(topicRules, "topic", given);
   const { FifoTopic, ContentBasedDeduplication, FifoThroughputScope, ...others } = parsed;
@@ -106,14 +114,20 @@ export function parseTopicAttributes(name: string, given: ReadonlyMap<string, st
 export const inertAttributesOf = (given: Attributes): string[] =>
   Object.keys(given).filter((name) => inertRules.has(name) && !["", "0", "PassThrough"].includes(given[name]!));
 
-/** @returns canonical values. @throws {SqsError} */
+/**
+ * Validates a subscription's attributes, and returns their canonical values.
+ * @throws {SqsError}
+ */
 export const parseSubscriptionAttributes = (given: ReadonlyMap<string, string>): Attributes =>
   parse(subscriptionRules, "subscription", given);
 
 export const mergeAttributes = (current: Attributes, changes: Attributes): Attributes =>
   Object.fromEntries(Object.entries({ ...current, ...changes }).filter(([, value]) => value !== ""));
 
-/** @throws {SqsError} if the attributes contradict each other or the queue. */
+/**
+ * Checks a subscription's attributes as a whole.
+ * @throws {SqsError} if they contradict each other or the queue.
+ */
 export function checkSubscription(queue: string, attributes: Attributes): void {
   compileFilterPolicy(attributes);
   const deadLetterQueue = deadLetterQueueOf(attributes);
@@ -121,7 +135,10 @@ export function checkSubscription(queue: string, attributes: Attributes): void {
     throw invalidValue("the queue of RedrivePolicy must be FIFO if the subscribed queue is, and only then");
 }
 
-/** @throws {SqsError} */
+/**
+ * Reads the dead-letter queue from a subscription's `RedrivePolicy`.
+ * @throws {SqsError}
+ */
 export function deadLetterQueueOf({ RedrivePolicy: text }: Attributes): string | undefined {
   if (text === undefined) return undefined;
   const arn = new Input(JSON.parse(text), "RedrivePolicy").text("deadLetterTargetArn");

@@ -30,7 +30,7 @@ export class BacklogLimits {
   readonly #outbox: Outbox;
   readonly #deliveryOf: DeliveryOf;
   readonly #signal: AbortSignal;
-  /** Each subscription's copies at the last `trim`. */
+  /** How many copies waited for each subscription at the last `trim`. */
   #holders: readonly Holder[] = [];
   #copies = 0;
 
@@ -41,7 +41,7 @@ export class BacklogLimits {
     this.#signal = signal;
   }
 
-  /** As the last `trim` has counted it. */
+  /** Reports the use of the limit on waiting copies, as the last `trim` has counted it. */
   limitUse(): LimitUse {
     return { place: "the cluster", used: this.#copies, max: snsBacklogMax, holders: () => this.#holders };
   }

@@ -21,7 +21,7 @@ import type { Reason, Undelivered } from "./undelivered.ts";
 
 type Copy = Omit<NewMessage, "delayMs">;
 
-/** A copy that a queue did not take. */
+/** A copy of an SNS message that a subscribed queue has rejected. */
 interface Rejection {
   readonly copy: Copy;
   readonly reason: Reason;
@@ -37,7 +37,7 @@ export interface Delivery {
   readonly signal: AbortSignal;
   /** The session whose publish is in progress. Undefined for copies that have waited in the outbox. */
   readonly publisher: Call["caller"]["session"] | undefined;
-  /** Set for copies that can wait no longer for their queue, and so go straight to the dead-letter queue. */
+  /** Why the copies can wait no longer for their queue, if so. They then go straight to the dead-letter queue. */
   readonly abandonedFor?: Reason;
 }
 
@@ -52,8 +52,8 @@ interface Sender extends Writer {
 const clockSkewMs = 60_000;
 
 /**
- * Resolves once every copy is stored or reported. Safe to repeat, also on several nodes at once.
- * With the outbox, it can take as long as the queue is unavailable.
+ * Writes copies of SNS messages to a subscribed queue, and resolves once each is stored or reported. Safe to
+ * repeat, also on several nodes at once. With the outbox, it can take as long as the queue is unavailable.
  * @throws {SqsError | ClusterError} if a write fails.
  */
 export async function deliver(delivery: Delivery, messages: readonly Published[]): Promise<void> {
@@ -111,8 +111,9 @@ export function report(
 }
 
 /**
- * A user's copies for itself delay its next publish. Other copies count against no quota: the publisher's would let a
- * subscriber slow it down, and the subscriber's would leave confirmed messages waiting until they expire.
+ * The quota that a subscription's copies are charged to. A user's copies for itself delay its next publish. Other
+ * copies count against no quota: the publisher's would let a subscriber slow it down, and the subscriber's would
+ * leave confirmed messages waiting until they expire.
  */
 function quotaOf({ subscription, publisher }: Delivery): RateQuota {
   if (publisher?.principal.user !== subscription.value.owner.user) return unlimited;
@@ -133,7 +134,10 @@ function copyOf({ node, topic, publisher, subscription: { key, value } }: Delive
   return { fixedId, sentAtMs, sender, body, attributes, trace, groupId, deduplicationId, sizeBytes };
 }
 
-/** @returns the copies that a repeat would not deliver either, in order. */
+/**
+ * Sends copies to a queue by name.
+ * @returns those that a repeat would not deliver either, in order.
+ */
 async function send(sender: Sender, name: string, copies: readonly Copy[]): Promise<Rejection[]> {
   const { node, signal } = sender;
   // This node's cached queue may be outdated, so only the current one may reject a copy.
@@ -164,7 +168,10 @@ function reasonAgainst({ node, caller, requester }: Sender, queue: Queue | undef
   return copy.sizeBytes > Number(queue.attributes.attributes.MaximumMessageSize) ? "too-large" : undefined;
 }
 
-/** @returns each copy's error, or undefined if it is stored. */
+/**
+ * Writes copies to a queue.
+ * @returns each copy's error, or undefined if it is stored.
+ */
 async function write(sender: Sender, queue: Queue, copies: readonly Copy[]): Promise<(SqsError | undefined)[]> {
   const messages = copies.map((copy) => messageFor(queue, copy));
   const results = await storeInQueue(sender, queue, messages).catch((thrown) => copies.map(() => sqsErrorOf(thrown)));

@@ -22,12 +22,18 @@ interface Share {
 
 const sharedBacklogMsMax = 60_000;
 
-/** Below the outbox's feature level, an unavailable queue fails the publish, and the client repeats it. */
+/**
+ * Delivers published messages to their subscriptions below the outbox's feature level. An unavailable queue fails
+ * the publish, and the client repeats it.
+ */
 export async function fanOutWithoutOutbox(call: Call, topic: Topic, logged: readonly Logged[]): Promise<void> {
   await inParallel(await sharesOf(call, topic, logged), ({ delivery, messages }) => deliver(delivery, messages));
 }
 
-/** A standard topic uses the outbox only for the copies that are late. */
+/**
+ * Delivers a standard topic's messages to its subscriptions. Only the copies that are late go to the outbox, to be
+ * retried.
+ */
 export async function fanOut(call: Call, topic: Topic, logged: readonly Logged[]): Promise<void> {
   const { outbox, stalls } = call.node;
   const shares = await sharesOf(call, topic, logged);
@@ -45,7 +51,8 @@ export async function fanOut(call: Call, topic: Topic, logged: readonly Logged[]
 }
 
 /**
- * A FIFO topic first adds all copies to the outbox in one write, so that every queue gets the messages or none does.
+ * Delivers a FIFO topic's messages. All copies first go to the outbox in one write, so that every queue gets the
+ * messages or none does.
  * @param heads the heads of the messages' groups, as they were before the messages got their sequence numbers.
  */
 export async function fanOutInOrder(
@@ -106,7 +113,10 @@ async function sharesOf(call: Call, topic: Topic, logged: readonly Logged[]): Pr
   return shares;
 }
 
-/** Parses each message at most once for each scope of filters. */
+/**
+ * Returns a function that selects a subscription's messages by its filter. Each message is parsed at most once for
+ * each scope of filters.
+ */
 function selector({ node }: Call, messages: readonly Logged[]): (subscription: Subscription) => Promise<Logged[]> {
   const slicer = new TimeSlicer(node.ports.clock);
   const byScope = new Map<boolean, readonly (object | undefined)[]>();

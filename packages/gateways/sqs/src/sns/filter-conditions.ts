@@ -4,7 +4,10 @@ import { invalidValue, quoted, type SqsError } from "../errors.ts";
 import { compileRange } from "../ip-address.ts";
 import { wildcard } from "../wildcard.ts";
 
-/** Of the scalars that a message has under one key. There are none if it lacks the key. */
+/**
+ * One condition of a filter policy. It tests the scalars that a message has under one key, which are none if it
+ * lacks the key.
+ */
 type Condition = (leaves: readonly unknown[]) => boolean;
 type Test = (leaf: unknown) => boolean;
 
@@ -33,7 +36,10 @@ const comparisons = new Map<unknown, (value: number, bound: number) => boolean>(
 export const isOperator = (name: string): boolean =>
   textOperators.has(name) || ["exists", "numeric", "anything-but"].includes(name);
 
-/** @throws {SqsError} */
+/**
+ * Compiles one condition of an SNS filter policy.
+ * @throws {SqsError}
+ */
 export function compileCondition(rule: unknown): Condition {
   if (Array.isArray(rule)) throw badFilter("an array must not contain another");
   if (!isObject(rule)) return (leaves) => leaves.includes(rule);
@@ -79,7 +85,7 @@ function anythingBut(operand: unknown): Test {
   return (leaf) => !excluded.has(leaf);
 }
 
-/** One comparison, or a lower bound and then an upper one. */
+/** Compiles a `numeric` condition: one comparison, or a lower bound and then an upper one. */
 function numeric(operand: unknown): Test {
   const terms: readonly unknown[] = Array.isArray(operand) ? operand : [];
   const [firstSign, first, secondSign, second] = terms;

@@ -7,14 +7,21 @@ import { badFilter, compileCondition, isObject, isOperator } from "./filter-cond
 type Members = Readonly<Record<string, unknown>>;
 
 interface Compiled {
-  /** @param value undefined if the message lacks it. */
+  /**
+   * Whether a message's value matches this part of the policy.
+   * @param value undefined if the message lacks it.
+   */
   matches(value: unknown): boolean;
-  /** As SNS counts them: the names that have conditions, and the product of their conditions and depths. */
+  /** The number of names that have conditions, as SNS counts them for its limits. */
   readonly keys: number;
   readonly combinations: number;
 }
 
-/** @returns undefined without a policy. @throws {SqsError} */
+/**
+ * Compiles a subscription's filter policy.
+ * @returns undefined without a policy.
+ * @throws {SqsError}
+ */
 export function compileFilterPolicy({
   FilterPolicy: text,
   FilterPolicyScope: scope,
@@ -27,7 +34,10 @@ export function compileFilterPolicy({
   return matches;
 }
 
-/** All members must match. Of an array of objects, one object must match them all. */
+/**
+ * Compiles an object of a filter policy. All its members must match; in an array of objects, one object must match
+ * them all.
+ */
 function compileObject(policy: Members, level: number, depth: number, mayNest: boolean): Compiled {
   if (depth >= snsFilterDepthMax) throw badFilter(`it is nested over ${snsFilterDepthMax} levels deep`);
   const parts = Object.entries(policy).map(([name, rule]): Compiled => {
@@ -50,7 +60,10 @@ function compileObject(policy: Members, level: number, depth: number, mayNest: b
   };
 }
 
-/** Any condition must match. Only a scalar, or an array with one, counts as present. */
+/**
+ * Compiles a key's list of conditions, of which any must match. Only a scalar, or an array with one, counts as
+ * present.
+ */
 function compileConditions(rules: readonly unknown[], level: number): Compiled {
   if (rules.length === 0) throw badFilter("an array must not be empty");
   const conditions = rules.map(compileCondition);
@@ -69,7 +82,7 @@ const memberOf = (name: string, inner: Compiled): Compiled => ({
   matches: (value) => inner.matches(valuesAt(value, name, 0)),
 });
 
-/** A dot in the path may also lead into a nested object. */
+/** Returns a message's values at a policy's key, in which a dot may also lead into a nested object. */
 function valuesAt(value: unknown, path: string, depth: number): unknown[] {
   if (!isObject(value) || depth === snsFilterDepthMax) return [];
   if (!path.includes(".")) return Object.hasOwn(value, path) ? [value[path]] : [];
@@ -86,7 +99,7 @@ const anyOf = (parts: readonly Compiled[]): Compiled => ({
   combinations: parts.reduce((sum, { combinations }) => sum + combinations, 0),
 });
 
-/** Otherwise `$or` is an ordinary key, with conditions. */
+/** Whether the value of `$or` is a list of alternative policies. If not, `$or` is an ordinary key with conditions. */
 const isAlternatives = (rule: unknown): rule is readonly Members[] =>
   Array.isArray(rule) && rule.length > 1 && rule.every((one) => isObject(one) && !Object.keys(one).some(isOperator));
 

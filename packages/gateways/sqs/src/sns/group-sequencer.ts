@@ -27,14 +27,17 @@ type Request =
 interface Attempt<Result> {
   readonly term: Term;
   readonly publish: () => Promise<Result>;
-  /** Set once the locks are granted. */
+  /** The running publish. Set once its locks are granted. */
   running?: Promise<Result>;
 }
 
 const service = "sns.group-locks";
 const backoffMs = 50;
 const recheckMs = 200;
-/** A node that hangs is fenced long after it has lost its leaderships, so a new leader waits only this long. */
+/**
+ * How long a new leader waits for earlier publishes to end. A node that hangs is fenced long after it has lost its
+ * leaderships.
+ */
 const drainMsMax = 5_000;
 
 export class GroupSequencer {
@@ -92,7 +95,10 @@ export class GroupSequencer {
     this.#serving[Symbol.dispose]();
   }
 
-  /** If the leader has no SQS listener or an older release, the first node that has the service replaces it. */
+  /**
+   * Sends a request for message group locks. If the leader has no SQS listener or an older release, the first node
+   * that has the service replaces it.
+   */
   async #request(leader: NodeId, request: Request): Promise<void> {
     const { links, nodeId } = this.#gateway;
     for (const node of new Set([leader, ...[...links.liveNodes()].sort((one, other) => one - other), nodeId]))
@@ -141,7 +147,11 @@ export class GroupSequencer {
     }
   }
 
-  /** @returns whether the node has the service. @throws {ClusterError} also once `isWanted` turns false. */
+  /**
+   * Sends a request to one node's sequencer.
+   * @returns whether the node has the service.
+   * @throws {ClusterError} also once `isWanted` turns false.
+   */
   async #call(node: NodeId, request: Request, isWanted: () => boolean): Promise<boolean> {
     const { links, ports } = this.#gateway;
     const abandoned = new AbortController();

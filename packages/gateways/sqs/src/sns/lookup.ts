@@ -6,7 +6,10 @@ import { noSuchTopic } from "../errors.ts";
 import { topicNameOfArn } from "./names.ts";
 import type { Subscription, Topic } from "./topics.ts";
 
-/** @throws {SqsError} */
+/**
+ * Reads the name of the topic that a request addresses.
+ * @throws {SqsError}
+ */
 export const topicNameOf = ({ input }: Call, parameter = "TopicArn"): string =>
   topicNameOfArn(input.requiredText(parameter), parameter);
 
@@ -14,7 +17,7 @@ export const topicNameOf = ({ input }: Call, parameter = "TopicArn"): string =>
 export const publishedTopicNameOf = (call: Call): string =>
   topicNameOf(call, !call.input.text("TopicArn") && call.input.text("TargetArn") ? "TargetArn" : "TopicArn");
 
-/** Sees every change that was confirmed before, on any node. */
+/** Looks up an SNS topic, and sees every change that was confirmed before on any node. */
 export async function findTopic(call: Call, name: string, access: NamedAccess): Promise<Topic | undefined> {
   const { topics } = call.node.sns();
   const entry = await topics.get(name, call.signal);
@@ -23,14 +26,20 @@ export async function findTopic(call: Call, name: string, access: NamedAccess): 
   return topic;
 }
 
-/** As `findTopic`. @throws {SqsError} NotFound */
+/**
+ * Looks up an SNS topic that must exist, linearizably.
+ * @throws {SqsError} NotFound
+ */
 export async function requireTopic(call: Call, access: NamedAccess, name: string = topicNameOf(call)): Promise<Topic> {
   const topic = await findTopic(call, name, access);
   if (topic === undefined) throw noSuchTopic();
   return topic;
 }
 
-/** Linearizable, and in the order of their keys. It includes the rows that deleted topics have left. */
+/**
+ * Reads stored subscriptions linearizably, in the order of their keys. That includes the rows that deleted topics
+ * have left.
+ */
 export async function* subscriptionRows(
   { node, signal }: Call,
   topicName: string | undefined,
@@ -45,7 +54,7 @@ export async function* subscriptionRows(
   }
 }
 
-/** Linearizable. */
+/** Reads a topic's subscriptions, linearizably. */
 export async function subscriptionsOf(call: Call, { name, id }: Topic): Promise<Row<Subscription>[]> {
   const rows: Row<Subscription>[] = [];
   for await (const row of subscriptionRows(call, name)) if (row.value.topicEntryId === id) rows.push(row);

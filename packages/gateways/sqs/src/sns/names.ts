@@ -10,10 +10,13 @@ export const isTopicName = (name: string): boolean => name.length <= 256 && /^[\
 
 export const topicArnOf = (region: string, name: string): string => `arn:aws:sns:${region}:${accountId}:${name}`;
 
-/** The Varve topic. No queue has such a name, but `sns.fifo` would be that of one. */
+/**
+ * The name of the Varve topic behind an SNS topic. No queue has such a name, except that `sns.fifo` would be a
+ * FIFO queue's.
+ */
 export const logNameOf = (name: string): string => (name === "fifo" ? "sns.fifo.topic" : `sns.${name}`);
 
-/** A subscription's key is the end of its ARN: its topic's name, a colon and a UUID. */
+/** Whether text is a subscription's key, which is the end of its ARN: its topic's name, a colon and a UUID. */
 export function isSubscriptionKey(key: string): boolean {
   const at = key.lastIndexOf(":");
   return isTopicName(key.slice(0, at)) && idForm.test(key.slice(at + 1));
@@ -21,14 +24,20 @@ export function isSubscriptionKey(key: string): boolean {
 
 export const topicNameOfKey = (key: string): string => key.slice(0, key.lastIndexOf(":"));
 
-/** @throws {SqsError} */
+/**
+ * Extracts a topic's name from its ARN.
+ * @throws {SqsError}
+ */
 export function topicNameOfArn(arn: string, parameter: string): string {
   const name = topicArnForm.exec(arn)?.[1];
   if (name === undefined || !isTopicName(name)) throw invalidValue(`${parameter} is not the ARN of a topic`);
   return name;
 }
 
-/** @throws {SqsError} */
+/**
+ * Extracts a subscription's key from its ARN.
+ * @throws {SqsError}
+ */
 export function subscriptionKeyOfArn(arn: string): string {
   const at = arn.lastIndexOf(":");
   const key = `${topicArnForm.exec(arn.slice(0, at))?.[1] ?? ""}${arn.slice(at)}`;

@@ -19,11 +19,11 @@ import { isObject } from "./filter-conditions.ts";
 import { topicArnOf } from "./names.ts";
 import type { Topic } from "./topics.ts";
 
-/** Its body is the text for queues, in UTF-8. */
+/** A message that is published to an SNS topic. Its body is the text for queues, in UTF-8. */
 export interface Notification extends NewMessage, Pick<Call, "origin" | "region"> {
   readonly text: string;
   readonly subject: string | undefined;
-  /** Unix ms. */
+  /** When the message was published, in Unix milliseconds. */
   readonly publishedMs: number;
 }
 
@@ -34,7 +34,10 @@ export type Logged = Notification & Appended;
 
 const placeholderSignature = toBase64(utf8("unsigned"));
 
-/** @throws {SqsError} */
+/**
+ * Parses and validates a message of a Publish request.
+ * @throws {SqsError}
+ */
 export function parseNotification(
   { node, caller, traceHeader, origin, region }: Call,
   input: Input,
@@ -114,7 +117,7 @@ function attributesOf(input: Input): MessageAttribute[] {
   }
 }
 
-/** A message with the structure `json` has a text for each protocol. */
+/** Returns the text that queues get. A message with the structure `json` has a text for each protocol. */
 function textForQueues(message: string, structure: string | undefined): string {
   if (!structure) return message;
   if (structure !== "json") throw invalidValue("MessageStructure must be json, or absent");

@@ -29,7 +29,7 @@ export class OutboxSweeper {
   readonly #closing = new AbortController();
   /** Each subscription's first entry at the last sweep. */
   #firsts: readonly Pending[] = [];
-  /** Whether this node was the sweeper then, so that `#firsts` is complete. */
+  /** Whether this node ran the last sweep, so that `#firsts` is complete. */
   #isSweeper = false;
   /** The subscriptions that wait for a worker, in turn, each with one of its entries. */
   readonly #due = new Map<string, Pending>();
@@ -63,7 +63,10 @@ export class OutboxSweeper {
     this.#closing.abort(new ClusterError("BROKER_NOT_AVAILABLE", "this node is shutting down"));
   }
 
-  /** Ignores failures: health reports an unavailable catalog, and on a standby it is expected. */
+  /**
+   * Runs work periodically, and ignores its failures: health reports an unavailable catalog, and on a standby it
+   * is expected.
+   */
   async #repeat(intervalMs: number, work: () => Promise<void>): Promise<void> {
     const { signal } = this.#closing;
     while (!signal.aborted) await sleep(this.#node.ports.clock, intervalMs, signal).then(work).catch(sqsErrorOf);
@@ -82,7 +85,7 @@ export class OutboxSweeper {
     this.#startWorkers();
   }
 
-  /** Spares a cluster without SNS the polling. */
+  /** Whether the cluster may have SNS topics. One without them is spared the polling. */
   #mayHaveTopics(): boolean {
     for (const name of this.#context.broker.topicNames()) if (name.startsWith("sns")) return true;
     return this.#firsts.length > 0;
@@ -142,7 +145,10 @@ export class OutboxSweeper {
     this.#startWorkers();
   }
 
-  /** @returns undefined if the subscription or its topic was deleted. */
+  /**
+   * Looks up where an outbox entry is to be delivered.
+   * @returns undefined if its subscription or topic was deleted.
+   */
   async #deliveryOf({ subscription: key }: Pending): Promise<Delivery | undefined> {
     const node = this.#node;
     const { signal } = this.#closing;

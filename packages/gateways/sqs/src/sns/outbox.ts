@@ -17,7 +17,7 @@ export interface Original {
   readonly messageId: string;
   readonly groupId: string | undefined;
   readonly subject: string | undefined;
-  /** Unix ms. */
+  /** When the message was published, in Unix milliseconds. */
   readonly publishedMs: number;
   readonly sizeBytes: number;
   readonly partition: number;
@@ -46,7 +46,7 @@ interface Source extends Omit<Original, "partition" | "offset">, Pick<Pending, "
 export interface GroupHead {
   readonly key: string;
   readonly groupId: string;
-  /** 0 if the group has no recent publish. */
+  /** The catalog version of the group's head, or 0 if the group has no recent publish. */
   readonly version: number;
   readonly claims: readonly Claim[];
 }
@@ -58,7 +58,7 @@ const table: CatalogTable = {
   bytesMax: snsOutboxBytesMax,
 };
 const pageSize = 256;
-/** The longest scheme, DNS name and port. A client can send a far longer `Host`. */
+/** The longest origin that is stored: a scheme, DNS name and port. A client can send a far longer `Host`. */
 const originLengthMax = 267;
 
 const parse = <Value>({ value }: CatalogEntry): Value => JSON.parse(textOf(value) ?? "") as Value;
@@ -69,7 +69,10 @@ const prefixOf = (key: string): string => key.slice(0, key.lastIndexOf("\0") + 1
 /** The time since the entry's publish. */
 export const waitedMs = ({ originals }: Pending, clock: Clock): number => clock.wallMs() - originals[0]!.publishedMs;
 
-/** @param messages at least one. */
+/**
+ * Builds the outbox entry for the messages that one subscription is owed.
+ * @param messages at least one.
+ */
 export function pendingOf(topic: Topic, subscription: string, messages: readonly Source[]): Pending {
   const { position, messageId, origin, region } = messages[0]!;
   const subscriptionId = subscription.slice(topic.name.length + 1);
@@ -129,7 +132,10 @@ export class Outbox {
     );
   }
 
-  /** @param entries at most one page of a backlog. */
+  /**
+   * Deletes entries from the outbox.
+   * @param entries at most one page of a backlog.
+   */
   async remove(entries: readonly Pending[], signal: AbortSignal): Promise<void> {
     await this.#catalog.write(
       table,

@@ -23,7 +23,7 @@ export const publishBatch: Action = async (call) => {
   return batchOutput(entries, await publishAll(call, topicNameOf(call), entries));
 };
 
-/** As in SNS, one invalid entry fails the whole call. */
+/** Publishes messages to a topic. As in SNS, one invalid entry fails the whole call. */
 async function publishAll(call: Call, name: string, entries: readonly Input[]): Promise<EntryResult[]> {
   const topic = await requireTopic(call, "write", name);
   const messages = entries.map((entry) => parseNotification(call, entry, topic));

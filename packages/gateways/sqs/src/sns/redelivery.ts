@@ -13,7 +13,10 @@ import type { Original, Pending } from "./outbox.ts";
 
 /** About this many bytes of one subscription's messages are in memory at a time. */
 const stepBytes = 1_048_576;
-/** A step reads all records between its messages, so a filter that skips more than this many ends the step. */
+/**
+ * The most skipped records between two messages of one redelivery step, since a step reads all records between its
+ * messages.
+ */
 const gapMax = 100;
 
 /**
@@ -93,7 +96,10 @@ async function* read(
   }
 }
 
-/** @returns undefined if the log has lost the original, so that the record is another message. */
+/**
+ * Rebuilds a published message from its record.
+ * @returns undefined if the log has lost the original, so that the record is another message.
+ */
 function messageOf(
   { node, topic }: Delivery,
   original: Original & Pick<Pending, "origin" | "region">,

@@ -6,11 +6,15 @@ import { sqsErrorOf } from "../errors.ts";
 import { snsHeldRetentionMs, snsRetentionMs } from "../limits.ts";
 import { type Pending, waitedMs } from "./outbox.ts";
 
-/** Most copies wait only for a leader's election, which should change no setting. */
+/**
+ * How long a copy waits before its topic's retention is extended. Most wait only for a leader's election, which
+ * should change no setting.
+ */
 const holdAfterMs = 60_000;
 
 /**
- * Starts and ends the holds. A retention that an operator has chosen stays as it is.
+ * Extends the retention of topics with waiting copies, and restores it afterwards. A retention that an operator
+ * has chosen stays as it is.
  * @param firsts the first entry of every subscription that has any.
  */
 export async function holdRetention(

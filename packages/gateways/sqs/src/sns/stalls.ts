@@ -5,7 +5,10 @@ import { InvariantError } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { snsClusterSubscriptionsMax, snsDeliveryWaitMsMax } from "../limits.ts";
 
-/** @returns whether `deliver` has succeeded. If not, it has failed, is still running, or was not called. */
+/**
+ * Tries to deliver to one subscription.
+ * @returns whether `deliver` has succeeded. If not, it has failed, is still running, or was not called.
+ */
 type Attempt = (subscription: string, deliver: () => Promise<void>) => Promise<boolean>;
 
 export class Stalls {

@@ -58,7 +58,7 @@ const subscribe: Action = async (call) => {
   return { SubscriptionArn: topicArnOf(call.region, key) };
 };
 
-/** As in SNS, a missing subscription is no error. */
+/** Handles Unsubscribe. As in SNS, a missing subscription is not an error. */
 const unsubscribe: Action = async (call) => {
   const topic = await findTopic(call, topicNameOfKey(subscriptionKeyOf(call)), "describe");
   // A subscription adds a write to every publish, so the topic's administrator may end it without access to its queue.
@@ -131,7 +131,7 @@ async function ownedByCaller(call: Call, subscription: Omit<Subscription, "owner
   return { ...subscription, owner: { user, mechanism, userId, host, protocol: "sqs" } };
 }
 
-/** As in SNS, the queue need not exist yet. */
+/** Requires that the caller may send to a queue. As in SNS, the queue need not exist yet. */
 async function requireQueueAccess(call: Call, name: string): Promise<void> {
   if ((await findQueue(call, name, "write")) !== undefined) return;
   const home = homeTopicOf(entryNameOf("sqs", name, name));
@@ -139,7 +139,10 @@ async function requireQueueAccess(call: Call, name: string): Promise<void> {
   if (denial !== undefined) throw new SqsError("AccessDenied", denial.message);
 }
 
-/** @returns false after a conflict. */
+/**
+ * Stores a subscription.
+ * @returns false after a conflict.
+ */
 async function save(call: Call, verb: string, key: string, next: Subscription, current: Row<Subscription> | undefined) {
   const saved = await call.node.sns().subscriptions.put(key, next, current?.version ?? 0, call.signal);
   if (saved !== undefined) audit(call, verb, key, next);

@@ -47,7 +47,7 @@ const createTopic: Action = async (call) => {
   return { TopicArn: topicArnOf(call.region, name) };
 };
 
-/** As in SNS, a missing topic is no error. */
+/** Handles DeleteTopic. As in SNS, a missing topic is not an error. */
 const deleteTopic: Action = async (call) => {
   const name = topicNameOf(call);
   await call.node.sns().topics.delete(call.caller, name, call.signal);

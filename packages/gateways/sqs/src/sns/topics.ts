@@ -31,7 +31,10 @@ export interface Subscription {
 export interface Sns {
   readonly topics: NamedRegistry<TopicDefinition>;
   readonly subscriptions: JsonTable<Subscription>;
-  /** @throws {ClusterError} until the cluster may store topics. */
+  /**
+   * Requires the feature level at which SNS topics may be stored.
+   * @throws {ClusterError}
+   */
   requireLevel(): void;
   reportUndelivered(copy: Undelivered): void;
 }

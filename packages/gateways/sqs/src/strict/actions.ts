@@ -71,13 +71,16 @@ function asInvalidValue(type: SqsErrorType, messageOf: (message: string, entry: 
   };
 }
 
-/** The code is so general that programs tell this case by AWS's wording. */
+/**
+ * Reports a message that is not in flight as InvalidParameterValue, in AWS's wording, by which programs recognize
+ * this case.
+ */
 const notInflightAsInvalid = asInvalidValue("MessageNotInflight", (_, entry) => {
   const reason = "Message does not exist or is not available for visibility timeout change.";
   return `Value ${entry.text("ReceiptHandle")} for parameter ReceiptHandle is invalid. Reason: ${reason}`;
 });
 
-/** AWS keeps InvalidMessageContents for the body. */
+/** Reports an invalid attribute as InvalidParameterValue, since AWS keeps InvalidMessageContents for the body. */
 const badAttributeAsInvalid = asInvalidValue("InvalidMessageContents", (message, entry) =>
   isAllowedText(entry.text("MessageBody") ?? "") ? message : undefined,
 );
@@ -87,7 +90,10 @@ const withoutEmptyFailed: Wrapper = (action) => async (call) => {
   return Array.isArray(output?.Failed) && output.Failed.length === 0 ? { ...output, Failed: undefined } : output;
 };
 
-/** The query codec passes the request's path as QueueUrl. Another path may be a proxy's prefix. */
+/**
+ * Rejects an action that is sent to a queue's URL. The query codec passes the request's path as QueueUrl; another
+ * path may be a proxy's prefix.
+ */
 function notAtQueueUrl(name: string): Wrapper {
   return checking(({ input }) => {
     if (/^\/\d{12}\/[^/]/.test(input.text("QueueUrl") ?? ""))
@@ -111,7 +117,7 @@ async function checkUnchangedQueueType(call: Call): Promise<void> {
   if (value.toLowerCase() !== "true") throw new SqsError("InvalidAttributeValue", "FifoQueue cannot be changed");
 }
 
-/** Fails the whole batch before any entry is stored. */
+/** Fails a whole FIFO batch, before any entry is stored, if an entry lacks a required id. */
 function requireFifoIds(call: Call): Promise<void> {
   const entries = entriesOf(call.input);
   const isMissing = (name: string) => entries.some((entry) => entry.text(name) === undefined);

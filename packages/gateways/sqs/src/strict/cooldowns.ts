@@ -9,7 +9,10 @@ import type { SqsPorts } from "../ports.ts";
 
 export type Cooldown = readonly ["purge", queueId: string] | readonly ["delete", queueName: string];
 
-/** Below feature level 6 it stores nothing, and no cooldown is active. */
+/**
+ * Tracks the waits that AWS enforces after some actions. Below feature level 6 it stores nothing, and no cooldown
+ * is active.
+ */
 export class Cooldowns {
   readonly #node: Gateway["node"];
   readonly #ports: SqsPorts;
@@ -27,7 +30,10 @@ export class Cooldowns {
     return entry !== undefined && this.#table.isLive(entry);
   }
 
-  /** Call it after the action, so that a failed one can be retried. It ignores a failure, since the action is done. */
+  /**
+   * Starts a cooldown. Call it after the action, so that a failed one can be retried. It ignores a failure, since
+   * the action is done.
+   */
   async start(cooldown: Cooldown, signal: AbortSignal): Promise<void> {
     if (this.#isStored) await this.#put(this.#table.keyOf(...cooldown), signal).catch(failureOf);
   }

@@ -5,7 +5,7 @@ import type { Settlement } from "@varve/gateway";
 import type { Call } from "../call.ts";
 import type { Queue } from "../queues/definition.ts";
 
-/** Keeps a message invisible until its delete, also through a failover. */
+/** How long a message is kept invisible while it is being deleted, which covers a failover. */
 const deletingMs = 60_000;
 
 /** @returns the receipts whose messages are visible again. That of a deleted message is not among them. */

@@ -5,12 +5,12 @@ import { bytesOfSubject, subjectOfBytes } from "@varve/model";
 const encoder = new TextEncoder();
 const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const hexPairs = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
-/** What XML 1.0 cannot carry, and SQS therefore forbids in both protocols. */
+/** Matches a character that XML 1.0 cannot carry, and that SQS therefore forbids in both protocols. */
 const forbiddenCharacter = /[^\t\n\r -\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/u;
 
 export const utf8 = (text: string): Uint8Array => encoder.encode(text);
 
-/** @returns undefined unless the bytes are UTF-8. */
+/** Decodes UTF-8 text, or returns undefined if the bytes are not valid. */
 export function textOf(bytes: Uint8Array): string | undefined {
   try {
     return strictDecoder.decode(bytes);
@@ -21,7 +21,7 @@ export function textOf(bytes: Uint8Array): string | undefined {
 
 export const isAllowedText = (text: string): boolean => !forbiddenCharacter.test(text);
 
-/** @returns undefined unless the bytes are text that SQS allows. */
+/** Decodes UTF-8 text, or returns undefined unless it is text that SQS allows. */
 export function allowedTextOf(bytes: Uint8Array): string | undefined {
   const text = textOf(bytes);
   return text !== undefined && isAllowedText(text) ? text : undefined;
@@ -41,7 +41,7 @@ export function uuidOf(bytes: Uint8Array): string {
 
 export const toBase64 = (bytes: Uint8Array): string => btoa(subjectOfBytes(bytes));
 
-/** @returns undefined unless the text is base64. */
+/** Decodes base64, or returns undefined if the text is not valid. */
 export function fromBase64(text: string): Uint8Array | undefined {
   try {
     return bytesOfSubject(atob(text));

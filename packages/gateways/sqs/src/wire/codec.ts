@@ -4,19 +4,25 @@ import type { HttpRequest, HttpResponse } from "@varve/listener";
 import type { SqsError } from "../errors.ts";
 import type { Input } from "./input.ts";
 
-/** A result, with the JSON protocol's names. Undefined members are left out. */
+/** An action's result, with the JSON protocol's names. Undefined members are left out. */
 export interface Output {
   readonly [name: string]: string | number | boolean | undefined | Output | readonly (string | Output)[];
 }
 
 export type ApiName = "SQS" | "SNS" | "STS";
 
-/** A request in one API's protocol. */
+/** Decodes a request and encodes its response, in one of AWS's wire protocols. */
 export interface Codec {
   readonly api: ApiName;
-  /** @throws {SqsError} */
+  /**
+   * Decodes a request into its action and parameters.
+   * @throws {SqsError}
+   */
   decode(request: HttpRequest): { readonly action: string; readonly input: Input };
-  /** @param output undefined for an action without a result. */
+  /**
+   * Encodes a successful response.
+   * @param output undefined for an action without a result.
+   */
   encode(action: string, output: Output | undefined, requestId: string): HttpResponse;
   encodeError(error: SqsError, requestId: string): HttpResponse;
 }

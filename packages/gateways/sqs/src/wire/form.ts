@@ -10,7 +10,11 @@ export function splitTarget(target: string): { readonly path: string; readonly q
   return at < 0 ? { path: target, query: "" } : { path: target.slice(0, at), query: target.slice(at + 1) };
 }
 
-/** Unlike `URLSearchParams`, it rejects a bad escape instead of changing the message. @throws {SqsError} */
+/**
+ * Parses form-encoded parameters. Unlike `URLSearchParams`, it rejects a bad escape instead of changing the
+ * message.
+ * @throws {SqsError}
+ */
 export function parseForm(text: string): Parameter[] {
   const pairs = text.split("&", sqsFormParametersMax + 1);
   if (pairs.length > sqsFormParametersMax)

@@ -5,7 +5,10 @@ import { invalidValue, SqsError } from "../errors.ts";
 
 type Members = Readonly<Record<string, unknown>>;
 
-/** Every method throws `SqsError` for a value of the wrong type. Null counts as absent. */
+/**
+ * Reads a request's parameters. Every method throws `SqsError` for a value of the wrong type. Null counts as
+ * absent.
+ */
 export class Input {
   readonly #members: Members;
   readonly #readNames: string[] = [];
@@ -19,7 +22,7 @@ export class Input {
     return value === undefined ? undefined : asText(value, name);
   }
 
-  /** It must not be empty either. */
+  /** Reads a text parameter that must be present and not empty. */
   requiredText(name: string): string {
     const value = this.text(name);
     if (value === undefined || value === "") throw missing(name);
@@ -61,7 +64,7 @@ export class Input {
     return this.#members[name] ?? undefined;
   }
 
-  /** The query protocol sends an empty list or map as its name without a value. */
+  /** Reads a list parameter. The query protocol sends an empty list or map as its name without a value. */
   #list(name: string): readonly unknown[] {
     const member = this.#member(name);
     const value = member === undefined || member === "" ? [] : member;
@@ -75,13 +78,19 @@ export class Input {
   }
 }
 
-/** Far above every limit of SQS, so that its own errors apply to any plausible request. */
+/**
+ * The most items of a list or map. It is far above every limit of SQS, so that SQS's own errors apply to any
+ * plausible request.
+ */
 const itemsMax = 1_000;
 
 export const missing = (name: string): SqsError =>
   new SqsError("MissingParameter", `the request must contain the parameter ${name}`);
 
-/** @returns undefined unless the value is an integer in the range, or its digits. */
+/**
+ * Parses an integer or its digits.
+ * @returns undefined unless it is valid and in the range.
+ */
 export function integerOf(value: unknown, min: number, max: number): number | undefined {
   const number = typeof value === "string" && /^-?\d{1,15}$/.test(value) ? Number(value) : value;
   return typeof number === "number" && Number.isInteger(number) && number >= min && number <= max ? number : undefined;

@@ -10,13 +10,13 @@ import { Input, missing } from "./input.ts";
 import { queryJsonOf } from "./query-json.ts";
 import { element, membersXml, wrappedMembersXml } from "./xml.ts";
 
-/** Parameters by the parts of their dotted names. */
+/** A tree of a query's parameters, keyed by the parts of their dotted names. */
 interface Branch {
   value?: string;
   readonly children: Map<string, Branch>;
 }
 
-/** A list's items are NAME.1, NAME.2 and so on. */
+/** The query parameters that are lists, whose items are NAME.1, NAME.2 and so on. */
 const lists = new Map([
   ["AttributeName", "AttributeNames"],
   ["MessageAttributeName", "MessageAttributeNames"],
@@ -28,14 +28,14 @@ const lists = new Map([
   ["DeleteMessageBatchRequestEntry", "Entries"],
   ["ChangeMessageVisibilityBatchRequestEntry", "Entries"],
 ]);
-/** A map is a list whose items have a Name or Key, and a Value. */
+/** The query parameters that are maps. A map is a list whose items have a Name or Key, and a Value. */
 const maps = new Map([
   ["Attribute", "Attributes"],
   ["MessageAttribute", "MessageAttributes"],
   ["MessageSystemAttribute", "MessageSystemAttributes"],
   ["Tag", "Tags"],
 ]);
-/** The deepest name, of an attribute in a batch of SNS, has eight parts. */
+/** The most parts of a parameter's dotted name. The deepest, an attribute in an SNS batch, has eight. */
 const depthMax = 8;
 const namespaces: Readonly<Record<ApiName, string>> = {
   SQS: "http://queue.amazonaws.com/doc/2012-11-05/",
@@ -47,18 +47,21 @@ const apisByVersion = new Map<string | undefined, ApiName>([
   ["2010-03-31", "SNS"],
   ["2011-06-15", "STS"],
 ]);
-/** These belong to the protocol or to a signature, and not to an action. */
+/** Matches the parameters that belong to the protocol or to a signature, and not to an action. */
 const commonParameter =
   /^(?:Action|Version|X-Amz-.*|AWSAccessKeyId|Signature(?:Method|Version)?|SecurityToken|Timestamp|Expires)$/;
 
-/** For one request. Its `api` is SQS until `decode` has found another. */
+/** The codec of AWS's query protocol for one request. Its `api` is SQS until `decode` has found another. */
 export class QueryCodec implements Codec {
   api: ApiName = "SQS";
   readonly #apiOf: (action: string) => ApiName;
   readonly #offersJson: boolean;
   #isJson = false;
 
-  /** @param apiOf decides for a request without a known Version. */
+  /**
+   * Creates the codec for one request.
+   * @param apiOf chooses the service for a request without a known Version.
+   */
   constructor(apiOf: (action: string) => ApiName, { offersJson }: { readonly offersJson: boolean }) {
     this.#apiOf = apiOf;
     this.#offersJson = offersJson;
@@ -160,7 +163,10 @@ function structureOf({ children }: Branch): Record<string, unknown> {
 
 const contentOf = (branch: Branch): unknown => branch.value ?? structureOf(branch);
 
-/** A single item may lack its number, and an empty list is its name without a value. */
+/**
+ * Returns the items of a list parameter. A single item may lack its number, and an empty list is its name without
+ * a value.
+ */
 function itemsOf(branch: Branch): Branch[] {
   const numbered = [...branch.children].filter(([part]) => /^\d+$/.test(part));
   if (numbered.length === 0) return branch.value === "" ? [] : [branch];
@@ -177,7 +183,7 @@ function entryOf(map: string, { children }: Branch): [string, unknown] {
 const wrappedMembersOf = ({ children }: Branch): Record<string, unknown> =>
   Object.fromEntries(Array.from(children, ([name, child]) => [name, wrappedContentOf(name, child)]));
 
-/** Outside of SQS, a list's items are NAME.member.N, and a map's NAME.entry.N. */
+/** Reads a parameter of a service other than SQS, where a list's items are NAME.member.N, and a map's NAME.entry.N. */
 function wrappedContentOf(name: string, branch: Branch): unknown {
   const [list, map] = [branch.children.get("member"), branch.children.get("entry")];
   if (list !== undefined) return itemsOf(list).map((item) => wrappedContentOf(name, item));

@@ -3,13 +3,13 @@
 import type { Output } from "./codec.ts";
 import { entryNames } from "./xml.ts";
 
-/** AWS spells these in lower case here. */
+/** The members that AWS spells in lower case in the query protocol's JSON. */
 const renamed = new Map([
   ["Messages", "messages"],
   ["QueueUrls", "queueUrls"],
 ]);
 
-/** As in the XML, a map is a list of pairs. */
+/** Converts a result to the query protocol's JSON. As in its XML, a map is a list of pairs. */
 export function queryJsonOf(output: Output): Output {
   return Object.fromEntries(
     Object.entries(output).map(([name, value]) => [renamed.get(name) ?? name, memberOf(name, value)]),

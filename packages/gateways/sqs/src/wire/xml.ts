@@ -15,7 +15,7 @@ export const entryNames: ReadonlyMap<string, { readonly entry: string; readonly 
   ["MessageAttributes", { entry: "MessageAttribute", key: "Name" }],
   ["Tags", { entry: "Tag", key: "Key" }],
 ]);
-/** A parser would turn a bare CR into LF, which breaks the body's MD5. */
+/** The XML escapes. They include CR, which a parser would turn into LF, breaking the body's MD5. */
 const escapes: Readonly<Record<string, string>> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", "\r": "&#xD;" };
 const special = /[&<>]|[^\t\n -\ufffd]/g;
 
@@ -43,7 +43,10 @@ function memberXml(name: string, value: Output[string], action: string): string 
     .join("");
 }
 
-/** Outside of SQS, a list wraps each item in `member`, and the map `Attributes` each pair in `entry`. */
+/**
+ * Writes the XML of a service other than SQS, where a list wraps each item in `member`, and the map `Attributes`
+ * each pair in `entry`.
+ */
 export function wrappedMembersXml(output: Output): string {
   return Object.entries(output)
     .map(([name, value]) => wrappedXml(name, value))

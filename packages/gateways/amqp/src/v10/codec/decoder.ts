@@ -7,7 +7,7 @@ import { codeOfSymbol } from "./descriptors.ts";
 
 export interface Described {
   readonly kind: "described";
-  /** -1 for an unknown symbol. */
+  /** The descriptor's numeric code, or -1 if the descriptor is an unknown symbol. */
   readonly code: number;
   readonly value: Value;
 }
@@ -15,8 +15,8 @@ export interface Described {
 export type Entries = readonly (readonly [key: Value, value: Value])[];
 
 /**
- * A number is an integer of up to 32 bits, and a bigint one of 64. Symbols and characters are strings, arrays are
- * lists, and decimals are their bytes. Bytes are views of the input.
+ * A decoded AMQP 1.0 value. A number is an integer of up to 32 bits, and a bigint one of 64. Symbols and
+ * characters are strings, arrays are lists, and decimals are their bytes. Bytes are views of the input.
  */
 export type Value =
   | null
@@ -44,10 +44,13 @@ export function isKind<Kind extends Tagged["kind"]>(
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const scratchBytes = new Uint8Array(8);
 const scratch = new DataView(scratchBytes.buffer);
-/** Of the format codes from 0x40 to 0x9f, by their upper four bits. */
+/** The sizes in bytes of the fixed-width types (format codes 0x40 to 0x9f), ordered by the code's upper four bits. */
 const fixedWidths = [0, 1, 2, 4, 8, 16];
 
-/** @returns undefined unless the bytes are UTF-8. */
+/**
+ * Decodes UTF-8 text.
+ * @returns undefined if the bytes are not valid UTF-8.
+ */
 export function textOf(bytes: Uint8Array): string | undefined {
   try {
     return utf8.decode(bytes);
@@ -56,7 +59,7 @@ export function textOf(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Every method throws an `AmqpError` with `amqp:decode-error` for bad input. */
+/** Decodes AMQP 1.0 values. Every method throws an `AmqpError` with `amqp:decode-error` for bad input. */
 export class Decoder extends ByteReader {
   #valuesLeft = valuesMax;
 

@@ -51,7 +51,7 @@ const codesByName = new Map<string, number>(
   }),
 );
 
-/** A descriptor may be a symbol such as `amqp:open:list` in place of its code. @returns -1 for an unknown one. */
+/** Returns the numeric code of a symbolic descriptor such as `amqp:open:list`, or -1 if it is unknown. */
 export function codeOfSymbol(symbol: string): number {
   return codesByName.get(symbol) ?? codesByName.get(symbol.slice(0, symbol.lastIndexOf(":"))) ?? -1;
 }

@@ -1,6 +1,9 @@
 // Writes values of the AMQP 1.0 type system.
 
-/** A number is a uint, a bigint the narrowest of int, long and ulong, and bytes are binary. */
+/**
+ * A value to encode in AMQP 1.0. A number becomes a uint, a bigint the narrowest of int, long and ulong, and bytes
+ * become binary.
+ */
 export type Field =
   | undefined
   | null
@@ -13,7 +16,7 @@ export type Field =
   | { readonly type: "ubyte" | "byte" | "ushort" | "ulong" | "timestamp" | "double"; readonly value: number }
   | { readonly type: "symbol"; readonly value: string }
   | { readonly type: "symbols"; readonly value: readonly string[] }
-  /** Keys and values in turn. */
+  /** An AMQP map, whose `value` alternates keys and values. */
   | { readonly type: "map"; readonly value: readonly Field[] }
   | { readonly type: "encoded"; readonly value: Uint8Array }
   | { readonly type: "described"; readonly code: number; readonly value: Field };
@@ -38,7 +41,7 @@ export function encoded(value: Uint8Array): Field {
   return { type: "encoded", value };
 }
 
-/** An array, which typed clients tell from a list. */
+/** Builds an AMQP array of strings. Typed clients distinguish an array from a list. */
 export function strings(values: readonly string[]): Field {
   const items = values.map((value) => utf8.encode(value)).flatMap((bytes) => [uint32Bytes(bytes.length), bytes]);
   const content = concat([uint32Bytes(values.length), Uint8Array.of(0xb1), ...items]);
@@ -55,7 +58,7 @@ export function described(code: number, value: Field): Field {
   return { type: "described", code, value };
 }
 
-/** Removes the trailing absent fields from `fields`. */
+/** Builds a described list, such as a performative. Removes the trailing absent fields from `fields`. */
 export function composite(code: number, fields: Field[]): Field {
   while (fields.length > 0 && (fields.at(-1) ?? null) === null) fields.pop();
   return described(code, fields);
@@ -199,7 +202,10 @@ class Encoder {
 
 const encoder = new Encoder();
 
-/** The values in a row, in new memory. @param offset bytes at the start, all of which the caller must fill. */
+/**
+ * Encodes the values one after another into a new buffer.
+ * @param offset the bytes to leave at the start, all of which the caller must fill.
+ */
 export function encode(fields: readonly Field[], offset = 0): Uint8Array {
   return encoder.encode(fields, offset);
 }

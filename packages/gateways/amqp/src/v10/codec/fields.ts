@@ -3,7 +3,10 @@
 import { AmqpError, decodeError } from "../errors.ts";
 import { type Entries, isKind, type Value } from "./decoder.ts";
 
-/** Each getter takes the field's position, and throws `amqp:decode-error` if its value has another type. */
+/**
+ * The fields of a decoded AMQP 1.0 composite, such as a performative. Each getter takes the field's position, and
+ * throws `amqp:decode-error` if its value has another type.
+ */
 export class Fields {
   readonly code: number;
   readonly #items: readonly Value[];
@@ -24,7 +27,7 @@ export class Fields {
     return value;
   }
 
-  /** Of any width. One above 2^53 loses precision. */
+  /** Reads an unsigned integer field of any width. A value above 2^53 loses precision. */
   unsigned(index: number): number | undefined {
     const value = this.any(index);
     if (value === null) return undefined;
@@ -32,7 +35,7 @@ export class Fields {
     throw this.#mistyped(index, "an unsigned integer");
   }
 
-  /** A mandatory uint. */
+  /** Reads a mandatory uint field. */
   uint(index: number): number {
     return (this.unsigned(index) ?? this.missing(index)) >>> 0;
   }
@@ -49,7 +52,7 @@ export class Fields {
     throw this.#mistyped(index, "binary");
   }
 
-  /** A field that holds one value or an array. */
+  /** Reads a field that may hold one value or an array, and returns its values. */
   multiple(index: number): readonly Value[] {
     const value = this.any(index) ?? [];
     return Array.isArray(value) ? value : [value];

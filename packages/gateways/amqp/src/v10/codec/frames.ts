@@ -7,15 +7,15 @@ import { codes } from "./descriptors.ts";
 import { composite, encode, type Field, readUint32, symbol, writeUint32 } from "./encoder.ts";
 import { Fields } from "./fields.ts";
 
-/** Of a protocol header, and of a frame's. */
+/** The size of a protocol header, and also of a frame header. */
 export const headerBytes = 8;
-/** Every peer takes frames of this size. */
+/** The frame size that every AMQP 1.0 peer must accept. */
 export const frameBytesMin = 512;
 export const amqpHeader: Uint8Array = Uint8Array.of(0x41, 0x4d, 0x51, 0x50, 0, 1, 0, 0);
 export const saslHeader: Uint8Array = Uint8Array.of(0x41, 0x4d, 0x51, 0x50, 3, 1, 0, 0);
 export const heartbeatFrame: Uint8Array = Uint8Array.of(0, 0, 0, headerBytes, 2, 0, 0, 0);
 export const frameTypes = { amqp: 0, sasl: 1 } as const;
-/** Leaves room for the rest of the smallest frame. */
+/** The longest error description that is sent, so that the error still fits into the smallest frame. */
 const descriptionBytesMax = 384;
 
 export interface Frame {
@@ -26,7 +26,10 @@ export interface Frame {
   readonly payload: Uint8Array;
 }
 
-/** Needs 4 bytes. @throws {AmqpError} */
+/**
+ * Reads the size of the frame that starts at `at`. At least 4 bytes must have arrived.
+ * @throws {AmqpError}
+ */
 export function frameSize(bytes: Uint8Array, at: number): number {
   const size = readUint32(bytes, at);
   if (size >= headerBytes && size <= frameBytesMax) return size;
@@ -34,7 +37,11 @@ export function frameSize(bytes: Uint8Array, at: number): number {
   throw new AmqpError("amqp:connection:framing-error", `a frame has ${size} bytes, and must have ${range}`);
 }
 
-/** @returns undefined for a heartbeat. @throws {AmqpError} */
+/**
+ * Decodes the frame that starts at `at`.
+ * @returns undefined for a heartbeat.
+ * @throws {AmqpError}
+ */
 export function readFrame(bytes: Uint8Array, at: number, size: number): Frame | undefined {
   const bodyOffset = 4 * bytes[at + 4]!;
   if (bodyOffset < headerBytes || bodyOffset > size)
@@ -46,7 +53,7 @@ export function readFrame(bytes: Uint8Array, at: number, size: number): Frame | 
   return { type: bytes[at + 5]!, channel, size, performative, payload: bytes.subarray(decoder.position, at + size) };
 }
 
-/** A frame without its payload, which must follow. */
+/** Encodes a frame up to its payload, which the caller must send next. */
 export function encodeFrame(channel: number, code: number, fields: Field[], payloadBytes = 0): Uint8Array {
   const bytes = encode([composite(code, fields)], headerBytes);
   const type = code >= codes.saslMechanisms ? frameTypes.sasl : frameTypes.amqp;

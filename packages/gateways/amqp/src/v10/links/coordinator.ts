@@ -17,7 +17,7 @@ const capabilities = ["amqp:local-transactions", "amqp:multi-txns-per-ssn", "amq
 export class Coordinator implements Target {
   readonly #peer: Peer;
   readonly #transactions: Transactions;
-  /** They roll back when the link ends. */
+  /** The open transactions that this link has declared. They roll back when the link ends. */
   readonly #declared = new Set<Transaction>();
 
   constructor(peer: Peer) {

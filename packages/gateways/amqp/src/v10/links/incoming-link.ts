@@ -17,10 +17,10 @@ interface IncomingDelivery {
   readonly id: number;
   isSettled: boolean;
   transactionId: Uint8Array | undefined;
-  /** The frames so far, in memory from the pool. */
+  /** The payload of the frames received so far, charged to the node's buffer memory. */
   buffer: Uint8Array;
   length: number;
-  /** Its remaining frames are dropped. */
+  /** Why the delivery is rejected. Once this is set, its remaining frames are dropped. */
   failure: AmqpError | undefined;
 }
 
@@ -34,10 +34,10 @@ export class IncomingLink implements Link {
   #target: Target | undefined;
   #deliveryCount: number;
   #credit = 0;
-  /** Deliveries that have begun and have no outcome. */
+  /** The number of deliveries that have begun and have no outcome yet. */
   #pending = 0;
   #current: IncomingDelivery | undefined;
-  /** Set once the link is stopping. */
+  /** Resolves once no delivery is pending. Set only while the link is stopping. */
   #emptied: PromiseWithResolvers<void> | undefined;
 
   constructor(session: LinkSession, { handle, initialDeliveryCount }: Attach) {
@@ -74,7 +74,10 @@ export class IncomingLink implements Link {
     if (flow.flag(9)) this.#sendFlow();
   }
 
-  /** @throws {AmqpError} if the frame is invalid. */
+  /**
+   * Handles a `transfer` frame from the client.
+   * @throws {AmqpError} if the frame is invalid.
+   */
   transfer(transfer: Fields, payload: Uint8Array): void {
     const delivery = this.#current ?? this.#begin(transfer);
     if (delivery === undefined) return;

@@ -12,7 +12,10 @@ export interface Link {
   /** Responds to the attach. @throws to reject the link, which is then stopped. */
   open(attach: Attach): Promise<void>;
   flow(flow: Fields): void;
-  /** Called once. Resolves when the link's work is durable. @returns an error for the node's detach. */
+  /**
+   * Stops the link, and resolves when its work is durable. Called once.
+   * @returns an error for the node's `detach`.
+   */
   stop(cause: StopCause): Promise<AmqpError | undefined>;
 }
 
@@ -20,7 +23,10 @@ export interface LinkSession {
   readonly peer: Peer;
   readonly outgoing: OutgoingDeliveries;
   send(code: number, fields: Field[]): void;
-  /** @param linkFields those of a flow from the handle on. */
+  /**
+   * Sends a `flow` frame for a link.
+   * @param linkFields the frame's fields from `handle` on.
+   */
   sendFlow(linkFields: readonly Field[]): void;
   /** Settles an incoming delivery. */
   settle(deliveryId: number, state: Field): void;
@@ -37,27 +43,30 @@ export const settleModes = { unsettled: 0, settled: 1, mixed: 2 } as const;
 export interface Attach {
   readonly name: string;
   readonly handle: number;
-  /** The client's role. */
+  /** Whether the client is the link's receiver, and not its sender. */
   readonly isReceiver: boolean;
   readonly senderSettleMode: number;
   readonly receiverSettleMode: number;
   readonly source: Fields | undefined;
   readonly target: Fields | undefined;
   readonly initialDeliveryCount: number;
-  /** Infinity without a limit. */
+  /** The largest message that the client accepts, or Infinity if it has set no limit. */
   readonly messageBytesMax: number;
   readonly desiredCapabilities: readonly unknown[];
-  /** A receiver's property `rabbitmq:priority`. */
+  /** A receiver's consumer priority, from the link property `rabbitmq:priority`. */
   readonly priority: number | undefined;
   /** The property `paired`, which RabbitMQ's client for Python sets on every link. */
   readonly isPaired: boolean;
-  /** One of the two links to `/management`, which share their name. */
+  /** Whether this is one of the two links to `/management`, which share their name. */
   readonly isManagement: boolean;
-  /** The names of its other properties. */
+  /** The names of the link properties that the node does not use. */
   readonly ignoredProperties: readonly string[];
 }
 
-/** @throws {AmqpError} */
+/**
+ * Parses a client's `attach` frame.
+ * @throws {AmqpError}
+ */
 export function readAttach(attach: Fields): Attach {
   const properties = attach.entries(13);
   const priority = lookUp(properties, priorityProperty);

@@ -7,7 +7,7 @@ import { amqpErrorOf, hasKind } from "../errors.ts";
 import { hexOf } from "../mapping/incoming.ts";
 import type { Peer, StopCause } from "../peer.ts";
 
-/** With it, a dynamic source that takes settled messages is an address of direct reply-to. */
+/** The capability that makes a dynamic source with settled messages an address for RabbitMQ's direct reply-to. */
 export const directReplyCapability = "rabbitmq:volatile-queue";
 const knownCapabilities = ["queue", "topic", "temporary-queue", "temporary-topic", "shared", "global"];
 
@@ -15,17 +15,20 @@ export function capabilitiesField(capabilities: readonly Value[]): Field {
   return symbols(knownCapabilities.filter((name) => capabilities.includes(name)));
 }
 
-/** @throws {ExchangeError} */
+/**
+ * Parses a link's address into the queue or exchange that it names.
+ * @throws {ExchangeError}
+ */
 export function addressOf(text: string, capabilities: readonly Value[]): Address {
   return parseAddress(text, { isTopic: asksForTopic(capabilities) });
 }
 
-/** The node chose the name, so the queue is never created on first use. */
+/** Whether the server generated this queue name. Such a queue is never created on first use. */
 export function isServerNamed(queue: string): boolean {
   return queue.startsWith("amq.");
 }
 
-/** A node that lives as long as the link that asked for it. A topic needs no more than a name. */
+/** Creates a dynamic AMQP node, which lives as long as the link that asked for it. A topic needs only a name. */
 export async function createDynamic(
   peer: Peer,
   capabilities: readonly Value[],
@@ -41,7 +44,7 @@ export async function declareTemporary(host: HostSession): Promise<string> {
   return (await host.declareQueue(spec)).name;
 }
 
-/** A queue that cannot be deleted now ends with its connection, like all exclusive ones. */
+/** Deletes a link's temporary queue. If that fails, the queue ends with its connection, like all exclusive queues. */
 export async function deleteTemporary(host: HostSession, queue: string | undefined, cause: StopCause): Promise<void> {
   if (queue === undefined || cause === "closed" || cause === "lost") return;
   await host.deleteQueue(queue, { ifUnused: false, ifEmpty: false }).catch(amqpErrorOf);
@@ -52,7 +55,10 @@ export function mayCreate(peer: Peer, address: string, queue: string): boolean {
   return !isServerNamed(queue) && (peer.createsQueues || !address.startsWith("/queues/"));
 }
 
-/** Another connection's temporary queue takes messages too. */
+/**
+ * Throws unless a link's target queue exists or `creates` has it created. Another connection's temporary queue is
+ * a valid target too.
+ */
 export async function requireQueue(host: HostSession, queue: string, creates: boolean): Promise<void> {
   try {
     await (creates ? host.ensureQueue(queue) : host.checkQueue(queue));

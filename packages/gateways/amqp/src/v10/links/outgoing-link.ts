@@ -19,17 +19,20 @@ export class OutgoingLink implements Link, DeliveringLink, Subscriber {
   defaultAckType: AcknowledgeType = "release";
   readonly #session: LinkSession;
   readonly #messageBytesMax: number;
-  /** RabbitMQ's client for Python fails on a message without annotations. */
+  /**
+   * Whether to annotate every message with its exchange and routing key. RabbitMQ's client for Python fails on a
+   * message without annotations.
+   */
   readonly #addsRoute: boolean;
   #source: Source | undefined;
-  /** Undefined before the link is open, and after it has stopped. */
+  /** The queue consumer that feeds the link. Undefined before the link is open, and after it has stopped. */
   #consumer: Consumer | undefined;
   #sendsSettled = false;
   #deliveryCount = 0;
   #credit = 0;
-  /** The client waits for a flow: with "drain" once its credit is gone, and with "echo" at once. */
+  /** Why the client awaits a `flow` frame: "drain" needs one once its credit is gone, and "echo" needs one at once. */
   #request: "drain" | "echo" | undefined;
-  /** The current look at the queue, for a drain. A later flow replaces it. */
+  /** The running check of the queue for messages, on behalf of a drain request. A later `flow` replaces it. */
   #look: { wasBlocked: boolean } | undefined;
 
   constructor(session: LinkSession, { handle, messageBytesMax, isPaired, isManagement }: Attach) {
@@ -154,7 +157,10 @@ export class OutgoingLink implements Link, DeliveringLink, Subscriber {
     return this.#source?.close(cause);
   }
 
-  /** The flow follows the link's transfers, since the client takes it as their end. */
+  /**
+   * Sends the `flow` that the client awaits. It must follow the link's transfers, since the client takes it as
+   * their end.
+   */
   #respond(): void {
     if (this.#session.outgoing.isSending(this)) return;
     const isDrain = this.#request === "drain";

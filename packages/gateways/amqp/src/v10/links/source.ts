@@ -38,7 +38,7 @@ export interface OpenSource {
 interface Filters {
   selector?: { readonly key: string; readonly text: string };
   noLocalKey?: string;
-  /** The others, by key. */
+  /** The link's remaining filters, each with its key. */
   others?: [string, Value][];
   stream?: StreamFilters;
 }
@@ -54,7 +54,7 @@ interface Terminus {
 type Topic = Pick<BindingSpec, "source" | "routingKey" | "selector">;
 
 const outcomes = ["accepted", "rejected", "released", "modified"].map((name) => `amqp:${name}:list`);
-/** A shared subscription may end, with its last consumer, just as another joins. */
+/** How often a link tries to join a shared subscription, which may end with its last consumer at that very moment. */
 const joinAttemptsMax = 3;
 
 export class Source {
@@ -68,7 +68,7 @@ export class Source {
     this.#peer = peer;
   }
 
-  /** `close` cleans up after a failure too. */
+  /** Starts consuming from the link's source. Call `close` afterwards, even if this fails. */
   async open(attach: Attach, subscriber: Subscriber): Promise<OpenSource> {
     const { source, priority } = attach;
     if (source === undefined) return this.#recover(attach, subscriber);
@@ -124,7 +124,10 @@ export class Source {
     return { consumer, field: this.#field({ address: text, isDynamic, isTopic, filters, capabilities }) };
   }
 
-  /** Call it after the consumer was cancelled. @returns why a durable subscription could not be deleted. */
+  /**
+   * Cleans up the link's source. Call it after the consumer was cancelled.
+   * @returns why a durable subscription could not be deleted.
+   */
   async close(cause: StopCause): Promise<AmqpError | undefined> {
     const { host } = this.#peer;
     await deleteTemporary(host, this.#temporaryQueue, cause);
@@ -138,7 +141,10 @@ export class Source {
     }
   }
 
-  /** Without a source, the link's name finds a durable subscription. JMS unsubscribes by closing such a link. */
+  /**
+   * Finds a durable subscription by the link's name, for an `attach` without a source. JMS unsubscribes by closing
+   * such a link.
+   */
   async #recover({ name, desiredCapabilities }: Attach, subscriber: Subscriber): Promise<OpenSource> {
     const isGlobal = desiredCapabilities.includes("global");
     const queue = this.#subscriptionName(name, { isDurable: true, isShared: isGlobal, isGlobal });
@@ -153,7 +159,10 @@ export class Source {
     return { consumer, field: this.#field({ address, isDynamic: false, isTopic: true, filters, capabilities }) };
   }
 
-  /** As in JMS, another topic or selector replaces the subscription, unless it has consumers. */
+  /**
+   * Joins a subscription to a topic. As in JMS, a different topic or selector replaces the subscription, unless it
+   * has consumers.
+   */
   async #join(
     queue: string,
     topic: Topic,
@@ -201,7 +210,10 @@ export class Source {
     }
   }
 
-  /** The links of a shared subscription differ after a `|`. Escaping keeps the names of two containers apart. */
+  /**
+   * Derives a subscription's name from a link's name. The links of a shared subscription differ only after a `|`.
+   * Escaping keeps the names of two containers apart.
+   */
   #subscriptionName(linkName: string, kind: { isDurable: boolean; isShared: boolean; isGlobal: boolean }): string {
     const name = kind.isShared ? linkName.split("|", 1)[0]! : linkName;
     const prefix = kind.isDurable ? "subscription" : "volatile-subscription";

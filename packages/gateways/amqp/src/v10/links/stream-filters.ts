@@ -12,29 +12,32 @@ import { lookUp, propertyFields, readSections, type Sections } from "../mapping/
 
 export interface StreamFilters {
   readonly options: Pick<ConsumerOptions, "arguments" | "matches">;
-  /** By key, for the node's attach. */
+  /** The filters that the node applies, by key, to list in its `attach` response. */
   readonly applied: ReadonlyMap<string, Field>;
 }
 
 type Test = (sections: Sections) => boolean;
 
-/** RabbitMQ's filters, by key, with the arguments of AMQP 0-9-1 that say the same. */
+/** Maps the keys of RabbitMQ's stream filters to the equivalent consumer arguments of AMQP 0-9-1. */
 const argumentNames = new Map([
   ["rabbitmq:stream-offset-spec", "x-stream-offset"],
   ["rabbitmq:stream-filter", "x-stream-filter"],
   ["rabbitmq:stream-match-unfiltered", "x-stream-match-unfiltered"],
 ]);
-/** By name, as in `reply-to`. */
+/** The position of each field of the properties section, by a name such as `reply-to`. */
 const propertyPositions = new Map(
   Object.entries(propertyFields).map(([key, at]) => [
     key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`),
     at,
   ]),
 );
-/** In all of a receiver's property filters together. */
+/** The most comparisons in all of a receiver's property filters together. */
 const comparisonsMax = 32;
 
-/** Leaves out those that it does not know. @throws {AmqpError} */
+/**
+ * Parses a receiver's stream filters, and leaves out unknown ones.
+ * @throws {AmqpError}
+ */
 export function streamFiltersOf(filters: readonly (readonly [string, Value])[]): StreamFilters {
   const table: [string, HeaderValue][] = [];
   const tests: Test[] = [];
@@ -81,7 +84,10 @@ function applicationReaderOf(name: string): (sections: { applicationProperties: 
   return ({ applicationProperties }) => lookUp(applicationProperties, name);
 }
 
-/** Null matches anything. In a string, `&p:` asks for a prefix and `&s:` for a suffix, and `&&` is an `&`. */
+/**
+ * Returns a test for one value of a property filter. Null matches anything. In a string, `&p:` asks for a prefix
+ * and `&s:` for a suffix, and `&&` is an `&`.
+ */
 function matcherOf(wanted: Value): (value: Value) => boolean {
   if (wanted === null) return () => true;
   if (typeof wanted === "string") {
@@ -99,7 +105,7 @@ function matcherOf(wanted: Value): (value: Value) => boolean {
   return (value) => typeof value !== "string" && scalarTextOf(value) === text;
 }
 
-/** The syntax is that of a selector, in which a name may start with its section. */
+/** Compiles an SQL filter. The syntax is that of a JMS selector, in which a name may start with its message section. */
 function sqlTestOf(sql: Value): Test {
   if (typeof sql !== "string") throw invalid("a SQL filter must be a string");
   const readers = new Map<string, (sections: Sections) => Value>();

@@ -23,23 +23,26 @@ import {
 export type Report = (outcome: Field | AmqpError) => void;
 
 export interface Target {
-  /** @returns the target for the node's attach. */
+  /**
+   * Opens the destination of a publisher's link.
+   * @returns the target for the node's `attach` response.
+   */
   open(target: Fields | undefined): Promise<Field>;
-  /** Either throws, or calls `report` once. */
+  /** Handles one complete message from the client. Either throws, or calls `report` once. */
   receive(payload: Uint8Array, transaction: Transaction | undefined, report: Report): void;
-  /** Called once, when every delivery has its outcome. */
+  /** Releases the link's destination. Called once, when every delivery has its outcome. */
   close(cause: StopCause): Promise<void>;
 }
 
 interface Route {
   readonly exchange: string;
   readonly routingKey: string;
-  /** A topic may have no subscriber, but RabbitMQ's addresses report a message that matched no queue. */
+  /** Whether to report a message that matched no queue. RabbitMQ's addresses do, but a topic may have no subscriber. */
   readonly isMandatory: boolean;
   readonly address: string;
 }
 
-/** The queues that an anonymous link remembers having created or found. */
+/** The most queues that an anonymous link remembers having created or found. */
 const knownQueuesMax = 256;
 
 export class PublishTarget implements Target {

@@ -5,7 +5,7 @@ import { toMessage } from "../mapping/incoming.ts";
 import { readSections } from "../mapping/sections.ts";
 import type { Peer } from "../peer.ts";
 
-/** What a waiting response costs besides its bytes. */
+/** The memory that a waiting response is charged in addition to its bytes. */
 const overheadBytes = 256;
 
 export class ManagementReplies implements Consumer {
@@ -15,7 +15,7 @@ export class ManagementReplies implements Consumer {
   readonly #waiting: Uint8Array[] = [];
   readonly #delivery: Delivery;
 
-  /** It replaces an earlier link of that name. */
+  /** Registers the link that receives `/management` responses, in place of an earlier link of that name. */
   constructor(peer: Peer, name: string, subscriber: Subscriber) {
     this.#peer = peer;
     this.#name = name;
@@ -25,7 +25,10 @@ export class ManagementReplies implements Consumer {
     peer.managementReplies.set(name, this);
   }
 
-  /** @throws {PoolError} if the client takes no responses. */
+  /**
+   * Queues a response for the client.
+   * @throws {PoolError} if too many wait because the client does not receive them.
+   */
   add(payload: Uint8Array): void {
     this.#peer.buffers.take(payload.length + overheadBytes);
     this.#waiting.push(payload);

@@ -23,7 +23,7 @@ import type { Peer } from "../peer.ts";
 
 export interface Response {
   readonly status: number;
-  /** For an error, its cause. */
+  /** The response's body. For an error it is the cause. */
   readonly value?: Field;
 }
 
@@ -31,7 +31,7 @@ interface Call {
   readonly peer: Peer;
   readonly host: HostSession;
   readonly body: Value;
-  /** The path as it was sent. */
+  /** The request's path, exactly as the client sent it. */
   readonly path: string;
   readonly query: ReadonlyMap<string, string>;
 }
@@ -115,7 +115,10 @@ export async function respond(peer: Peer, method: string, path: string, body: Va
   }
 }
 
-/** @throws the error, if it is unexpected. */
+/**
+ * Returns the HTTP-style status code for an error.
+ * @throws the error, if it is unexpected.
+ */
 function statusOf(error: unknown): number {
   if (error instanceof RestError) return error.status;
   if (error instanceof InequivalentError) return 409;
@@ -124,7 +127,7 @@ function statusOf(error: unknown): number {
   throw error;
 }
 
-/** A request's map. Each member throws a `RestError`. */
+/** The map in the body of a management request. Each member throws a `RestError` for an invalid field. */
 class Body {
   readonly #entries: Entries;
 

@@ -60,12 +60,15 @@ export class ManagementTarget implements Target {
 
 interface Request {
   properties: Fields | undefined;
-  /** It keeps its bytes, since the client compares it with its type. */
+  /** The request's message id, still encoded, since the client compares both its type and its value. */
   messageId: Field;
   body: Value;
 }
 
-/** It takes the sections in any order, since RabbitMQ's client for Python sends an empty body first. */
+/**
+ * Parses a management request. Sections may come in any order, since RabbitMQ's client for Python sends an empty
+ * body first.
+ */
 function readRequest(payload: Uint8Array): Request {
   const decoder = new Decoder(payload);
   const request: Request = { properties: undefined, messageId: null, body: null };

@@ -17,7 +17,7 @@ import { jmsDestinations, lookUp, propertyFields, type Sections } from "./sectio
 
 const defaultPriority = 4;
 const noFields = new Fields(codes.properties, []);
-/** What the other protocols see if the sender gave none. */
+/** The content type that other protocols see for each kind of body, if the sender gave none. */
 const contentTypes = {
   text: "text/plain; charset=utf-8",
   encoded: "application/x-amqp-1.0",
@@ -28,13 +28,16 @@ const contentTypes = {
 export interface Arrival {
   readonly exchange: string;
   readonly routingKey: string;
-  /** From `originOf`. */
+  /** The hash of the sender's container id, from `originOf`. */
   readonly origin: Uint8Array;
-  /** Unix time. */
+  /** When the message arrived, in Unix milliseconds. */
   readonly nowMs: number;
 }
 
-/** The body is a view of `payload`. @throws {AmqpError} */
+/**
+ * Converts an AMQP 1.0 message to the protocol-neutral form. The body is a view of `payload`.
+ * @throws {AmqpError}
+ */
 export function toMessage(payload: Uint8Array, sections: Sections, arrival: Arrival): Message {
   return {
     body: payload.subarray(sections.bodyStart, sections.bodyEnd),
@@ -52,7 +55,7 @@ export function namesTopic(annotations: Entries, name: "x-opt-jms-dest" | "x-opt
   return type === jmsDestinations.topic || type === jmsDestinations.temporaryTopic;
 }
 
-/** Some clients send zero or an empty string for an absent field. */
+/** Extracts a message's protocol-neutral properties. Some clients send zero or an empty string for an absent field. */
 function propertiesOf(sections: Sections, nowMs: number): MessageProperties {
   const { header = noFields, properties = noFields, annotations } = sections;
   const delayMs = msOf(lookUp(annotations, "x-opt-delivery-delay"));
@@ -86,7 +89,10 @@ function replyToOf(text: string | undefined, annotations: Entries): string | und
   }
 }
 
-/** A positive time or duration. The year 9999 bounds it, so that sums stay exact. */
+/**
+ * Reads a time or duration in milliseconds, or undefined unless it is positive. The value is capped at the year
+ * 9999, so that sums stay exact.
+ */
 function msOf(value: Value): number | undefined {
   if (value === null) return undefined;
   let ms = 0;
@@ -137,7 +143,7 @@ function uuidOf(bytes: Uint8Array): string {
   return hexOf(bytes).replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 }
 
-/** Of at most 1 KiB, which is far more than an id has. */
+/** Formats a binary id as hex. Only the first 1 KiB is used, which is far more than an id has. */
 export function hexOf(bytes: Uint8Array): string {
   return Array.from(bytes.subarray(0, 1_024), (byte) => byte.toString(16).padStart(2, "0")).join("");
 }

@@ -18,7 +18,11 @@ const deathsAnnotation = "x-opt-deaths";
 const offsetAnnotation = "x-stream-offset";
 const utf8 = new TextEncoder();
 
-/** @param addsRoute annotates also a message from AMQP 1.0 with its exchange and routing key, as RabbitMQ does. */
+/**
+ * Encodes a message for delivery over AMQP 1.0.
+ * @param addsRoute also annotates a message that was published over AMQP 1.0 with its exchange and routing key, as
+ * RabbitMQ does.
+ */
 export function toPayload(
   message: Message,
   delivery: Pick<Delivery, "count" | "isRedelivered" | "streamOffset">,
@@ -43,7 +47,7 @@ export function toPayload(
   return restored === undefined ? encode([header, ...sectionsOf(message, added)]) : withAnnotations(restored, added);
 }
 
-/** Typed clients cast a stream's offset to 64 bits, whatever its value. */
+/** Encodes a number as a 64-bit long, however small it is. Typed clients cast a stream's offset to that type. */
 function long(value: number): Field {
   const bytes = Uint8Array.of(0x81, 0, 0, 0, 0, 0, 0, 0, 0);
   new DataView(bytes.buffer).setBigInt64(1, BigInt(value));
@@ -91,7 +95,10 @@ function sectionsOf(message: Message, added: ReadonlyMap<string, Field>): Field[
   return sections;
 }
 
-/** A message from AMQP 0-9-1 is always a data section, as on RabbitMQ. JMS reads its content type. */
+/**
+ * Returns the body as text if it should be sent as a string. A message from AMQP 0-9-1 is always sent as a data
+ * section, as on RabbitMQ; JMS reads its content type.
+ */
 function bodyTextOf({ body, original, properties: { contentType, contentEncoding } }: Message): string | undefined {
   if (original?.protocol === "amqp091" || contentEncoding !== undefined) return undefined;
   if (contentType !== undefined) {
@@ -128,7 +135,7 @@ function withAnnotations(payload: Uint8Array, added: ReadonlyMap<string, Field>)
   return concat([encode(sections), payload.subarray(decoder.position)]);
 }
 
-/** With the keys of RabbitMQ 4. */
+/** Encodes one entry of a message's dead-letter history, with the keys of RabbitMQ 4. */
 function deathField(death: Death): Field {
   const fields: Record<string, Field> = {
     queue: death.queue,

@@ -5,7 +5,7 @@ import { codes } from "../codec/descriptors.ts";
 import { Fields } from "../codec/fields.ts";
 import { decodeError } from "../errors.ts";
 
-/** Positions in the properties section. */
+/** The position of each field in a message's properties section. */
 export const propertyFields = {
   messageId: 0,
   userId: 1,
@@ -30,15 +30,21 @@ export interface Sections {
   annotations: Entries;
   properties: Fields | undefined;
   applicationProperties: Entries;
-  /** After the header and the delivery annotations, which concern only one hop. */
+  /** The offset after the header and the delivery annotations, which concern only one hop and are not stored. */
   keptStart: number;
-  /** "encoded" is anything but one binary, string or null, and its range covers the whole body sections. */
+  /**
+   * The kind of the message's body. "encoded" is anything but one binary, string or null, and its byte range
+   * covers the whole body sections.
+   */
   bodyKind: "binary" | "text" | "empty" | "encoded";
   bodyStart: number;
   bodyEnd: number;
 }
 
-/** @throws {AmqpError} */
+/**
+ * Splits an AMQP 1.0 message into its sections.
+ * @throws {AmqpError}
+ */
 export function readSections(bytes: Uint8Array): Sections {
   const sections: Sections = {
     header: undefined,

@@ -3,7 +3,7 @@
 import type { Problem as FullProblem } from "@varve/rest-api";
 import { Store } from "../store.ts";
 
-/** `status` is 0 if no response arrived. */
+/** A failed API request, as the console shows it. `status` is 0 if no response arrived. */
 export type Problem = Pick<FullProblem, "status" | "code" | "detail" | "advice">;
 
 export class ApiError extends Error {
@@ -20,12 +20,13 @@ export const isReachable = new Store(true);
 /** Set when the node responds with 401. */
 export const needsLogin = new Store(false);
 
-/** Longer than the gateway's longest operation, a diff. */
+/** The timeout of a request that changes something. It exceeds the gateway's longest operation, a diff. */
 const changeMs = 60_000;
 const readMs = 15_000;
 
 /**
- * @param path from `url`, such as `/topics/orders`.
+ * Sends a request to the node's HTTP API.
+ * @param path built with `url`, such as `/topics/orders`.
  * @throws {ApiError}
  */
 export async function request<T = void>(
@@ -70,14 +71,17 @@ function errorOf(response: Response, text: string): ApiError {
   });
 }
 
-/** Why the node rejects a stream, which an `EventSource` does not reveal. Undefined if it no longer does. */
+/**
+ * Finds out why the node rejects a stream, which an `EventSource` does not reveal. Undefined if the node now
+ * accepts it.
+ */
 export async function rejectionOf(path: string, signal: AbortSignal): Promise<Problem | undefined> {
   const response = await fetch(apiUrl(path), { signal }).catch(() => undefined);
   if (response === undefined || response.ok) return void response?.body?.cancel();
   return errorOf(response, await response.text()).problem;
 }
 
-/** Relative, so that the console also works below a proxy's path prefix. */
+/** Returns the URL of an API path. It is relative, so that the console also works below a proxy's path prefix. */
 export function apiUrl(path: string): string {
   return `v1${path}`;
 }

@@ -7,7 +7,7 @@ export function url(parts: TemplateStringsArray, ...values: readonly (string | n
   return String.raw({ raw: parts }, ...values.map(encodeURIComponent));
 }
 
-/** Leaves out values that are undefined, empty or false. */
+/** Appends a query string to a path, without the values that are undefined, empty or false. */
 export function withQuery(path: string, query: Query): string {
   const given = Object.entries(query).filter(([, value]) => value !== undefined && value !== "" && value !== false);
   return given.length === 0

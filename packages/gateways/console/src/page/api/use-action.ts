@@ -7,7 +7,7 @@ export interface Action {
   readonly isBusy: boolean;
   /** Why the last run failed. */
   readonly problem: Problem | undefined;
-  /** Does nothing while an earlier run is in progress. */
+  /** Runs the action, unless an earlier run is still in progress. */
   run(work: () => Promise<unknown>): void;
 }
 

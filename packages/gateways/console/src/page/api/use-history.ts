@@ -9,7 +9,7 @@ interface History<Sample> {
   readonly samples: readonly Sample[];
 }
 
-/** Shifts the times to the browser's clock, which a chart's live samples use. */
+/** Converts a node's stored samples for a chart. Shifts their times to the browser's clock, which live samples use. */
 export function useChartHistory<Sample extends { readonly timeMs: number }>(
   history: History<Sample> | undefined,
   valuesOf: (sample: Sample) => readonly (number | null)[],
@@ -20,12 +20,15 @@ export function useChartHistory<Sample extends { readonly timeMs: number }>(
   }, [history]);
 }
 
-/** @param path of a group. A failure only leaves the chart without its past. */
+/**
+ * Loads a group's backlog history for a chart. If that fails, the chart only lacks its past.
+ * @param path the group's API path.
+ */
 export function useBacklogHistory(path: string) {
   return useChartHistory(useResource<BacklogHistory>(`${path}/history`).data, ({ size }) => [size]);
 }
 
-/** As `useBacklogHistory`, for the two charts of a queue. */
+/** Loads the history for a queue's depth and delivery charts. If that fails, the charts only lack their past. */
 export function useQueueHistory(path: string) {
   const { data } = useResource<QueueHistory>(`${path}/history`);
   return {

@@ -20,8 +20,8 @@ export const pollMs = 2_000;
 export const slowPollMs = 5_000;
 
 /**
- * Transient problems are retried even without `intervalMs`. A denial is not, because each is audited.
- * Nothing is loaded without a `path`.
+ * Loads an API path, and polls it every `intervalMs`. Transient failures are retried even without `intervalMs`. A
+ * denial is not retried, because each is audited. Nothing is loaded without a `path`.
  */
 export function useResource<T>(path: string | undefined, intervalMs?: number): Resource<T> {
   const [loaded, setLoaded] = useState<Loaded<T>>({ path });

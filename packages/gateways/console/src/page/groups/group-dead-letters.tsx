@@ -11,8 +11,8 @@ import { Card } from "../ui/page.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
 
 /**
- * The topic is the one in the URL, or else the one that the members have named, or else `dlq.<group>` if
- * that exists.
+ * Finds a consumer group's dead letters. Their topic is the one in the URL, or else the one that the members have
+ * named, or else `dlq.<group>` if that exists.
  */
 export function useGroupLetters(id: string, named: string | undefined) {
   const { topic: given } = useRoute().query;

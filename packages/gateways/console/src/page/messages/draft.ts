@@ -24,7 +24,10 @@ export type Draft = Readonly<
   >
 >;
 
-/** A copy would be skipped as a duplicate, as expired or as another queue's, or would pass for a dead letter or a tick. */
+/**
+ * Matches the headers that are left out when a record is copied. With them, the copy would be skipped as a
+ * duplicate, as expired or as another queue's, or would look like a dead letter or a schedule's tick.
+ */
 const uncopiedHeaders =
   /^varve\.(job\.(?!name$)|flow|dedup\.|queue\.|dlq\.|schedule(\.|$)|deliver\.at$|expires\.at$|priority$)/;
 
@@ -56,7 +59,10 @@ function lineOf([name, value]: LogRecord["headers"][number]): string {
   return `${name}=${textOf(value ?? "")}`.replace(/[\r\n]/g, " ");
 }
 
-/** What `POST /records` and `varve produce -i json` take. @throws if a field is malformed. */
+/**
+ * Converts the produce form to the JSON that `POST /records` and `varve produce -i json` accept.
+ * @throws if a field is malformed.
+ */
 export function envelopeOf(draft: Draft, original: LogRecord | undefined) {
   const field = (text: string, form: string) => (form === "Base64" ? { b64: text.replace(/\s/g, "") } : text);
   // A line cannot hold every header, so one that was not edited keeps its bytes.

@@ -60,7 +60,7 @@ interface RecordsProps {
   readonly topic: string;
   readonly canResend: boolean;
   readonly search: Search;
-  /** How the page was reached. Only "newest" is live. */
+  /** How the user reached this page of records. Only "newest" follows new records live. */
   readonly view: "newest" | "position" | "newer" | "older";
   readonly isNewestFirst: boolean;
   /** The record that the link opens, as `partition:offset`. */

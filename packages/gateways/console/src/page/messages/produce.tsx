@@ -12,9 +12,9 @@ import { draftOf, envelopeOf, valueForms } from "./draft.ts";
 
 interface ProduceProps {
   readonly topic: string;
-  /** Fills in the fields. */
+  /** A record whose contents prefill the form. */
   readonly original?: LogRecord | undefined;
-  /** Shows the job options at once. */
+  /** Whether the form shows the job options from the start. */
   readonly isJob?: boolean | undefined;
   onSent?(): void;
 }

@@ -16,7 +16,7 @@ export const recordColumns: readonly RecordColumn<LogRecord>[] = [
   { name: "value", title: "Value", cell: ({ value, decoded }) => <Preview field={decoded?.value ?? value} /> },
 ];
 
-/** The date is hidden where space is short. */
+/** Shows a record's timestamp. The date is hidden where space is short. */
 export function Timestamp({ ms }: { ms: number }) {
   const text = useTimeFormat()(ms);
   return (

@@ -13,7 +13,7 @@ import { CopyButton } from "../ui/copy-cli.tsx";
 const formats = ["JSON", "Text", "Hex"] as const;
 type Format = (typeof formats)[number];
 
-/** Rendering more at once would stall the page. */
+/** The most bytes of a key or value that are shown at once. Rendering more would stall the page. */
 const shownBytesMax = 65_536;
 
 /** A link that opens the record. */
@@ -24,7 +24,7 @@ export function recordHref({ topic, partition, offset }: Pick<LogRecord, "topic"
 interface DetailsProps {
   readonly title: string;
   readonly record: LogRecord;
-  /** Shown above the record's content. */
+  /** Extra elements to show above the record's content. */
   readonly children: ComponentChildren;
   readonly onClose?: (() => void) | undefined;
 }
@@ -93,7 +93,7 @@ interface FieldProps {
   readonly title: string;
   readonly field: Field;
   readonly format?: Format;
-  /** For a field with a registered schema. The other formats show its bytes. */
+  /** The decoded form of a key or value that has a registered schema. The other formats show its bytes. */
   readonly schema?: readonly [id?: number | undefined, json?: string | undefined, error?: string | undefined];
 }
 
@@ -119,7 +119,7 @@ export function FieldView({ title, field, format = "JSON", schema = [] }: FieldP
   );
 }
 
-/** JSON falls back to text, or to hex for binary data. */
+/** Renders a key or value in the chosen format. JSON falls back to text, or to hex for binary data. */
 function render(field: NonNullable<Field>, format: Format) {
   if (format === "Hex" || (format === "JSON" && isBinary(field))) {
     return <span class="hex">{hexDump(bytesOf(field).subarray(0, shownBytesMax))}</span>;

@@ -9,13 +9,19 @@ export interface RecordColumn<Row> {
   /** The cells' class, which sets their width, and their place on a narrow screen. */
   readonly name: string;
   readonly title: ComponentChildren;
-  /** `opener` wraps a text in the button that opens the row. One column must use it. */
+  /**
+   * Renders the column's cell for a row. `opener` wraps a text in the button that opens the row; one column must
+   * use it.
+   */
   cell(row: Row, opener: (text: ComponentChildren, label: string) => ComponentChildren): ComponentChildren;
 }
 
 interface TableProps<Row> {
   readonly rows: readonly Row[];
-  /** A row renders again only if it or this array changes, so that a tail formats only its new records. */
+  /**
+   * The table's columns. A row renders again only if it or this array changes, so that a live tail formats only
+   * its new records.
+   */
   readonly columns: readonly RecordColumn<Row>[];
   readonly noun: "record" | "job";
   /** The row that is open at first, as `partition:offset`. */
@@ -24,9 +30,12 @@ interface TableProps<Row> {
   /** The table's footer. */
   readonly children?: ComponentChildren;
   recordOf(row: Row): LogRecord;
-  /** @param isListed false once the row has left the table. */
+  /**
+   * Renders the details of the open row.
+   * @param isListed false once the row has left the table.
+   */
   details(row: Row, close: () => void, isListed: boolean): ComponentChildren;
-  /** Called when the user reaches for a row, which should then stay in place. */
+  /** Called when the user is about to interact with a row, so that the rows should stop moving. */
   onHold?(): void;
 }
 

@@ -5,7 +5,7 @@ import { setQuery } from "../shell/router.ts";
 import { Form, SelectField, TextField, useFields } from "../ui/controls.tsx";
 import { isUtc, withZone } from "../ui/time.tsx";
 
-/** Empty text stands for the newest records, all partitions, and no filter. */
+/** The fields of the record search form. Empty ones mean the newest records, all partitions, and no filter. */
 export type Search = Readonly<Record<"from" | "partition" | "filter", string>>;
 
 export const positionHint = (): string => `start, end, an offset, -2h or a ${isUtc.value ? "UTC" : "local"} time.`;

@@ -9,18 +9,18 @@ import { pollMs } from "../api/use-resource.ts";
 import { Store, useStore } from "../store.ts";
 
 export interface Tail {
-  /** In the order of arrival. */
+  /** The records of the live tail, in the order of their arrival. */
   records: readonly LogRecord[];
   cursor: string;
   state: "connecting" | "open" | "ended";
-  /** Offsets that the node left out of the stream. */
+  /** The number of offsets that the node left out of the stream. */
   skipped: number;
   /** Whether records have been dropped to make space. */
   isTrimmed: boolean;
   problem?: Problem | undefined;
 }
 
-/** What the tail keeps, and also what it receives per second. */
+/** The most records that the live tail keeps, and also the most that it receives per second. */
 export const tailRecordsMax = 200;
 export const tailBytesMax = 8_000_000;
 export const tailRenderMs = 250;
@@ -28,7 +28,10 @@ export const tailRenderMs = 250;
 export const isVisible = new Store(!document.hidden);
 document.addEventListener("visibilitychange", () => isVisible.set(!document.hidden));
 
-/** @param reload reads the page again, which reveals why the node rejected the stream. */
+/**
+ * Streams a topic's new records for the live tail.
+ * @param reload reads the page again, which reveals why the node rejected the stream.
+ */
 export function useTail(
   query: Query,
   page: RecordPage | undefined,
@@ -55,7 +58,10 @@ export function useTail(
   return tail;
 }
 
-/** @returns a function that stops it. Records that were not rendered yet are read again later. */
+/**
+ * Streams records into `tail`.
+ * @returns a function that stops the stream. Records that were not rendered yet are read again later.
+ */
 function follow(query: Query, tail: Tail, render: () => void, reload: () => void): () => void {
   const capacity = capacityFor(tail.records);
   const source = new EventSource(
@@ -103,7 +109,7 @@ function follow(query: Query, tail: Tail, render: () => void, reload: () => void
   };
 }
 
-/** Assumes that new records are about as large as these. */
+/** How many records the live tail can keep, assuming that new ones are about as large as these. */
 function capacityFor(records: readonly LogRecord[]): number {
   const averageBytes = JSON.stringify(records).length / Math.max(1, records.length);
   return Math.min(tailRecordsMax, Math.ceil(tailBytesMax / averageBytes));

@@ -20,7 +20,7 @@ import type { ShowDialog } from "../ui/use-dialog.ts";
 export const alterCluster: Need = ["alter", "cluster"];
 
 const tones = { running: "info", done: "good", cancelled: "plain" } as const;
-/** A shorter time without progress is normal between moves. */
+/** The time without progress from which a rebalance is shown as stalled. A shorter time is normal between moves. */
 const stalledMsMin = 30_000;
 
 export function BalanceProgress({ status, show }: { status: BalanceStatus; show: ShowDialog }) {
@@ -76,7 +76,7 @@ export function ThrottleField(props: { value: string; onChange(value: string): v
   return <TextField label="Throttle" placeholder="No limit" hint={hint} {...props} />;
 }
 
-/** 0 for no limit. */
+/** Parses a typed throttle into bytes per second, or 0 for no limit. */
 export function parseThrottle(text: string): number {
   return parseByteRate("the throttle", text) ?? 0;
 }

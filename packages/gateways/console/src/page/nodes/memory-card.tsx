@@ -7,7 +7,10 @@ import { column, Table } from "../ui/table.tsx";
 
 type Row = NonNullable<NonNullable<NodeRow["details"]>["memory"]> & { readonly nodeId: number };
 
-/** Health warns from the first of these shares, and the broker rejects new state from the second. */
+/**
+ * The used fractions of the memory budget from which health warns (`warn`) and the broker rejects new state
+ * (`bad`).
+ */
 const budgetShares = { warn: 0.8, bad: 1 };
 
 export function MemoryCard({ nodes }: { nodes: readonly NodeRow[] }) {

@@ -11,7 +11,7 @@ import { Notice } from "../ui/states.tsx";
 type Warning = Cluster["warnings"][number];
 
 const statusTones = { healthy: "good", degraded: "warn", unavailable: "bad" } as const;
-/** The most severe come first. */
+/** How many health warnings the overview shows at first, starting with the most severe. */
 const noticesShown = 3;
 
 export function HealthBadge({ cluster: { status, warnings } }: { cluster: Cluster }) {
@@ -71,7 +71,7 @@ function Finding(props: { what: string; next: string; tone: "warn" | "bad"; chil
   );
 }
 
-/** The screen of the group or queue that it names, or else of its topic. */
+/** Returns the screen that a warning links to: that of the group or queue that it names, or else of its topic. */
 function placeOf({ kind, resources }: Warning) {
   const resource = resources.find(({ type }) => type === "group") ?? resources[0];
   if (resource?.type !== "topic" && resource?.type !== "group") return undefined;

@@ -50,7 +50,7 @@ function State({ mirror }: { mirror: MirrorRow }) {
   );
 }
 
-/** The first lines, and the rest on demand. */
+/** Shows the first lines of a list, and the rest on demand. */
 function Lines({ lines, noun }: { lines: readonly string[]; noun: string }) {
   const items = lines.map((line) => <small key={line}>{line}</small>);
   return (

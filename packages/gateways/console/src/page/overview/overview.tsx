@@ -15,7 +15,7 @@ import { Mirrors } from "./mirrors.tsx";
 import { QueueActivity } from "./queue-activity.tsx";
 import { Throughput } from "./throughput.tsx";
 
-/** As often as the node takes a sample. */
+/** How often the overview reloads its history, which is as often as the node takes a sample. */
 const historyPollMs = 10_000;
 
 interface WorstGroups {

@@ -10,7 +10,7 @@ import { Badge, Card } from "../ui/page.tsx";
 import { Empty } from "../ui/states.tsx";
 import { column, numberColumn, Table } from "../ui/table.tsx";
 
-/** Each poll measures the queues. */
+/** How often the overview polls the queues. Each poll makes the node measure them. */
 const queuePollMs = 10_000;
 const queuesShown = 5;
 

@@ -2,10 +2,16 @@
 
 import type { Counters, Traffic } from "@varve/rest-api";
 
-/** Readings are a second apart. Much less means that a broker's clock was set back, which would inflate the rate. */
+/**
+ * The shortest interval over which a rate is computed. Readings are a second apart, so much less means that a
+ * broker's clock was set back, which would inflate the rate.
+ */
 const intervalMsMin = 500;
 
-/** Per second. Null if a broker has stopped, started or not responded, since a partial sum would look like a drop. */
+/**
+ * Computes a traffic counter's rate per second over all brokers. Null if a broker has stopped, started or not
+ * responded, since a partial sum would look like a drop.
+ */
 export function rateOf(counter: Exclude<keyof Counters, "timeMs">, before: Traffic, after: Traffic): number | null {
   if (before.nodes.length !== after.nodes.length) return null;
   let total: number | null = null;

@@ -52,7 +52,10 @@ export function DeadLetters({ owner, total, onChanged }: OwnerProps & { total: n
   );
 }
 
-/** Counts with a dry run. `apply` takes a limit, so that later dead letters are not settled unseen. */
+/**
+ * Counts the dead letters that an action would affect, with a dry run. `apply` takes a limit, so that the action
+ * does not reach dead letters that arrived later.
+ */
 function usePlan<Result>({ owner, onChanged }: OwnerProps, action: string, options: object) {
   const send = (more: object) =>
     request<Result>("POST", url`/queues/${owner.groupId}/${action}`, {

@@ -13,9 +13,9 @@ import { changeNeeds, discardNeeds, type JobOwner, redriveNeeds, topicOption } f
 
 interface ActionProps {
   readonly owner: JobOwner;
-  /** At least one. Either all are dead letters, or none is. */
+  /** The jobs to act on; at least one. Either all are dead letters, or none is. */
   readonly jobs: readonly Job[];
-  /** Also called after a failure, which may have changed some of the jobs. */
+  /** Called after the action, even a failed one, which may have changed some of the jobs. */
   onChanged(): void;
 }
 
@@ -63,7 +63,7 @@ function LetterActions({ owner, jobs, onChanged }: ActionProps) {
   );
 }
 
-/** Leaves the browser some of its six connections. */
+/** The most job changes in flight, which leaves the browser some of its six connections for other requests. */
 const concurrentChanges = 3;
 
 function UnfinishedActions({ owner, jobs, onChanged }: ActionProps) {

@@ -6,7 +6,7 @@ import { visible } from "../text/fields.ts";
 import { RelativeTime } from "../ui/time.tsx";
 import { isInFlow } from "./job-flow.tsx";
 
-/** Its id, or else its position. A dead letter goes by the position that its job had. */
+/** A job's display name: its id, or else its position. A dead letter uses the position of its original job. */
 export function jobName({ id, origin, record }: Job): string {
   const { partition, offset } = origin ?? record;
   return id === null ? `${partition}:${offset}` : visible(id);

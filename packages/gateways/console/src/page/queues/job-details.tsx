@@ -18,7 +18,7 @@ import { isInFlow, JobFlow } from "./job-flow.tsx";
 import type { JobOwner } from "./job-owner.ts";
 import { JobState } from "./job-state.tsx";
 
-/** Polls until the job has ended. Loads nothing without a `query`. */
+/** Polls a job's status until the job has ended. Loads nothing without a `query`. */
 export function useJobStatus(groupId: string, query: Record<string, string | number> | undefined): Resource<JobStatus> {
   const path = query && withQuery(url`/queues/${groupId}/job`, query);
   const [endedPath, setEndedPath] = useState<string>();
@@ -34,7 +34,7 @@ interface DetailsProps {
   onChanged(): void;
 }
 
-/** A job of a list. It follows the job when that leaves the list. */
+/** Shows the details of a job that was opened from a list, and keeps following the job after it leaves the list. */
 export function ListedJob({
   owner,
   job,
@@ -59,7 +59,7 @@ export function ListedJob({
   );
 }
 
-/** The panel shows these by themselves. */
+/** Matches the headers that the job panel shows as fields of their own. */
 export const shownHeaders = /^varve\.(dlq\.|flow|job\.(id|name|result)$|deliver\.at$|expires\.at$|priority$)/;
 
 export function JobDetails(
@@ -84,7 +84,10 @@ export function JobDetails(
   );
 }
 
-/** @param job null once the job has left the queue and its dead letters. */
+/**
+ * Shows a summary of a job's state.
+ * @param job null once the job has left the queue and its dead letters.
+ */
 export function JobSummary({ job, status }: { job: Job | null; status: JobStatus | undefined }) {
   const state = job?.state ?? status!.state;
   const isLetter = state === "dead-lettered";
@@ -134,7 +137,7 @@ function withMessage(stack: string | null | undefined, message: string): string 
   return stack?.includes(message) ? stack : [message, stack].filter(Boolean).join("\n");
 }
 
-/** A frame loses the path to its library. Copying gives the text unchanged. */
+/** Shortens a stack trace line by removing the path to its library. Copying still gives the full text. */
 function shortened(line: string): string {
   if (!/^\s+at /.test(line)) return line;
   const frame = line.trim().replace("file:///", "/");
@@ -143,7 +146,7 @@ function shortened(line: string): string {
   return `  ${library < 0 ? frame : frame.slice(0, path) + frame.slice(library + "node_modules/".length)}`;
 }
 
-/** The frames of Node and of libraries are dimmed. */
+/** Shows a job's error text. Stack frames of Node and of libraries are dimmed. */
 function Failure({ text }: { text: string }) {
   const classOf = (line: string) =>
     !/^\s+at /.test(line) ? "cause" : /node_modules|[ (]node:/.test(line) ? "muted" : undefined;
@@ -182,7 +185,7 @@ const place = (position: JobStatus["position"] | undefined) =>
     </a>
   );
 
-/** A number from 0 to 100 is taken as a percentage. */
+/** Renders a job's progress as a bar, if it is a number from 0 to 100. */
 const progressBar = (progress: unknown) =>
   typeof progress === "number" &&
   progress >= 0 &&

@@ -11,7 +11,7 @@ type Position = FlowJob["position"];
 
 export const isInFlow = ({ headers }: LogRecord): boolean => headers.some(([name]) => name === "varve.flow");
 
-/** Shows nothing for a job that is in no flow. */
+/** Shows the flow of dependent jobs that a job belongs to, or nothing if it is in no flow. */
 export function JobFlow({ groupId, at: { topic, partition, offset } }: { groupId: string; at: Position }) {
   const path = withQuery(url`/queues/${groupId}/job/flow`, { topic, partition, offset });
   const { data, problem } = useResource<{ jobs: readonly FlowJob[] }>(path, slowPollMs);

@@ -17,23 +17,26 @@ import type { JobOwner } from "./job-owner.ts";
 
 interface JobListProps {
   readonly owner: JobOwner;
-  /** The paging is added to its query. */
+  /** The API path that lists the jobs. Paging parameters are added to its query. */
   readonly path: string;
-  /** As in "delayed job". */
+  /** What the page calls one row, such as "delayed job". */
   readonly noun: string;
-  /** In all pages. */
+  /** The number of jobs on all pages together. */
   readonly total: number | null;
   readonly about: ComponentChildren;
-  /** The actions on the whole list, which the actions on a selection replace. */
+  /** Renders the actions on the whole list. They give way to the actions on a selection while there is one. */
   actions(reload: () => void, isEmpty: boolean): ComponentChildren;
-  /** Stands between the toolbar and the list. */
+  /** Renders content between the toolbar and the list. */
   summary?(reload: () => void): ComponentChildren;
   onChanged(): void;
 }
 
 const limit = 50;
 
-/** The next job to run first, or the latest failure. The API pages by position, so this orders only a whole list. */
+/**
+ * Sorts jobs with the next to run, or the latest failure, first. The API pages by position, so this can only order
+ * a list that fits on one page.
+ */
 function byUrgency(a: Job, b: Job): number {
   const age = a.record.timestamp - b.record.timestamp;
   if (a.state === "dead-lettered") return -age;

@@ -6,7 +6,7 @@ export interface JobOwner {
   readonly kind: "queue" | "group";
   readonly groupId: string;
   readonly deadLetterTopic: string | null;
-  /** Those that it reads. */
+  /** The topics that the queue or consumer group reads. */
   readonly topics: readonly string[];
 }
 
@@ -25,7 +25,7 @@ export function redriveNeeds(owner: JobOwner, topics: readonly string[]): readon
   return [...discardNeeds(owner), ...topics.map((topic): Need => ["write", "topic", topic])];
 }
 
-/** A consumer group's dead-letter topic is not stored with it, so each request names it. */
+/** Returns the dead-letter topic to name in a request. A consumer group, unlike a queue, does not store its topic. */
 export function topicOption({ kind, deadLetterTopic }: JobOwner): string | undefined {
   return kind === "group" ? (deadLetterTopic ?? undefined) : undefined;
 }

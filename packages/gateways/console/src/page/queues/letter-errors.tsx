@@ -17,7 +17,10 @@ import { type JobOwner, redriveNeeds, topicOption } from "./job-owner.ts";
 
 type Row = DeadLetterErrors["errors"][number];
 
-/** Grouping reads many letters, so it happens only while the panel is open, and again when `total` changes. */
+/**
+ * Shows dead letters grouped by their error. Grouping reads many records, so it happens only while the panel is
+ * open, and again when `total` changes.
+ */
 export function LetterErrors({
   owner,
   total,

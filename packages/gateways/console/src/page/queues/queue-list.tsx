@@ -11,7 +11,7 @@ import { useRate } from "./rate.ts";
 
 type Figures = Pick<QueueRow, "depth" | "locked" | "delayed" | "oldestAgeMs">;
 
-/** The jobs that are due, and that no worker has. */
+/** The number of a queue's jobs that are due and that no worker has acquired. */
 export function waitingOf({ depth, locked, delayed }: Figures): number | null {
   return depth === null ? null : Math.max(0, depth - (locked ?? 0) - (delayed ?? 0));
 }
@@ -23,7 +23,7 @@ export const figureColumns = [
   numberColumn<Figures>("Oldest job", (row) => row.oldestAgeMs || null, duration),
 ];
 
-/** Links to them, if there are any. */
+/** Shows a queue's number of dead letters, as a link to them if there are any. */
 export function DeadLetterCount({ queue: { groupId, deadLetters, isDeadLettersExact } }: { queue: QueueRow }) {
   if (!deadLetters) return count(deadLetters);
   return (

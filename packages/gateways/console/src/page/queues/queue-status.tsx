@@ -16,7 +16,7 @@ import { useRate } from "./rate.ts";
 type Worker = Queue["members"][number];
 type SharePartition = Queue["partitions"][number];
 
-/** The chart follows changes faster than the figures. */
+/** The time over which the chart averages its rates. It is shorter than for the figures, so the chart reacts faster. */
 const chartSpanMs = 10_000;
 
 export function QueueStatus({ queue }: { queue: Queue }) {

@@ -2,13 +2,13 @@
 
 import { useMemo, useRef } from "preact/hooks";
 
-/** Long enough to show a queue that ends a few jobs per minute. */
+/** The default time over which a rate is averaged, long enough for a queue that finishes a few jobs per minute. */
 const windowMs = 60_000;
 
 type Sample = readonly [timeMs: number, total: number];
 
 /**
- * Per second, over the last `spanMs`. Null until there are two samples.
+ * Computes a counter's rate per second over the last `spanMs`. Null until there are two samples.
  * @param sampleKey a sample is taken whenever this changes.
  */
 export function useRate(total: number | null, sampleKey: unknown, spanMs = windowMs): number | null {

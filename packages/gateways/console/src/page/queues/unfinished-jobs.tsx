@@ -15,12 +15,12 @@ import { changeNeeds } from "./job-owner.ts";
 import { waitingOf } from "./queue-list.tsx";
 
 export interface JobView {
-  /** Of its tab. */
+  /** The URL path segment of this view's tab. */
   readonly path: string;
   readonly noun: string;
   readonly about: string;
   readonly states: readonly string[];
-  /** What a purge drops. */
+  /** Describes to the user which jobs a purge of this view drops. */
   readonly purged: string;
   total(queue: Queue): number | null;
 }

@@ -20,7 +20,7 @@ export function selectionFlags({
   };
 }
 
-/** Without `--yes`, it prints the plan. */
+/** Builds the CLI command for a replay. Without `--yes`, the command only prints the plan. */
 export function replayCommand(spec: ReplayRequest, yes: boolean): Command {
   return {
     path: "replay run",

@@ -11,7 +11,7 @@ import { CopyCli } from "../ui/copy-cli.tsx";
 import { ProblemNotice } from "../ui/states.tsx";
 import { withZone } from "../ui/time.tsx";
 
-/** The fields start with the URL's parameters. */
+/** Holds the fields that select the records of a replay, prefilled from the URL's parameters. */
 export function useSelection() {
   const { source = "", target = "", from = "", until = "", filter = "", rate = "" } = useRoute().query;
   const [fields, bind] = useFields({ source, target, from, until, filter, rate });
@@ -30,7 +30,7 @@ interface SelectionFormProps {
   readonly targetHint: string;
   readonly submitLabel: string;
   readonly action: Action;
-  /** More fields. */
+  /** Additional fields to show in the form. */
   readonly children?: ComponentChildren;
   command(): Command;
   onSubmit(): Promise<void>;

@@ -8,7 +8,7 @@ const tones = { active: "good", paused: "info", blocked: "bad", finished: "plain
 
 const units = Object.entries({ d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000 });
 
-/** In the largest unit that divides it. */
+/** Formats a duration in the largest unit that divides it exactly. */
 export function exactDuration(ms: number): string {
   const [unit, size] = units.find(([, unitMs]) => ms % unitMs === 0) ?? ["ms", 1];
   return `${ms / size} ${unit}`;

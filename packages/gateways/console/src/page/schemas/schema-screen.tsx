@@ -16,7 +16,7 @@ import { formatNames, SchemaList, SubjectLink } from "./schema-list.tsx";
 
 type Version = SchemaSubject["versions"][number];
 
-/** Rendering more at once would stall the page. */
+/** The most lines of a schema that are shown at once. Rendering more would stall the page. */
 const shownLinesMax = 5_000;
 const signs = { same: " ", added: "+", removed: "-" } as const;
 
@@ -135,7 +135,7 @@ function SchemaText({ title, id, base }: { title: string; id: number; base?: Ver
   );
 }
 
-/** The registry stores JSON on one line. */
+/** Splits a schema into lines for display. JSON is indented, since the registry stores it on one line. */
 function linesOf({ format, text }: RegisteredSchema): readonly string[] {
   const tokens = format === "PROTOBUF" ? undefined : indentJson(text);
   return (tokens?.map((token) => token.text).join("") ?? text).trimEnd().split("\n");

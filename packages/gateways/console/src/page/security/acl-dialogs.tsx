@@ -17,7 +17,7 @@ import { mayLockOut } from "./own-access.ts";
 type Type = AclRow["resourceType"];
 type Operation = AclRow["operation"];
 
-/** Those that some request checks. */
+/** The ACL operations to offer for each resource type: only those that some request checks. */
 const operationsByType: Readonly<Record<Type, readonly Operation[]>> = {
   topic: ["read", "write", "create", "delete", "alter", "describe", "describe-configs", "alter-configs", "all"],
   group: ["read", "delete", "describe", "describe-configs", "alter-configs", "all"],
@@ -44,7 +44,10 @@ const keyPrefixHint = `For the gateways' clients, as in devices/\${user}/. A den
 const types = Object.keys(typeNames) as readonly Type[];
 const matches = ["Name", "Prefix", "All"] as const;
 
-/** With `replaced`, creates the new ACLs first and then deletes that one, so that access has no gap. */
+/**
+ * The dialog that creates ACLs. With `replaced`, it creates the new ACLs first and then deletes that one, so that
+ * access has no gap.
+ */
 export function AclDialog({ replaced, onClose }: { replaced?: AclRow; onClose(): void }) {
   const isNamed = replaced !== undefined && replaced.resourceType !== "cluster" && replaced.resourceName !== "*";
   const [{ user, name, host, keyPrefix }, bind] = useFields({

@@ -14,7 +14,7 @@ export function userOf({ principal }: AclRow): string {
   return principal.slice("User:".length);
 }
 
-/** As in `allow alice read on topic prefix "orders."`. */
+/** Describes an ACL in words, as in `allow alice read on topic prefix "orders."`. */
 export function aclText(acl: AclRow): string {
   const { permission, operation, resourceType, resourceName, patternType, host, keyPrefix } = acl;
   const keys = keyPrefix === undefined ? "" : `key prefix ${JSON.stringify(keyPrefix)} of `;
@@ -33,7 +33,10 @@ function resourceFlag({ resourceType, resourceName, patternType, keyPrefix }: Ac
   };
 }
 
-/** @param acls at least one, which differ only in their operation. */
+/**
+ * Builds the CLI command that creates ACLs.
+ * @param acls at least one, which differ only in their operation.
+ */
 export function createCommand(acls: readonly AclRow[]): Command {
   const acl = acls[0]!;
   return {
@@ -43,7 +46,7 @@ export function createCommand(acls: readonly AclRow[]): Command {
   };
 }
 
-/** Names every field, since the command deletes all that match. */
+/** Builds the CLI command that deletes one ACL. It names every field, since the command deletes all ACLs that match. */
 export function deleteCommand(acl: AclRow): Command {
   const { operation, permission, host } = acl;
   return {

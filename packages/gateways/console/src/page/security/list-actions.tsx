@@ -4,7 +4,7 @@ import type { Need } from "../shell/permissions.ts";
 import { Permitted } from "../shell/permitted.tsx";
 import { CopyCli } from "../ui/copy-cli.tsx";
 
-/** `listing` is the path of the command that prints the list. */
+/** The buttons above a list of users, ACLs or quotas. `listing` is the CLI command that prints the list. */
 export function ListActions(props: { listing: string; label: string; need: Need; onClick(): void }) {
   return (
     <div class="row list-actions">

@@ -3,7 +3,7 @@
 import type { AclRow, Session } from "@varve/rest-api";
 import type { Need } from "../shell/permissions.ts";
 
-/** A permission on the cluster that applies in permissive mode too. */
+/** Requires a permission on the cluster, even if access control is in permissive mode. */
 export function strictly(operation: AclRow["operation"]): Need {
   return { anyOf: [[operation, "cluster"]], isStrict: true };
 }
@@ -13,7 +13,10 @@ const isAboutOwnAccess = ({ principal, resourceType, operation }: AclRow, user: 
   ["all", "alter", "describe"].includes(operation) &&
   ["User:*", `User:${user}`].includes(principal);
 
-/** Errs toward a warning: another ACL may still grant the permission, or the host may differ. */
+/**
+ * Whether an ACL change may take away the user's own access. It errs toward a warning: another ACL may still grant
+ * the permission, or the host may differ.
+ */
 export function mayLockOut(
   { user, isSuperUser }: Pick<Session, "user" | "isSuperUser">,
   created: readonly AclRow[],

@@ -88,7 +88,10 @@ function commandFor(path: string, { user, clientId }: Owner, flags: Command["fla
   return { path, args, flags: { default: user === "*", "client-id": clientId ?? undefined, ...flags } };
 }
 
-/** Changes `quota`, where an emptied field removes a limit. Without it, sets only the limits that are filled in. */
+/**
+ * The dialog that edits `quota`, where an emptied field removes a limit. Without `quota`, it sets only the limits
+ * that are filled in.
+ */
 function QuotaDialog({ quota, onClose }: { quota?: QuotaRow; onClose(): void }) {
   const { user: ownUser, isSuperUser, accessControl } = currentSession.value!;
   const [fields, bind] = useFields({

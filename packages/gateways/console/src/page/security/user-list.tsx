@@ -79,7 +79,10 @@ export function UserList() {
   );
 }
 
-/** Creates a user, unless it is given an existing one. The copied command asks for the password itself. */
+/**
+ * The dialog that creates a user, or changes the password of an `existing` one. The equivalent CLI command prompts
+ * for the password.
+ */
 function PasswordDialog({ existing, onClose }: { existing?: string; onClose(): void }) {
   const [{ name, password, repeated }, bind] = useFields({ name: existing ?? "", password: "", repeated: "" });
   const isNew = existing === undefined;

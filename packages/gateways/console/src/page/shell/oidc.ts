@@ -15,13 +15,13 @@ const reauthenticateKey = "varve.oidc.reauthenticate";
 /** The host of the identity provider; empty if the node has none. */
 export const oidcProvider: string = decodeURIComponent(document.body.dataset.oidcProvider ?? "");
 
-/** Whether the provider has just sent the browser back. */
+/** Whether the OIDC provider has just redirected the browser back to the console. */
 export function hasOidcResponse(): boolean {
   const query = new URLSearchParams(location.search);
   return query.has("state") && (query.has("code") || query.has("error"));
 }
 
-/** Leaves the page for the provider. */
+/** Starts a login by sending the browser to the OIDC provider. */
 export async function startOidcLogin(): Promise<void> {
   const reauthenticate = localStorage.getItem(reauthenticateKey) !== null;
   const { url, verifier, redirectUrl } = await request<Record<"url" | "verifier" | "redirectUrl", string>>(

@@ -7,8 +7,8 @@ import { request } from "../api/request.ts";
 import { Store, useStore } from "../store.ts";
 
 /**
- * As in `["write", "topic", "orders"]` or `["alter", "cluster"]`. Without a name, some resource of
- * the type will do. A queue is a group.
+ * A permission to check, such as `["write", "topic", "orders"]` or `["alter", "cluster"]`. Without a name, any
+ * resource of the type will do. A queue counts as a group.
  */
 type Permission = readonly [
   operation: PermissionCheck["operation"],
@@ -16,24 +16,27 @@ type Permission = readonly [
   name?: string | undefined,
 ];
 
-/** One of `anyOf` is enough, and a denial names the first. `isStrict` applies in permissive mode too. */
+/**
+ * What a control requires of the user: one permission, or any of `anyOf`, of which a denial names the first. With
+ * `isStrict` it applies in permissive mode too.
+ */
 export type Need = Permission | { readonly anyOf: readonly Permission[]; readonly isStrict?: boolean };
 
 export interface Denial {
-  /** A sentence, as in `User bob lacks the write permission on topic "orders".` */
+  /** Why the user is denied, as a sentence: `User bob lacks the write permission on topic "orders".` */
   readonly reason: string;
-  /** The arguments of the `varve acl allow` command that grants it. */
+  /** The arguments of the `varve acl allow` command that grants the missing permission. */
   readonly grant: { readonly args: readonly string[]; readonly flags: Readonly<Record<string, string | true>> };
 }
 
-/** As many as one request takes. */
+/** The most permissions that one request can check. */
 const checksMax = 200;
 
-/** Set before any screen renders. */
+/** The user's login session. It is set before any screen renders. */
 export const currentSession = new Store<Session | undefined>(undefined);
-/** By the permission's JSON. */
+/** The loaded results of permission checks, keyed by the permission's JSON. */
 const results = new Store<ReadonlyMap<string, PermissionResult>>(new Map());
-/** The permissions that are asked for in one turn share a request. */
+/** The permission checks of the current event loop turn, which share one request. */
 let batch: { readonly permissions: Map<string, Permission>; readonly loaded: Promise<void> } | undefined;
 
 /** Why the user may not do something that takes all of `needs`. Undefined if they may, or until that is known. */
@@ -44,7 +47,7 @@ export function useDenial(...needs: readonly Need[]): Denial | undefined {
   return denialOf(needs);
 }
 
-/** As `useDenial`, from what is loaded. */
+/** Why the user may not do something that takes all of `needs`, judged only from the permissions already loaded. */
 export function denialOf(needs: readonly Need[]): Denial | undefined {
   for (const need of needs) {
     const field = "anyOf" in need && need.isStrict ? "isGranted" : "isAllowed";
@@ -65,7 +68,7 @@ export function refreshPermissions(): void {
   currentSession.set({ ...currentSession.value! });
 }
 
-/** Resolves also if the request fails. */
+/** Asks the node whether the user has these permissions. Resolves even if the request fails. */
 export async function loadPermissions(needs: readonly Need[]): Promise<void> {
   if (needs.length === 0 || currentSession.value?.accessControl === "off") return;
   batch ??= { permissions: new Map(), loaded: Promise.resolve().then(sendBatch) };

@@ -7,14 +7,15 @@ import { showToast } from "../ui/toast.tsx";
 import { type Denial, type Need, useDenial } from "./permissions.ts";
 
 interface Props {
-  /** All of them are needed. */
+  /** The permissions that the user needs, all of them, to use the children. */
   readonly needs: readonly Need[];
   readonly children: ComponentChildren;
 }
 
 /**
- * Disables the buttons and fields inside, as in `<Permitted needs={[["write", "topic", name]]}>`.
- * A disabled button takes neither focus nor clicks, so an overlay gives the reason.
+ * Disables the buttons and fields inside it unless the user has the permissions, as in `<Permitted
+ * needs={[["write", "topic", name]]}>`. A disabled button takes neither focus nor clicks, so an overlay gives the
+ * reason.
  */
 export function Permitted({ needs, children }: Props) {
   const denial = useDenial(...needs);
@@ -36,7 +37,7 @@ export function Permitted({ needs, children }: Props) {
   );
 }
 
-/** Shows the denial in place of its children. With a `title`, it stands for a whole screen. */
+/** Shows a denial in place of its children if the user lacks a permission. With a `title`, it fills a whole screen. */
 export function Restricted({ title, needs, children }: Props & { title?: string }) {
   const denial = useDenial(...needs);
   if (denial === undefined) return children;
@@ -52,7 +53,7 @@ export function Restricted({ title, needs, children }: Props & { title?: string 
   );
 }
 
-/** Undefined for a name that no ACL can hold. */
+/** The CLI command that grants the missing permission. Undefined if no ACL can hold the resource's name. */
 function grantCommand({ grant }: Denial): string | undefined {
   try {
     return commandLine({ path: "acl allow", ...grant });

@@ -4,7 +4,7 @@ import { type Query, withQuery } from "../api/url.ts";
 import { Store, useStore } from "../store.ts";
 
 export interface Route {
-  /** Still percent-encoded. */
+  /** The path of the current screen, still percent-encoded. */
   readonly path: string;
   readonly segments: readonly string[];
   readonly query: Readonly<Record<string, string | undefined>>;
@@ -35,7 +35,7 @@ export function navigate(href: string): void {
   location.hash = href;
 }
 
-/** As `navigate`, but adds no history entry. */
+/** Goes to another screen without adding a history entry. */
 export function redirect(href: string): void {
   history.replaceState(null, "", href);
   route.set(currentRoute());

@@ -30,13 +30,13 @@ export interface Place {
 export interface Section {
   readonly name: string;
   readonly path: string;
-  /** Opens the section after `g`. */
+  /** The keyboard shortcut that opens the section when it is pressed after `g`. */
   readonly key: string;
   /** An SVG path in a box of 24 by 24. */
   readonly icon: string;
-  /** Without these, the section shows the denial instead of its screen. */
+  /** The permissions without which the section shows a denial instead of its screen. */
   readonly needs?: readonly Need[];
-  /** With this, the section has something to show, so the console may start there. */
+  /** A permission with which the section has something to show, so that the console may start there. */
   readonly startsWith?: Need;
   screen(place: Place): ComponentChildren;
 }

@@ -19,7 +19,7 @@ export function applyTheme(): void {
   document.documentElement.style.colorScheme = theme.value === "Auto" ? "" : theme.value.toLowerCase();
 }
 
-/** Undefined if the browser blocks site data. */
+/** Returns the browser's local storage, or undefined if the browser blocks site data. */
 function storage(): Storage | undefined {
   try {
     return localStorage;

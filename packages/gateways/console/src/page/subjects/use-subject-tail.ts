@@ -10,20 +10,23 @@ import { isVisible, tailBytesMax, tailRecordsMax, tailRenderMs } from "../messag
 import { useStore } from "../store.ts";
 
 export interface TailRow extends TailMessage {
-  /** Of its event. */
+  /** The length of the server-sent event that carried this message. */
   readonly length: number;
 }
 
 export interface SubjectTail {
-  /** Newest first. */
+  /** The received messages, newest first. */
   readonly rows: readonly TailRow[];
   readonly state: "connecting" | "open" | "ended";
-  /** Messages that the node left out. */
+  /** The number of messages that the node left out of the stream. */
   readonly skipped: number;
   readonly problem?: Problem | undefined;
 }
 
-/** Messages that arrive while it is not live, or the tab is hidden, are not shown. */
+/**
+ * Streams the messages that match a subject filter. Those that arrive while `isLive` is false, or the tab is
+ * hidden, are not shown.
+ */
 export function useSubjectTail(protocol: string, filter: string, isLive: boolean): SubjectTail {
   const [tail, setTail] = useState<SubjectTail>({ rows: [], state: "connecting", skipped: 0 });
   const shown = useRef(tail);
@@ -34,7 +37,10 @@ export function useSubjectTail(protocol: string, filter: string, isLive: boolean
   return tail;
 }
 
-/** @returns a function that stops it. */
+/**
+ * Opens the message stream at `path`, and renders each update.
+ * @returns a function that stops the stream.
+ */
 function follow(path: string, shown: SubjectTail, render: (tail: SubjectTail) => void): () => void {
   let next: SubjectTail = { ...shown, state: "connecting", problem: undefined };
   let rendered = shown;

@@ -3,16 +3,19 @@
 type FlagValue = string | number | boolean | undefined | readonly string[];
 
 export interface Command {
-  /** Such as `topic create`. */
+  /** The words of the `varve` subcommand, such as `topic create`. */
   readonly path: string;
   readonly args?: readonly string[];
-  /** By long name. A list repeats the flag; undefined, empty and false leave it out. */
+  /** The command's flags by long name. A list repeats the flag; undefined, empty and false leave it out. */
   readonly flags?: Readonly<Record<string, FlagValue>>;
   /** One line for standard input. */
   readonly input?: string;
 }
 
-/** @throws if a word contains a control character other than a line feed. */
+/**
+ * Formats a command for a shell.
+ * @throws if a word contains a control character other than a line feed.
+ */
 export function commandLine({ path, args = [], flags = {}, input }: Command): string {
   const flagWords = Object.entries(flags).flatMap(([name, value]) => {
     if (value === undefined || value === "" || value === false) return [];
@@ -30,7 +33,10 @@ function quoted(word: string): string {
   return /^[\w@+:,./-][\w@%+=:,./-]*$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
-/** The API takes an offset as `42`, and the command line as `@42`. Longer numbers are times in both. */
+/**
+ * Converts a position from the API's syntax to the CLI's: offset `42` becomes `@42`. Longer numbers are times in
+ * both.
+ */
 export function cliPosition(position: string | undefined): string | undefined {
   return position?.replace(/^\d{1,9}$/, "@$&");
 }

@@ -16,12 +16,12 @@ export function visible(text: string): string {
   );
 }
 
-/** Bytes that are not UTF-8 become U+FFFD. */
+/** Decodes a key or value as text. Bytes that are not UTF-8 become U+FFFD. */
 export function textOf(field: NonNullable<Field>): string {
   return typeof field === "string" ? field : new TextDecoder().decode(bytesOf(field));
 }
 
-/** Whether hex shows it better than text. Small integers and Avro are often valid UTF-8. */
+/** Whether hex shows a key or value better than text. Small integers and Avro are often valid UTF-8. */
 export function isBinary(field: NonNullable<Field>): boolean {
   if (typeof field !== "string") return true;
   return field.length <= 8 ? /(?![\t\n\r])\p{Cc}/u.test(field) : field.slice(0, previewLength).includes("\0");

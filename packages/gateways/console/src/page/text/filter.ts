@@ -1,7 +1,10 @@
 // Tells a CEL filter from plain text, and turns plain text into a filter.
 
 const variable = String.raw`(?:key|value|text|headers|partition|offset|timestamp)\b`;
-/** A variable with a field, an index or an operator, or as an argument or a right operand. */
+/**
+ * Recognizes a typed filter as CEL: it has a variable with a field, an index or an operator, or as an argument or
+ * a right operand.
+ */
 const celSigns = new RegExp(
   String.raw`(?:^|[\s(!&|])${variable}\s*(?:\.[a-zA-Z?]|\[|[=!]=|[<>%]|\sin\s|[-+*/].*(?:[=!]=|[<>]=?\s))|(?:\w\(|[=!]=|[<>]=?\s|\sin\s)\s*${variable}`,
 );
@@ -12,7 +15,10 @@ export function plainTextOf(typed: string): string | undefined {
   return quoted ?? (typed === "" || celSigns.test(typed) ? undefined : typed);
 }
 
-/** Plain text matches anywhere in the key or the value, ignoring the case of ASCII letters. */
+/**
+ * Converts a typed filter to CEL. Plain text matches anywhere in the key or the value, ignoring the case of ASCII
+ * letters.
+ */
 export function celOf(typed: string): string {
   const text = plainTextOf(typed);
   if (text === undefined) return typed;

@@ -9,12 +9,12 @@ export function count(value: Figure): string {
   return value == null ? "–" : whole.format(value);
 }
 
-/** As in 12.3K. */
+/** Formats a number in short form, as in 12.3K. */
 export function compact(value: number): string {
   return short.format(value);
 }
 
-/** As in 12/s, or 6/min for a slow one. */
+/** Formats a rate, as in 12/s, or 6/min for a slow one. */
 export function rate(perSecond: Figure): string {
   if (perSecond == null) return "–";
   return perSecond > 0 && perSecond < 1 ? `${count(Math.max(1, perSecond * 60))}/min` : `${compact(perSecond)}/s`;
@@ -48,7 +48,7 @@ export function parseDuration(name: string, text: string): number {
   return Math.round(parts.reduce((sum, [, amount, unit]) => sum + Number(amount) * sizes[unit!]!, 0));
 }
 
-/** As in "in 2 h" or "5 min ago". */
+/** Formats a time relative to now, as in "in 2 h" or "5 min ago". */
 export function relative(fromNowMs: number): string {
   const distance = Math.abs(fromNowMs);
   if (distance < 1_000) return "now";
@@ -58,18 +58,18 @@ export function relative(fromNowMs: number): string {
   return fromNowMs > 0 ? `in ${text}` : `${text} ago`;
 }
 
-/** As in UTC+05:30. */
+/** Formats a time zone's name, as in UTC+05:30. */
 export function zoneName(offsetMinutes: number): string {
   return offsetMinutes === 0 ? "UTC" : `UTC${zoneSuffix(offsetMinutes)}`;
 }
 
-/** As in +05:30. */
+/** Formats a time zone's offset, as in +05:30. */
 export function zoneSuffix(offsetMinutes: number): string {
   return (offsetMinutes < 0 ? "-" : "+") + time(Math.abs(offsetMinutes) * 60_000).slice(11, 16);
 }
 
 /**
- * A producer may set any timestamp, also one that no date has.
+ * Formats a Unix time, even one outside the range of dates, which a producer may set.
  * @param offsetMinutes east of UTC.
  */
 export function time(ms: number, offsetMinutes = 0): string {
@@ -77,7 +77,7 @@ export function time(ms: number, offsetMinutes = 0): string {
   return ms < 0 || Number.isNaN(date.getTime()) ? "–" : date.toISOString().replace("T", " ").slice(0, -1);
 }
 
-/** For the API's messages, which start in lower case and have no full stop. */
+/** Turns an API message, which starts in lower case and has no full stop, into a sentence. */
 export function sentence(text: string): string {
   const capitalized = text.replace(/^[a-z](?=[a-z]*[ ,])/, (letter) => letter.toUpperCase());
   return /[.?!]$/.test(text) ? capitalized : `${capitalized}.`;

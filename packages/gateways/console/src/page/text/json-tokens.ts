@@ -6,10 +6,16 @@ export interface JsonToken {
 }
 
 const tokenPattern = /"[^"\\]*(?:\\.[^"\\]*)*"(\s*:)?|\{\s*\}|\[\s*\]|[{}[\],]|[^\s{}[\],]+/g;
-/** Deeper levels are not indented further, which keeps the output linear in the input. */
+/**
+ * The deepest indentation of JSON. Deeper levels are not indented further, which keeps the output linear in the
+ * input.
+ */
 const indentLevelsMax = 20;
 
-/** @returns undefined if the text is not JSON. */
+/**
+ * Splits JSON text into indented tokens for highlighting.
+ * @returns undefined if the text is not JSON.
+ */
 export function indentJson(text: string): readonly JsonToken[] | undefined {
   try {
     JSON.parse(text);

@@ -5,7 +5,10 @@ export interface DiffLine {
   readonly text: string;
 }
 
-/** Beyond this, the part between the common start and end counts as replaced. */
+/**
+ * The largest comparison table of a line diff. Beyond it, all lines between the common start and end count as
+ * replaced.
+ */
 const tableCellsMax = 4_000_000;
 
 export function diffLines(before: readonly string[], after: readonly string[]): readonly DiffLine[] {

@@ -8,8 +8,9 @@ interface Member {
 const suffixLength = 6;
 
 /**
- * By member id, its client id. Members often share one, such as the SDK's default. Those get the end of their
- * member id too, since a Kafka client's member id starts with its client id.
+ * Maps each group member's id to a display name, which is its client id. Members that share a client id, such as
+ * the SDK's default, also get the end of their member id, since a Kafka client's member id starts with its client
+ * id.
  */
 export function memberNames(members: readonly Member[]): ReadonlyMap<string, string> {
   const byClient = Map.groupBy(members, ({ clientId }) => clientId);

@@ -21,12 +21,12 @@ export const protocolTitles: Readonly<Record<TailProtocol | OtherProtocol, strin
   management: "RabbitMQ management",
 };
 
-/** Another node may be of a later release, with more protocols. */
+/** A protocol's display name. It accepts unknown names, since a node of a later release may have more protocols. */
 export function protocolTitle(name: string): string {
   return Object.hasOwn(protocolTitles, name) ? protocolTitles[name as TailProtocol] : name;
 }
 
-/** `all` matches every subject. */
+/** The syntax of each protocol's subject filters. `all` is the filter that matches every subject. */
 export const filterSyntaxes: Readonly<Record<TailProtocol, { readonly all: string; readonly hint: string }>> = {
   mqtt: { all: "#", hint: "sensors/+/temp: + is one level, and # is the rest" },
   nats: { all: ">", hint: "sensors.*.temp: * is one token, and > is the rest" },

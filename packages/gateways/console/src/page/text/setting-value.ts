@@ -3,7 +3,7 @@
 import type { Setting } from "@varve/rest-api";
 import { duration } from "./format.ts";
 
-/** `raw` is left out if it would mislead. */
+/** Formats a setting's value for display, as `raw` text and in `words`. `raw` is left out if it would mislead. */
 export function describeValue({ key, value, isSet }: Pick<Setting, "key" | "value" | "isSet">): {
   readonly raw?: string;
   readonly words?: string;
@@ -17,7 +17,10 @@ export function describeValue({ key, value, isSet }: Pick<Setting, "key" | "valu
   return number >= 1_024 && key.endsWith(".bytes") ? { raw: value, words: binaryBytes(number) } : { raw: value };
 }
 
-/** Sizes in settings are mostly powers of two. A round decimal one keeps its own unit. */
+/**
+ * Formats a size in binary units, since settings are mostly powers of two. A round decimal size keeps a decimal
+ * unit.
+ */
 function binaryBytes(value: number): string {
   const isDecimal = value % 1_000 === 0 && value % 2 ** 20 !== 0;
   const [base, units] = isDecimal ? [1_000, ["kB", "MB", "GB", "TB"]] : [1_024, ["KiB", "MiB", "GiB", "TiB"]];

@@ -55,7 +55,7 @@ const columns: readonly Column<TopicRow>[] = [
   ),
 ];
 
-/** The two tiers overlap, so their sum would be too much. */
+/** Shows a topic's local and remote sizes separately. The two tiers overlap, so their sum would be too large. */
 function TieredSize({ local, remote }: { local: number | null | undefined; remote: number }) {
   return (
     <>

@@ -5,7 +5,7 @@ import { useAction } from "../api/use-action.ts";
 import { sentence } from "../text/format.ts";
 import { showToast } from "./toast.tsx";
 
-/** A failure of `action` is shown in a toast. */
+/** A button that runs `action`, and shows a failure in a toast. */
 export function ActionButton(props: { label: string; class?: string; action(): Promise<unknown> }) {
   const { isBusy, run } = useAction();
   const report = (error: unknown) => {

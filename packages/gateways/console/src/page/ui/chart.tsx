@@ -13,7 +13,7 @@ interface ChartProps {
   /** A sample is taken whenever this changes. */
   readonly sampleKey: unknown;
   readonly format: (value: number) => string;
-  /** Per line. By default "good", "info" and "warn". */
+  /** The colour of each line. By default "good", "info" and "warn". */
   readonly colors?: readonly (keyof typeof lineColors)[];
   /** Earlier samples, oldest first: Unix milliseconds, then a value per line. It may arrive late. */
   readonly history?: readonly Sample[] | undefined;
@@ -23,11 +23,11 @@ type Sample = readonly [time: number, ...values: (number | null)[]];
 
 const height = 168;
 const windowSeconds = { min: 30, max: 3_600 };
-/** A longer time between samples, as in a hidden tab, breaks the line. */
+/** The longest time between samples that a line bridges. A longer gap, as in a hidden tab, breaks the line. */
 const gapSeconds = 45;
 /** Seconds between time labels. No step is over twice the one before, so even a narrow chart has several labels. */
 const timeSteps = [1, 2, 3, 5, 10, 15, 30, 60, 120, 180, 300, 600, 900, 1_800];
-/** These work on both the light and the dark background. */
+/** The colours of chart lines, which work on both the light and the dark background. */
 const lineColors = { good: "#14a394", info: "#7c83f2", warn: "#d9922b", bad: "#e5645c" };
 const frameColors = { axis: "#858e99", grid: "#858e9926" };
 

@@ -39,7 +39,7 @@ interface TextFieldProps extends Binding {
   readonly required?: boolean;
   readonly type?: "password" | "search" | "number";
   readonly autocomplete?: string;
-  /** Makes it a text area. */
+  /** A number of rows, which turns the field into a text area. */
   readonly rows?: number;
 }
 
@@ -56,7 +56,7 @@ export function TextField({ label, hint, onChange, rows, type, autocomplete = "o
   );
 }
 
-/** The empty value stands for "All". */
+/** A labelled drop-down list. The empty value stands for "All". */
 export function SelectField({
   label,
   options,

@@ -9,7 +9,10 @@ import { showToast } from "./toast.tsx";
 const defaultBootstrap = "127.0.0.1:7070";
 let bootstrap: string | undefined;
 
-/** With access control, commands rely on the user's profile, which also holds the login and the CA. */
+/**
+ * Finds the bootstrap address for a copied CLI command. With access control there is none: the command relies on
+ * the user's profile, which also holds the login and the CA.
+ */
 export async function findBootstrap({ accessControl, nodeId }: Session): Promise<void> {
   if (accessControl !== "off") return;
   const cluster = await request<Cluster>("GET", "/cluster").catch(() => undefined);
@@ -17,7 +20,7 @@ export async function findBootstrap({ accessControl, nodeId }: Session): Promise
   if (address && address !== defaultBootstrap) bootstrap = address;
 }
 
-/** Several commands run in order, until one fails. */
+/** A button that copies the equivalent CLI command. Several commands are chained to run in order until one fails. */
 export function CopyCli({ command }: { command(): Command | readonly Command[] }) {
   const lineOf = ({ flags, ...rest }: Command) => commandLine({ ...rest, flags: { ...flags, bootstrap } });
   const line = () => [command()].flat().map(lineOf).join(" && ");

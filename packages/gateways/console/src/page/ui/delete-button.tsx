@@ -12,7 +12,7 @@ import { showToast } from "./toast.tsx";
 interface DeleteProps {
   readonly kind: "topic" | "group" | "queue";
   readonly name: string;
-  /** A sentence on what is lost. */
+  /** A sentence that tells the user what the deletion loses. */
   readonly effect: string;
 }
 

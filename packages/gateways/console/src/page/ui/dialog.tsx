@@ -36,13 +36,16 @@ export function Dialog({ title, children, onClose }: DialogProps) {
 
 interface FormDialogProps extends DialogProps {
   readonly submitLabel: string;
-  /** For a dialog in which "Cancel" would be ambiguous. */
+  /** The label of the close button, for a dialog in which "Cancel" would be ambiguous. */
   readonly closeLabel?: string;
   readonly isDestructive?: boolean;
   readonly isDisabled?: boolean;
   /** The same change on the command line, if there is a command for it. */
   readonly command?: (() => Command | readonly Command[]) | undefined;
-  /** The dialog closes when this resolves, unless with "stay". It shows a failure. */
+  /**
+   * Submits the form. The dialog closes when this resolves, unless the result is "stay", and shows the error if it
+   * rejects.
+   */
   onSubmit(): Promise<unknown>;
 }
 

@@ -34,7 +34,7 @@ export function PageHeader({ title, parent, badge, children }: HeaderProps) {
   );
 }
 
-/** `tabs` maps a path segment below `base` to its label. The empty segment is the default tab. */
+/** A row of tabs. `tabs` maps a path segment below `base` to its label. The empty segment is the default tab. */
 export function Tabs({
   base,
   tabs,

@@ -2,7 +2,7 @@
 
 import { sentence } from "../text/format.ts";
 
-/** Lines after the first, such as those that point into a filter, keep their layout. */
+/** Renders a message's text. Lines after the first, such as those that point into a filter, keep their layout. */
 export function Prose({ text }: { text: string }) {
   const [first = "", ...rest] = text.split("\n");
   const parts = first === "" ? [] : sentence(first).split(/`([^`]+)`/);

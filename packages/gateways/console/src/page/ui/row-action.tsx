@@ -9,7 +9,7 @@ export function actionColumn<Row>(buttons: (row: Row) => ComponentChildren): Col
   return { title: "Actions", isNumeric: true, cell: (row) => <div class="row-actions">{buttons(row)}</div> };
 }
 
-/** `subject` tells a screen reader which row the button belongs to. */
+/** A button in a table row, disabled unless the user has `need`. `subject` names the row for a screen reader. */
 export function RowAction(props: { label: string; subject: string; need: Need; onClick(): void }) {
   return (
     <Permitted needs={[props.need]}>

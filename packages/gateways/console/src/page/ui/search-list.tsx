@@ -17,17 +17,17 @@ type Listing<Row> = Readonly<Record<`${string}s`, readonly Row[]>> & {
 };
 
 interface SearchListProps<Row> {
-  /** Its plural is the API's path, and the response's field. */
+  /** The kind of resource to list. Its plural is both the API path and the response's field. */
   readonly kind: string;
   /** What the page calls a row, if not `kind`. */
   readonly noun?: string;
-  /** The list loads again when this changes. */
+  /** A counter whose change makes the list load again. */
   readonly version?: number;
   readonly columns: readonly Column<Row>[];
-  /** Says how the first one comes to exist. */
+  /** The text for an empty list, which says how to create the first item. */
   readonly emptyHint: string;
   readonly query?: Query;
-  /** Until the user chooses another. Default: the first column's. */
+  /** The initial sort order. By default the list is sorted by its first column. */
   readonly order?: { readonly sort: string; readonly descending?: "true" };
   /** More controls beside the search box. */
   readonly children?: ComponentChildren;

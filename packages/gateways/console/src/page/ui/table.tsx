@@ -28,7 +28,7 @@ export function sorted<Row>(sortKey: string, plain: Column<Row>): Column<Row> {
   return { ...plain, sortKey };
 }
 
-/** The table only shows the order; its owner sorts the rows. */
+/** A table's sort order. The table only shows it; the parent component sorts the rows. */
 export interface Sorting {
   readonly key: string;
   readonly isDescending: boolean;
@@ -37,7 +37,7 @@ export interface Sorting {
 
 const pageRows = 100;
 
-/** On a narrow screen, each row becomes its first cell above the others, which carry their titles. */
+/** Renders rows as a table. On a narrow screen, a row's first cell stands above the others, which show their titles. */
 export function Table<Row>({
   columns,
   rows,
@@ -113,7 +113,7 @@ function Heading({ column, sorting }: { column: Column<never>; sorting: Sorting 
   );
 }
 
-/** `moves` maps each button's label to its effect, or to false if it is disabled. */
+/** A row of paging buttons. `moves` maps each button's label to its effect, or to false if it is disabled. */
 export function Pager({
   summary,
   moves = {},

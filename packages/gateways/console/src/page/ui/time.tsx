@@ -39,7 +39,7 @@ export function Time({ ms, isExact, hasZone }: { ms: number; isExact?: boolean; 
   );
 }
 
-/** As in "in 2 h" or "5 min ago", with the date as a tooltip. */
+/** Shows a time relative to now, as in "in 2 h" or "5 min ago", with the date as a tooltip. */
 export function RelativeTime({ ms }: { ms: number }) {
   const text = useTimeFormat()(ms);
   return (
@@ -63,7 +63,7 @@ export function ZoneSwitch() {
   );
 }
 
-/** Undefined if the browser blocks site data. */
+/** Returns the browser's local storage, or undefined if the browser blocks site data. */
 function storage(): Storage | undefined {
   try {
     return localStorage;

@@ -5,7 +5,7 @@ import { useState } from "preact/hooks";
 
 export type ShowDialog = (render: (close: () => void) => ComponentChildren) => void;
 
-/** `version` changes whenever a dialog closes, so that the list can load again. */
+/** Holds a list's open dialog. `version` changes whenever a dialog closes, so that the list can load again. */
 export function useDialog(): { dialog: ComponentChildren; show: ShowDialog; version: number } {
   const [{ render, version }, setState] = useState<{ render?: Parameters<ShowDialog>[0]; version: number }>({
     version: 0,

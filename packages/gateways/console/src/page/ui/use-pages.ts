@@ -5,7 +5,7 @@ import { setQuery, useRoute } from "../shell/router.ts";
 
 type Moves = Readonly<Record<string, (() => void) | false>>;
 
-/** `movesTo` takes a page's `next`, and gives the buttons of a `Pager`. */
+/** Tracks the current page of a list. `movesTo` takes a page's `next` cursor, and returns the buttons of a `Pager`. */
 export function usePages(): { after: string | undefined; movesTo(next: string | null): Moves } {
   const { after } = useRoute().query;
   // Maps each visited page to the one before it.

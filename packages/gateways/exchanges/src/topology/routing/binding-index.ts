@@ -8,11 +8,11 @@ import { addTo, removeFrom } from "../set-map.ts";
 import { argumentOf, valuesEqual } from "../values.ts";
 import { TopicTrie } from "./topic-trie.ts";
 
-/** The work that a message may still cause. Matching stops once a part is negative. */
+/** The routing work that one message may still cause. Matching stops once a field is negative. */
 export interface Budget {
-  /** For its further routing keys. */
+  /** The matching steps that are left for the message's `CC` and `BCC` routing keys. */
   steps: number;
-  /** Of its headers, for selectors. */
+  /** The header characters that selectors may still read. */
   characters: number;
 }
 
@@ -44,7 +44,7 @@ export class BindingIndex {
     this.#selectors?.delete(binding);
   }
 
-  /** A binding may occur once for each routing key. */
+  /** Returns the bindings that a message matches. A binding may occur once for each routing key. */
   match(message: Message, budget: Budget): Iterable<BindingEntry> {
     const found = this.#candidates(message, budget);
     const selectors = this.#selectors;
@@ -68,7 +68,10 @@ export class BindingIndex {
     return found;
   }
 
-  /** @returns the steps that it took. */
+  /**
+   * Appends the bindings that match one routing key to `found`.
+   * @returns the steps that it took.
+   */
   #matchKey(key: string, found: BindingEntry[]): number {
     if (this.#trie !== undefined) return this.#trie.match(key, found);
     for (const binding of this.#byKey!.get(key) ?? []) found.push(binding);
@@ -76,7 +79,10 @@ export class BindingIndex {
   }
 }
 
-/** An argument without a value asks only that the header is present. */
+/**
+ * Whether a message's headers match a binding's arguments. An argument without a value asks only that the header
+ * is present.
+ */
 function matchesHeaders(table: HeaderTable, headers: ReadonlyMap<string, HeaderValue>): boolean {
   const mode = argumentOf(table, "x-match") ?? "all";
   const needsAll = mode === "all" || mode === "all-with-x";

@@ -8,14 +8,20 @@ import { argumentOf, valueText } from "../values.ts";
 
 const weightMax = 1_000_000;
 
-/** A binding's routing key is its weight. @throws {ExchangeError} "precondition" */
+/**
+ * Validates the routing key of a consistent-hash binding, which is its weight.
+ * @throws {ExchangeError} "precondition"
+ */
 export function checkWeight(routingKey: string): void {
   if (/^\d+$/.test(routingKey) && Number(routingKey) >= 1 && Number(routingKey) <= weightMax) return;
   const rule = `the binding key of a consistent-hash exchange must be a weight from 1 to ${weightMax}`;
   throw new ExchangeError("precondition", `${rule}, not '${routingKey}'`);
 }
 
-/** @returns one binding, unless there is none. */
+/**
+ * Chooses a binding by the message's hash.
+ * @returns one binding, unless there is none.
+ */
 export function pickByHash(
   exchange: ExchangeEntry,
   message: Message,
@@ -32,7 +38,7 @@ export function pickByHash(
   return best === undefined ? [] : [best];
 }
 
-/** Messages that lack the header or property share one key. */
+/** Returns the text to hash for a message. Messages that lack the header or property share one key. */
 function keyOf({ hashHeader, hashProperty }: ExchangeEntry, { routingKey, headers, properties }: Message): string {
   if (hashHeader !== undefined) return valueText(argumentOf(headers, hashHeader) ?? "");
   if (hashProperty === "message_id") return properties.messageId ?? "";
@@ -40,7 +46,7 @@ function keyOf({ hashHeader, hashProperty }: ExchangeEntry, { routingKey, header
   return hashProperty === "timestamp" ? String(properties.timestampMs ?? "") : routingKey;
 }
 
-/** FNV-1a, then MurmurHash3's finalizer. Changing it would move keys during an upgrade. */
+/** Hashes text with FNV-1a and MurmurHash3's finalizer. Changing this would move keys during an upgrade. */
 function hashOf(text: string, seed: number): number {
   let hash = seed;
   for (let at = 0; at < text.length; at += 1) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);

@@ -13,14 +13,18 @@ export interface RoutingNode {
   randomUint32(): number;
 }
 
-/** @throws {ExchangeError} "precondition", as RabbitMQ does. */
+/**
+ * Validates a binding on an `x-local-random` exchange.
+ * @throws {ExchangeError} "precondition", as RabbitMQ does.
+ */
 export function checkLocalRandomBinding({ destinationKind, routingKey }: BindingSpec): void {
   if (destinationKind === "queue" && routingKey === "") return;
   throw new ExchangeError("precondition", `an ${localRandomType} exchange binds only queues, with an empty key`);
 }
 
 /**
- * Falls back to another node's queue, since the brokers of a host share a port and a client cannot choose among them.
+ * Chooses a random binding to a queue on this node. Falls back to another node's queue, since the brokers of a
+ * host share a port and a client cannot choose among them.
  * @returns one binding, unless there is none.
  */
 export function pickLocalRandom(

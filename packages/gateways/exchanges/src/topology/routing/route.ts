@@ -13,10 +13,10 @@ import { argumentOf } from "../values.ts";
 import { pickByHash } from "./consistent-hash.ts";
 import { pickLocalRandom, type RoutingNode } from "./local-random.ts";
 
-/** That of RabbitMQ's plugin, which routes a message with a longer delay at once. */
+/** The longest `x-delay`, as in RabbitMQ's plugin, which routes a message with a longer delay at once. */
 const delayMsMax = 2 ** 32 - 1;
 
-/** `Topology.route`. Each exchange is visited once, so cycles end. */
+/** Finds the queues for a message; see `Topology.route`. Each exchange is visited once, so cycles end. */
 export function route(
   state: Declarations,
   node: RoutingNode,
@@ -63,7 +63,7 @@ export function route(
   return { queues: [...queues], delayMs, isRandom };
 }
 
-/** The default exchange. */
+/** Routes through the default exchange, where each routing key is a queue's name. */
 function namedQueues(state: Declarations, virtualHost: string, { routingKey, moreRoutingKeys }: Message): Queue[] {
   const first = queueNamed(state, virtualHost, routingKey);
   const queues = first === undefined ? [] : [first];

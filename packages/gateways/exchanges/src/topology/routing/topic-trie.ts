@@ -4,18 +4,21 @@ import { BranchingNode } from "@varve/gateway";
 
 /** A node of the trie, whose level is one word of a binding's pattern. */
 class TrieNode<Value> extends BranchingNode<string, TrieNode<Value>> {
-  /** Most patterns have one value, which then needs no Set. */
+  /** The values of the patterns that end at this node. Most have one value, which then needs no Set. */
   values: Value | Set<Value> | undefined;
-  /** The last step of a match that reached it. */
+  /** The last matching step that reached this node, so that a step visits it only once. */
   step = 0;
 }
 
-/** The empty key has no words. */
+/** Splits a routing key at its dots. The empty key has no words. */
 export function wordsOf(key: string): string[] {
   return key === "" ? [] : key.split(".");
 }
 
-/** A match advances all candidates together, so it visits a node at most once per word and never backtracks. */
+/**
+ * An index of a topic exchange's binding patterns. A match advances all candidates together, so it visits a node
+ * at most once per word and never backtracks.
+ */
 export class TopicTrie<Value> {
   readonly #root = new TrieNode<Value>("");
   #step = 0;
@@ -27,7 +30,7 @@ export class TopicTrie<Value> {
     else node.values = node.values === undefined ? value : new Set([node.values, value]);
   }
 
-  /** The value must have been added with this pattern. */
+  /** Removes a value, which must have been added with this pattern. */
   remove(pattern: string, value: Value): void {
     const path = [this.#root];
     for (const word of wordsOf(pattern)) path.push(path.at(-1)!.child(word)!);
@@ -63,7 +66,7 @@ export class TopicTrie<Value> {
     return visits + nodes.length;
   }
 
-  /** Also enters each `#` that follows, since it may match no word. */
+  /** Adds a node to a match's candidates, and each `#` that follows it, since that may match no word. */
   #enter(first: TrieNode<Value> | undefined, nodes: TrieNode<Value>[]): void {
     for (let node = first; node !== undefined && node.step !== this.#step; node = node.child("#")) {
       node.step = this.#step;
